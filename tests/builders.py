@@ -14,12 +14,12 @@ from hooks.clients import (
     Credential,
     Database,
     Endpoint,
-    Holdings,
     Login,
     Presence,
     Role,
     Row,
     Secret,
+    Snapshot,
 )
 from hooks.core.manifests import Manifest
 from hooks.tenant.spec import parse
@@ -250,10 +250,10 @@ def external_secret(**changes: Any) -> Manifest:
 
 
 SEEN_INSTANCE = Instance.of(instance())
-SEEN_SERVER = Holdings(
-    row=ROW, rivals=(), role=ROLE, database=DATABASE, admin_role="database_admin"
+SEEN_SERVER = Snapshot(
+    row=ROW, conflicts=(), role=ROLE, database=DATABASE, admin_role="database_admin"
 )
-NOTHING = Holdings(row=None, rivals=(), role=None, database=None, admin_role="database_admin")
+NOTHING = Snapshot(row=None, conflicts=(), role=None, database=None, admin_role="database_admin")
 
 READY = Facts(
     spec=spec(),

@@ -26,7 +26,7 @@ from hooks.account.writes import (
     RegainRole,
     Removal,
 )
-from hooks.clients import EXTERNAL_SECRETS, Credential, Holdings, Role, Row
+from hooks.clients import EXTERNAL_SECRETS, Credential, Role, Row, Snapshot
 from hooks.clients.instances import InstanceSession
 from hooks.core import manifests, ways_out
 from hooks.core.conditions import RECONCILING
@@ -65,7 +65,7 @@ class Remaining:
     adopt: str
     credential: Credential | EffectError | None = None
     instance: Instance | EffectError | None = None
-    server: Holdings | EffectError | None = None
+    server: Snapshot | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
     owner: Row | EffectError | None = None
     rights_in: frozenset[int] | EffectError = frozenset()
@@ -74,12 +74,12 @@ class Remaining:
     @property
     def row(self) -> Row | None:
         """Return the registry row, None when there is none or the server was not read."""
-        return self.server.row if isinstance(self.server, Holdings) else None
+        return self.server.row if isinstance(self.server, Snapshot) else None
 
     @property
     def role(self) -> Role | None:
         """Return the role of the row's name, None when there is none or it was not read."""
-        return self.server.role if isinstance(self.server, Holdings) else None
+        return self.server.role if isinstance(self.server, Snapshot) else None
 
     @property
     def owns_credential(self) -> bool:
@@ -99,7 +99,7 @@ def gather(remaining: Remaining, access: InstanceSession) -> Remaining:
     remaining = replace(remaining, instance=instance)
     if not isinstance(instance, Instance):
         return remaining
-    server = read_or_error(lambda: access.admin().holdings(remaining.identity.uid))
+    server = read_or_error(lambda: access.accounts().snapshot(remaining.identity.uid))
     remaining = replace(remaining, server=server)
     row = remaining.row
     if row is None:
@@ -142,7 +142,7 @@ def known(remaining: Remaining) -> Verdict[Removal]:
     server = remaining.server
     if isinstance(remaining.instance, EffectError):
         return Wait.on(remaining.instance, reason=DEPENDENCY_UNAVAILABLE)
-    if not isinstance(server, Holdings) and _never_made(remaining):
+    if not isinstance(server, Snapshot) and _never_made(remaining):
         return Met()
     if isinstance(server, EffectError):
         subject = f"PostgreSQLInstance {instance_name(remaining)}"
@@ -242,7 +242,7 @@ def marked(remaining: Remaining) -> Verdict[Removal]:
 def _renamed(remaining: Remaining) -> Stuck | None:
     """Report what an operator renamed: gone by name, and still there."""
     server = remaining.server
-    assert isinstance(server, Holdings)  # noqa: S101  behind the gate known
+    assert isinstance(server, Snapshot)  # noqa: S101  behind the gate known
     for kind, name in (("role", server.renamed_role), ("database", server.renamed_database)):
         if name is not None:
             return Stuck(

@@ -16,11 +16,11 @@ from hooks.clients import (
     Available,
     Credential,
     Endpoint,
-    Holdings,
     Login,
     Presence,
     Row,
     Secret,
+    Snapshot,
 )
 from hooks.clients.instances import InstanceSession, condition_is_current, endpoint_of
 from hooks.clients.postgres.errors import LimitReached
@@ -116,7 +116,7 @@ class Facts:
     previous: Previous
     now: float
     instance: Instance | EffectError | None = None
-    server: Holdings | EffectError | None = None
+    server: Snapshot | EffectError | None = None
     credential: Credential | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
     secret: Secret | EffectError | None = None
@@ -133,9 +133,9 @@ class Facts:
         return self.instance
 
     @property
-    def the_server(self) -> Holdings:
+    def the_server(self) -> Snapshot:
         """Return the server, behind the gate that proved that it was read."""
-        assert isinstance(self.server, Holdings)  # noqa: S101  the order of the gates
+        assert isinstance(self.server, Snapshot)  # noqa: S101  the order of the gates
         return self.server
 
     @property
@@ -154,7 +154,7 @@ class Facts:
     @property
     def installed(self) -> frozenset[str]:
         """Return the extensions that the registry has, and that a login found if one looked."""
-        row = self.server.row if isinstance(self.server, Holdings) else None
+        row = self.server.row if isinstance(self.server, Snapshot) else None
         recorded = row.extensions if row else frozenset()
         if self.login is None or isinstance(self.login, LimitReached):
             return recorded
@@ -180,7 +180,7 @@ def look(facts: Facts, access: InstanceSession) -> Facts:
         return facts
     server = read_or_error(lambda: _holdings(spec, instance, access))
     facts = replace(facts, server=server)
-    if not isinstance(server, Holdings):
+    if not isinstance(server, Snapshot):
         return facts
     facts = replace(
         facts,
@@ -194,7 +194,7 @@ def look_again(facts: Facts, access: InstanceSession) -> Facts:
     """Look after the last write at what was made, and at names that somebody may have taken."""
     server = read_or_error(lambda: _holdings(facts.spec, facts.the_instance, access))
     facts = replace(facts, server=server)
-    return _around(facts, access) if isinstance(server, Holdings) else facts
+    return _around(facts, access) if isinstance(server, Snapshot) else facts
 
 
 def _around(facts: Facts, access: InstanceSession) -> Facts:
@@ -223,7 +223,7 @@ def _around(facts: Facts, access: InstanceSession) -> Facts:
 
 
 def _opened(facts: Facts) -> bool:
-    row = facts.server.row if isinstance(facts.server, Holdings) else None
+    row = facts.server.row if isinstance(facts.server, Snapshot) else None
     return row is not None and row.opened
 
 
@@ -254,8 +254,8 @@ def named_instance(name: str, access: InstanceSession) -> Instance | None:
     return None if manifest is None else Instance.of(manifest)
 
 
-def _holdings(spec: Spec, instance: Instance, access: InstanceSession) -> Holdings:
-    return access.admin().holdings(spec.identity.uid, intent=intent(spec, instance))
+def _holdings(spec: Spec, instance: Instance, access: InstanceSession) -> Snapshot:
+    return access.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
 
 
 def intent(spec: Spec, instance: Instance) -> Row:
@@ -280,7 +280,7 @@ def external_secret(spec: Spec, access: InstanceSession) -> Manifest | None:
     )
 
 
-def _managed(server: Holdings) -> bool:
+def _managed(server: Snapshot) -> bool:
     """Say whether the registry has the object, so that no late call can bring it back."""
     return server.row is not None and server.row.state != "unmanaged"
 
@@ -329,4 +329,4 @@ def secret_login(secret: Secret) -> Login | None:
 
 def _available(facts: Facts, access: InstanceSession) -> tuple[Available, ...]:
     missing = facts.spec.extensions - facts.installed
-    return tuple(access.admin().available(missing)) if missing else ()
+    return tuple(access.admin().databases.available(missing)) if missing else ()

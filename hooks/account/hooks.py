@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
+from operator import attrgetter
 
 from hooks import standing
 from hooks.account import deletion, facts, projection, status
@@ -16,7 +17,7 @@ from hooks.account.ownership import object_stranger
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.spec import Config, Identity, Spec
 from hooks.account.writes import Provision, Removal
-from hooks.clients import Credential, Services, Table
+from hooks.clients import Credential, Services
 from hooks.clients.instances import InstanceSession
 from hooks.clients.parents import live
 from hooks.core import contract, manifests
@@ -49,7 +50,7 @@ class AccountHooks(ABC):
     children = projection.KINDS
     decorates = False
     kind: Kind
-    table: Table
+    table: str
     phases: tuple[str, ...]
     gates_present: tuple[Gate[Facts, Provision], ...]
     gates_absent: tuple[Gate[Remaining, Removal], ...]
@@ -125,7 +126,9 @@ class AccountHooks(ABC):
 
     def access(self, services: Services, stack: ExitStack) -> InstanceSession:
         """Return how a call reaches the Instance."""
-        return InstanceSession(services, self._config.controller_namespace, stack, table=self.table)
+        return InstanceSession(
+            services, self._config.controller_namespace, stack, table=attrgetter(self.table)
+        )
 
     def _reconcile(
         self, spec: Spec, previous: Previous, access: InstanceSession

@@ -50,7 +50,9 @@ def _unregistered(facts: Facts) -> Verdict[Provision]:
             + facts.spec.way_out("lost", ", if that server is lost and an empty database will do,"),
             inconclusive=True,
         )
-    unused = next((row for row in server.rivals if _of_earlier(facts, row) and _unused(row)), None)
+    unused = next(
+        (row for row in server.conflicts if _of_earlier(facts, row) and _unused(row)), None
+    )
     if unused is not None:
         return Act(DiscardRow(unused.uid), PROVISIONING_FAILED, "removing an unused registry row")
     obstacle = (
@@ -234,7 +236,7 @@ def never_used(facts: Facts, credential: Credential) -> bool:
         and (owner.get("tenant-namespace"), owner.get("tenant-name"))
         == (identity.namespace, identity.name)
         and owner.get("instance-uid") == facts.the_instance.uid
-        and all(row.uid != owner["tenant-uid"] for row in facts.the_server.rivals)
+        and all(row.uid != owner["tenant-uid"] for row in facts.the_server.conflicts)
     )
 
 
@@ -249,7 +251,7 @@ def _rival_tenant(facts: Facts) -> Stuck | None:
     Whose it is is told only to people of the same namespace.
     """
     identity, dropped = facts.spec.identity, facts.the_server.database is None
-    for row in facts.the_server.rivals:
+    for row in facts.the_server.conflicts:
         what = _claimed(facts, row)
         if (row.namespace, row.name) != (identity.namespace, identity.name):
             near = row.namespace == identity.namespace
@@ -285,7 +287,7 @@ def _rival_tenant(facts: Facts) -> Stuck | None:
 def _rival_login(facts: Facts) -> Stuck | None:
     """Report another login that has the name of our role."""
     identity = facts.spec.identity
-    for row in facts.the_server.rivals:
+    for row in facts.the_server.conflicts:
         near = row.namespace == identity.namespace
         who = f"login {row.name}" if near else "another login"
         return Stuck(
@@ -301,7 +303,7 @@ def retained_elsewhere(facts: Facts) -> Row | None:
     return next(
         (
             row
-            for row in facts.the_server.rivals
+            for row in facts.the_server.conflicts
             if row.state == "unmanaged" and (row.database, row.role) == (spec.database, spec.role)
         ),
         None,

@@ -14,7 +14,7 @@ from hooks.account.deletion import DELETING, KNOWN
 from hooks.account.facts import Facts
 from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
 from hooks.account.spec import PENDING, Config
-from hooks.clients import Holdings
+from hooks.clients import Snapshot
 from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.decision import Decision, Met, Stuck, Wait
@@ -51,7 +51,7 @@ def _phase(decision: Decision[object], previous: object, phases: Sequence[str]) 
 def _names(facts: Facts, previous: Manifest, config: Config) -> Manifest:
     """Return the effective names: the row's when it is ours, those that were before, the spec's."""
     spec = facts.spec
-    row = facts.server.row if isinstance(facts.server, Holdings) else None
+    row = facts.server.row if isinstance(facts.server, Snapshot) else None
     if row is None and (previous.get("databaseOID") is not None or not spec.role):
         return {}
     database, role, secret_name, kv_path = (

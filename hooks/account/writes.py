@@ -46,7 +46,7 @@ class InsertRow:
     row: Row
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        access.admin().insert_row(self.row)
+        access.accounts().rows.insert_row(self.row)
         return replace(facts, server=replace(facts.the_server, row=self.row))
 
 
@@ -57,7 +57,7 @@ class DiscardRow:
     uid: str
 
     def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        access.admin().discard_row(self.uid)
+        access.accounts().rows.discard_row(self.uid)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ class RewriteRow:
     row: Row
 
     def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        access.admin().rewrite_row(self.row)
+        access.accounts().rows.rewrite_row(self.row)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class ReviveRow:
     uid: str
 
     def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        access.admin().mark(self.uid, state="managed", was=frozenset({"unmanaged"}))
+        access.accounts().rows.mark(self.uid, state="managed", was=frozenset({"unmanaged"}))
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +131,7 @@ class CreateRole:
     role: str
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        role = access.admin().create_role(self.uid, stored(facts))
+        role = access.accounts().roles.create_role(self.uid, stored(facts))
         row = replace(facts.the_row, state="managed", role_oid=role.oid)
         return replace(facts, server=replace(facts.the_server, row=row, role=role))
 
@@ -143,7 +143,7 @@ class AdministerRole:
     role: str
 
     def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        access.admin().administer_role(self.role)
+        access.accounts().roles.administer_role(self.role)
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +153,7 @@ class SetPassword:
     role: str
 
     def __call__(self, facts: Facts, access: InstanceSession) -> None:
-        access.admin().set_password(stored(facts))
+        access.accounts().roles.set_password(stored(facts))
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +163,9 @@ class MarkDeleting:
     uid: str
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().mark(self.uid, state="deleting", was=frozenset({"planned", "managed"}))
+        access.accounts().rows.mark(
+            self.uid, state="deleting", was=frozenset({"planned", "managed"})
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +175,7 @@ class RegainRole:
     role: str
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().administer_role(self.role)
+        access.accounts().roles.administer_role(self.role)
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,7 +185,7 @@ class ForbidLogin:
     role: str
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().forbid_login(self.role)
+        access.accounts().roles.forbid_login(self.role)
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,7 +196,7 @@ class DropRole:
     oid: int
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().drop_role(self.role, oid=self.oid)
+        access.accounts().roles.drop_role(self.role, oid=self.oid)
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,7 +216,7 @@ class DeleteRow:
     uid: str
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().delete_row(self.uid)
+        access.accounts().rows.delete_row(self.uid)
 
 
 def new_login(username: str) -> Login:

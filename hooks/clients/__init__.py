@@ -22,13 +22,13 @@ from hooks.clients.kubernetes.values import (
     Secret,
 )
 from hooks.clients.openbao.store import Credential, CredentialStore
-from hooks.clients.postgres.servers import Admin, Postgres
+from hooks.clients.postgres.admin import Admin
+from hooks.clients.postgres.servers import Postgres
 from hooks.clients.postgres.values import (
     Available,
     CertificateNames,
     Database,
     Endpoint,
-    Holdings,
     Login,
     LoginAccess,
     Presence,
@@ -37,8 +37,8 @@ from hooks.clients.postgres.values import (
     Row,
     RowState,
     ServerInfo,
+    Snapshot,
     SslMode,
-    Table,
 )
 from hooks.core.deadline import Deadline
 
@@ -55,7 +55,6 @@ __all__ = [
     "Database",
     "Druid",
     "Endpoint",
-    "Holdings",
     "Kubernetes",
     "Login",
     "LoginAccess",
@@ -69,8 +68,8 @@ __all__ = [
     "Secret",
     "ServerInfo",
     "Services",
+    "Snapshot",
     "SslMode",
-    "Table",
 ]
 
 

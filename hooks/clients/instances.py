@@ -5,14 +5,16 @@ Shared by the Instance, which proves that this works, and the Tenant, which reli
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from hooks.clients import Services
 from hooks.clients.kubernetes.api import Kubernetes
 from hooks.clients.kubernetes.values import INSTANCES
-from hooks.clients.postgres.servers import Admin
-from hooks.clients.postgres.values import Endpoint, Login, Table
+from hooks.clients.postgres.admin import Accounts, Admin
+from hooks.clients.postgres.rows import Rows
+from hooks.clients.postgres.values import Endpoint, Login
 from hooks.core import manifests
 from hooks.core.errors import Refused, Unavailable
 from hooks.core.manifests import Manifest
@@ -36,7 +38,7 @@ class InstanceSession:
     namespace: str
     stack: ExitStack
     proved: bool = True
-    table: Table = "tenant"
+    table: Callable[[Admin], Accounts[Rows]] = lambda admin: admin.tenants
     manifest: Manifest | None = field(default=None, repr=False)
     _ahead: bool = False
     _login: Login | None = field(default=None, repr=False)
@@ -71,12 +73,16 @@ class InstanceSession:
         endpoint = endpoint_of(self._read())
         if self._admin is None:
             session = self.services.postgres.administer(
-                endpoint, self.admin_login(), proved=self.proved, table=self.table
+                endpoint, self.admin_login(), proved=self.proved
             )
             self._admin, self._endpoint = self.stack.enter_context(session), endpoint
         elif self._endpoint != endpoint:
             raise Unavailable("PostgreSQL", "the Instance's endpoint changed during this call")
         return self._admin
+
+    def accounts(self) -> Accounts[Rows]:
+        """Return the rows and roles of the kind."""
+        return self.table(self.admin())
 
     def _read(self) -> Manifest:
         if self.manifest is None:

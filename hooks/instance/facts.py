@@ -57,21 +57,21 @@ def gather(spec: Spec, access: InstanceSession, period: float) -> Facts:
     facts = replace(facts, server=read_or_error(lambda: access.admin().server()))
     if not isinstance(facts.server, ServerInfo):
         return facts
-    facts = replace(facts, registry=read_or_error(lambda: access.admin().registry()))
+    facts = replace(facts, registry=read_or_error(access.admin().registry.info))
     if not isinstance(facts.registry, RegistryInfo) or not facts.registry.usable:
         return facts
     registry = facts.registry
     facts = replace(
         facts,
         inherited=read_or_error(lambda: _inherited(spec, access)),
-        hand_over=read_or_error(lambda: access.admin().hand_over(spec.uid)),
+        hand_over=read_or_error(lambda: access.admin().tenants.roles.hand_over(spec.uid)),
     )
     return replace(facts, orphans=read_or_error(lambda: _sweep(spec, registry, access, period)))
 
 
 def _inherited(spec: Spec, access: InstanceSession) -> tuple[str, ...]:
     """Look for the Tenants in this cluster: another one may have an Instance of this name too."""
-    rows = access.admin().inherited(spec.name, spec.uid)
+    rows = access.admin().tenants.rows.inherited(spec.name, spec.uid)
     if not rows:
         return ()
     here = access.services.kubernetes.list(TENANTS, fields={"spec.instanceRef": spec.name})
@@ -89,7 +89,7 @@ def _sweep(
     """
     if registry.sweep_age is not None and registry.sweep_age < period:
         return None
-    rows = access.admin().candidates(spec.uid, older_than=period)
+    rows = access.admin().tenants.rows.candidates(spec.uid, older_than=period)
     if not rows:
         return None
     alive = {manifests.uid(tenant) for tenant in access.services.kubernetes.list(TENANTS)}

@@ -12,7 +12,7 @@ class CreateRegistry:
     """Create the tables of the ownership registry."""
 
     def __call__(self, admin: Admin) -> None:
-        admin.create_registry()
+        admin.registry.create()
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +20,7 @@ class MigrateRegistry:
     """Bring the tables that an earlier release made up to date."""
 
     def __call__(self, admin: Admin) -> None:
-        admin.migrate_registry()
+        admin.registry.migrate()
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class MarkUnmanaged:
 
     def __call__(self, admin: Admin) -> None:
         for uid in self.uids:
-            admin.retain(uid)
+            admin.tenants.rows.retain(uid)
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class RecordSweep:
     """Record that all rows were looked at."""
 
     def __call__(self, admin: Admin) -> None:
-        admin.record_sweep()
+        admin.registry.record_sweep()
 
 
 Action = CreateRegistry | MigrateRegistry | MarkUnmanaged | RecordSweep

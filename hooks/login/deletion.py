@@ -10,7 +10,7 @@ from hooks.account.deletion import FAILURES, FIRST, KNOWN, LAST, Remaining, know
 from hooks.account.facts import Instance
 from hooks.account.reasons import CONFLICT, INSTANCE_NOT_READY, PROVISIONING_FAILED
 from hooks.account.writes import Removal
-from hooks.clients import Credential, Holdings, Row
+from hooks.clients import Credential, Row, Snapshot
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
 from hooks.login.writes import TakeRights
@@ -20,7 +20,7 @@ def remains_known(remaining: Remaining) -> Verdict[Removal]:
     """It is known what there is to delete, or that there is nothing."""
     server, credential = remaining.server, remaining.credential
     stored = isinstance(credential, Credential) and credential.login is not None
-    nothing = isinstance(server, Holdings) and server.row is None and server.role is None
+    nothing = isinstance(server, Snapshot) and server.row is None and server.role is None
     # A server that knows its Tenant was restored from before this login. Any other proves nothing.
     if nothing and stored and isinstance(remaining.owner, Row):
         return Met()
@@ -64,7 +64,7 @@ def rights_taken(remaining: Remaining) -> Verdict[Removal]:
     # Rights elsewhere nobody has given for us: they are told when the role is dropped.
     given = remaining.rights_in if isinstance(remaining.rights_in, frozenset) else frozenset()
     # Of a Tenant that is gone the registry may have the OID from before a restore.
-    database = remaining.server.database if isinstance(remaining.server, Holdings) else None
+    database = remaining.server.database if isinstance(remaining.server, Snapshot) else None
     there = database is not None and database.oid in given
     if owner is None or isinstance(owner, EffectError) or not there:
         return Met()

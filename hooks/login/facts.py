@@ -8,7 +8,7 @@ from hooks.account import deletion
 from hooks.account.deletion import Remaining
 from hooks.account.facts import Facts, Previous, look, named_instance, reachable
 from hooks.account.spec import Identity, Spec
-from hooks.clients import TENANTS, Credential, Holdings, Row
+from hooks.clients import TENANTS, Credential, Row, Snapshot
 from hooks.clients.instances import InstanceSession
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
@@ -27,7 +27,7 @@ def gather(spec: Spec, previous: Previous, access: InstanceSession) -> Facts:
     facts = replace(facts, spec=replace(spec, instance=name), instance=instance)
     if not reachable(instance):
         return facts
-    owner = read_or_error(lambda: access.admin().tenant_row(uid=manifests.uid(tenant)))
+    owner = read_or_error(lambda: access.admin().tenants.rows.row(manifests.uid(tenant)))
     facts = replace(facts, owner=owner)
     if not isinstance(owner, Row):
         return facts
@@ -44,14 +44,14 @@ def gather_remaining(before: Remaining, access: InstanceSession) -> Remaining:
     remaining = deletion.gather(before, access)
     row, role = remaining.row, remaining.role
     if row is None and tenant is not None:
-        owner = read_or_error(lambda: access.admin().tenant_row(uid=manifests.uid(tenant)))
+        owner = read_or_error(lambda: access.admin().tenants.rows.row(manifests.uid(tenant)))
         return _without_row(replace(remaining, owner=owner), access)
     if row is None or role is None:
         return remaining
     return replace(
         remaining,
-        owner=read_or_error(lambda: access.admin().tenant_row(database=row.database)),
-        rights_in=read_or_error(lambda: access.admin().rights_in(role.oid)),
+        owner=read_or_error(lambda: access.admin().tenants.rows.of_database(row.database)),
+        rights_in=read_or_error(lambda: access.admin().logins.roles.rights_in(role.oid)),
     )
 
 
@@ -59,9 +59,9 @@ def _without_row(remaining: Remaining, access: InstanceSession) -> Remaining:
     """Look whether there is a role for the credential of a login that the registry has not."""
     server, credential = remaining.server, remaining.credential
     login = credential.login if isinstance(credential, Credential) else None
-    if login is None or not isinstance(server, Holdings):
+    if login is None or not isinstance(server, Snapshot):
         return remaining
-    role = read_or_error(lambda: access.admin().role(login.username))
+    role = read_or_error(lambda: access.admin().logins.roles.role(login.username))
     if isinstance(role, EffectError):
         return replace(remaining, server=role)
     return replace(remaining, server=replace(server, role=role))

@@ -79,7 +79,7 @@ def earlier_removed(facts: Facts) -> Verdict[Provision]:
     """Nothing is left of an earlier login of this name, whose deletion was cut short."""
     identity, owner = facts.spec.identity, facts.owner
     assert isinstance(owner, Row)  # noqa: S101  behind the gate tenant_ready
-    for row in facts.the_server.rivals:
+    for row in facts.the_server.conflicts:
         if (row.database, row.namespace, row.name) == (
             owner.database,
             identity.namespace,
@@ -97,7 +97,7 @@ def earlier_removed(facts: Facts) -> Verdict[Provision]:
 def recorded(facts: Facts) -> Verdict[Provision]:
     """The registry row is ours, and says what the spec says."""
     server, credential = facts.the_server, facts.credential
-    if server.row is not None or server.role is not None or server.rivals:
+    if server.row is not None or server.role is not None or server.conflicts:
         return registered(facts)
     if isinstance(credential, EffectError):
         return Wait.on(credential, reason=DEPENDENCY_UNAVAILABLE)

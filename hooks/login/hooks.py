@@ -27,7 +27,7 @@ class LoginHooks(AccountHooks):
 
     resource = "login"
     kind = KIND
-    table = "login"
+    table = "logins"
     phases = PHASES
     gates_present = PRESENT
     gates_absent = ABSENT

@@ -33,13 +33,13 @@ class GiveRights:
         admin, row = access.admin(), self.row
         with _as_owner(self.owner, row.role, access) as owner:
             if row.access is not None:
-                admin.record_access(row.uid, None, database=None)
+                admin.logins.rows.record_access(row.uid, None, database=None)
             if not row.opened:
                 owner.require_closed_schemas()
             owner.give(self.access)
-        admin.record_access(row.uid, self.access, database=self.owner.database_oid)
+        admin.logins.rows.record_access(row.uid, self.access, database=self.owner.database_oid)
         if not row.opened:
-            admin.open(row.uid, row.role)
+            admin.logins.roles.open(row.uid, row.role)
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,16 +68,16 @@ class RemoveEarlier:
     def __call__(self, _facts: Facts, access: InstanceSession) -> None:
         admin, credentials, row = access.admin(), access.services.credentials, self.row
         if row.state != "deleting":
-            admin.mark(row.uid, state="deleting", was=frozenset({"planned", "managed"}))
-        role = admin.role(row.role)
+            admin.logins.rows.mark(row.uid, state="deleting", was=frozenset({"planned", "managed"}))
+        role = admin.logins.roles.role(row.role)
         if role is not None and role.oid == row.role_oid:
-            admin.forbid_login(row.role)
+            admin.logins.roles.forbid_login(row.role)
             TakeRights(row.role, self.owner)(access)
-            admin.drop_role(row.role, oid=role.oid)
+            admin.logins.roles.drop_role(row.role, oid=role.oid)
         credential = credentials.read(row.kv_path)
         if credential is not None and credential.owner.get("tenant-uid") == row.uid:
             credentials.destroy(row.kv_path)
-        admin.delete_row(row.uid)
+        admin.logins.rows.delete_row(row.uid)
 
 
 @contextmanager
@@ -102,7 +102,8 @@ def _as_owner(
             + (instead or f"see PostgreSQLTenant {row.name}"),
         )
     admin = access.admin()
-    admin.administer_role(login)
+    admin.logins.roles.administer_role(login)
+    admin.logins.roles.grant_to_owner(login)
     endpoint = replace(endpoint_of(access.manifest or {}), database=row.database)
     owner = Login(stored.username, stored.password, row.uid.encode())
     with ExitStack() as stack:
@@ -114,7 +115,7 @@ def _as_owner(
         except OutOfTime:
             raise
         except EffectError as error:
-            raise _owner_shut_out(error, row, admin.role(row.role), instead) from error
+            raise _owner_shut_out(error, row, admin.logins.roles.role(row.role), instead) from error
         yield session
 
 

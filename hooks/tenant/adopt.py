@@ -16,7 +16,7 @@ from hooks.account import facts, writes
 from hooks.account.facts import Facts, Instance, Previous, intent
 from hooks.account.ownership import retained_elsewhere
 from hooks.account.spec import Config, Spec
-from hooks.clients import INSTANCES, LOGINS, TENANTS, Credential, Holdings, Row, Services
+from hooks.clients import INSTANCES, LOGINS, TENANTS, Credential, Row, Services, Snapshot
 from hooks.clients.instances import InstanceSession
 from hooks.core import manifests
 from hooks.core.decision import Stuck
@@ -71,7 +71,7 @@ def plan(seen: Facts, living: frozenset[str]) -> Plan:
     for read in (instance, server, seen.credential):
         if isinstance(read, EffectError):
             return Plan((str(read),))
-    if not isinstance(instance, Instance) or not isinstance(server, Holdings) or instance.deleting:
+    if not isinstance(instance, Instance) or not isinstance(server, Snapshot) or instance.deleting:
         return Plan((f"PostgreSQLInstance {seen.spec.instance} is not Ready: see its status",))
     before = server.row or _earlier(seen.spec, server) or retained_elsewhere(seen)
     row, steps = _row(seen, instance, server, before)
@@ -82,14 +82,14 @@ def plan(seen: Facts, living: frozenset[str]) -> Plan:
     return Plan(problems) if problems else Plan((), steps, row, before)
 
 
-def _earlier(spec: Spec, server: Holdings) -> Row | None:
+def _earlier(spec: Spec, server: Snapshot) -> Row | None:
     """Return the row of an earlier Tenant of this name, which is gone for certain."""
     name = spec.identity.namespace, spec.identity.name
-    return next((row for row in server.rivals if (row.namespace, row.name) == name), None)
+    return next((row for row in server.conflicts if (row.namespace, row.name) == name), None)
 
 
 def _row(
-    seen: Facts, instance: Instance, server: Holdings, before: Row | None
+    seen: Facts, instance: Instance, server: Snapshot, before: Row | None
 ) -> tuple[Row, tuple[Step, ...]]:
     wanted, role, database = intent(seen.spec, instance), server.role, server.database
     recorded = before or wanted
@@ -124,7 +124,7 @@ def _row(
     return row, tuple(steps)
 
 
-def _left_behind(server: Holdings) -> str:
+def _left_behind(server: Snapshot) -> str:
     """Say what the Tenant had until somebody gave its name to something else."""
     return "".join(
         f"; the {kind} that it had stays as it is, under the name {now!r}"
@@ -160,12 +160,12 @@ def _password(seen: Facts, row: Row) -> str | None:
 
 
 def _problems(
-    seen: Facts, server: Holdings, before: Row | None, living: frozenset[str]
+    seen: Facts, server: Snapshot, before: Row | None, living: frozenset[str]
 ) -> Iterator[str]:
     if before is not None:
         yield from _changed(seen, before, living)
     ours = {seen.spec.identity.uid, before.uid if before else ""}
-    others = [row for row in server.rivals if row.uid not in ours]
+    others = [row for row in server.conflicts if row.uid not in ours]
     if others:  # then role and database are not this Tenant's to repair
         for row in others:
             yield (
@@ -197,7 +197,7 @@ def _changed(seen: Facts, before: Row, living: frozenset[str]) -> Iterator[str]:
         yield "the PostgreSQLInstance that the registry names is still there"
 
 
-def _renamed(spec: Spec, server: Holdings) -> list[str]:
+def _renamed(spec: Spec, server: Snapshot) -> list[str]:
     """Name what has another name, while nothing else has its own."""
     return [
         f"the recorded {kind} is still there, as {now!r}: run"
@@ -210,7 +210,7 @@ def _renamed(spec: Spec, server: Holdings) -> list[str]:
     ]
 
 
-def _catalog_problems(spec: Spec, server: Holdings, before: Row | None) -> Iterator[str]:
+def _catalog_problems(spec: Spec, server: Snapshot, before: Row | None) -> Iterator[str]:
     role, database = server.role, server.database
     if role is None or database is None:
         if role is not None and before is not None and role.oid == before.role_oid:
@@ -264,7 +264,7 @@ def _with_logins(decided: Plan, place: tuple[str, str], access: InstanceSession)
         place: the database, and the namespace whose logins are meant.
         access: to the server.
     """
-    roles = () if decided.problems else access.admin().restored_logins(*place)
+    roles = () if decided.problems else access.admin().logins.rows.restored_logins(*place)
     if not roles:
         return decided
     says = (
@@ -287,7 +287,7 @@ def _logins_alone(
                 access.instance(str(status.get("instance")))
                 decided = _with_logins(Plan(()), (str(status["database"]), namespace), access)
                 if decided.logins and "restored" in accepted:
-                    access.admin().adopt_logins(decided.logins)
+                    access.admin().logins.rows.adopt_logins(decided.logins)
                 return decided
     raise Misconfigured("Kubernetes", f"PostgreSQLTenant {namespace}/{tenant} is not there")
 
@@ -320,8 +320,8 @@ def _write(decided: Plan, seen: Facts, access: InstanceSession) -> None:
     role = seen.the_server.role
     if decided.takes("lost") and role is not None:
         # Who is a member of it could enter the new database while it is prepared.
-        access.admin().drop_role(row.role, oid=role.oid)
+        access.admin().tenants.roles.drop_role(row.role, oid=role.oid)
     if decided.logins:
-        access.admin().adopt_logins(decided.logins)
-    access.admin().forbid_logins_elsewhere(row.database, row.namespace)
-    access.admin().adopt(row, former=former.uid if former else "")
+        access.admin().logins.rows.adopt_logins(decided.logins)
+    access.admin().logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
+    access.admin().tenants.rows.adopt(row, former=former.uid if former else "")

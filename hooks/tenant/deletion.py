@@ -5,7 +5,7 @@ from __future__ import annotations
 from hooks.account.deletion import FAILURES, FIRST, LAST, Remaining, ours_by_oid
 from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
 from hooks.account.writes import Removal
-from hooks.clients import Holdings
+from hooks.clients import Snapshot
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, decide
 from hooks.tenant.writes import DropDatabase
 
@@ -13,7 +13,7 @@ from hooks.tenant.writes import DropDatabase
 def database_gone(remaining: Remaining) -> Verdict[Removal]:
     """The database is dropped; one that was created but not yet recorded, too."""
     row = remaining.row
-    database = remaining.server.database if isinstance(remaining.server, Holdings) else None
+    database = remaining.server.database if isinstance(remaining.server, Snapshot) else None
     if row is None or database is None:
         return Met()
     if row.database_oid is None and database.owner_oid != row.role_oid:

@@ -25,7 +25,7 @@ class TenantHooks(AccountHooks):
 
     resource = "tenant"
     kind = KIND
-    table = "tenant"
+    table = "tenants"
     phases = PHASES
     gates_present = PRESENT
     gates_absent = ABSENT
@@ -85,7 +85,7 @@ class TenantHooks(AccountHooks):
         try:
             access.instance(before.instance_name)
             locked = access.admin().try_lock(before.identity.uid)
-            row = access.admin().row(before.identity.uid)
+            row = access.admin().tenants.rows.row(before.identity.uid)
             if row is not None and row.state == "deleting":
                 return False
             if row is None or row.state == "unmanaged" or not locked:

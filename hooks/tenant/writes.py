@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from hooks.account.facts import Facts
 from hooks.account.writes import stored
-from hooks.clients import Available, Holdings, Row
+from hooks.clients import Available, Row, Snapshot
 from hooks.clients.instances import InstanceSession
 
 
@@ -18,7 +18,7 @@ class CreateDatabase:
     owner: str
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        database = access.admin().create_database(self.database, owner=self.owner)
+        database = access.admin().databases.create_database(self.database, owner=self.owner)
         return replace(facts, server=replace(facts.the_server, database=database))
 
 
@@ -30,7 +30,7 @@ class SecureDatabase:
     database: str
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        access.admin().secure_database(self.uid, self.database)
+        access.admin().databases.secure_database(self.uid, self.database)
         return replace(facts, server=_secured(facts.the_server, facts.the_row))
 
 
@@ -55,7 +55,7 @@ class OpenDatabase:
         if not (by_owner and postgres.is_fit(endpoint)):
             postgres.prepare(endpoint, access.admin_login(), self.extensions, owner=self.role)
             names = frozenset(each.name for each in self.extensions)
-        access.admin().open(self.uid, self.role, extensions=names)
+        access.admin().tenants.roles.open(self.uid, self.role, extensions=names)
         server, before = facts.the_server, facts.the_row
         row = replace(before, opened=True, extensions=before.extensions | names)
         role = server.role and replace(server.role, can_login=True)
@@ -70,7 +70,7 @@ class RecordOpened:
     role: str
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        access.admin().open(self.uid, self.role)
+        access.admin().tenants.roles.open(self.uid, self.role)
         row = replace(facts.the_row, opened=True)
         return replace(facts, server=replace(facts.the_server, row=row))
 
@@ -98,7 +98,7 @@ class RecordExtensions:
     extensions: frozenset[str]
 
     def __call__(self, facts: Facts, access: InstanceSession) -> Facts:
-        access.admin().record_extensions(self.uid, self.extensions)
+        access.admin().tenants.rows.record_extensions(self.uid, self.extensions)
         row = replace(facts.the_row, extensions=self.extensions)
         return replace(facts, server=replace(facts.the_server, row=row))
 
@@ -110,7 +110,7 @@ class MarkUnmanaged:
     uid: str
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().retain(self.uid)
+        access.admin().tenants.rows.retain(self.uid)
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,10 +121,10 @@ class DropDatabase:
     oid: int
 
     def __call__(self, access: InstanceSession) -> None:
-        access.admin().drop_database(self.database, oid=self.oid)
+        access.admin().databases.drop_database(self.database, oid=self.oid)
 
 
-def _secured(server: Holdings, row: Row) -> Holdings:
+def _secured(server: Snapshot, row: Row) -> Snapshot:
     database = server.database
     if database is None:
         return server

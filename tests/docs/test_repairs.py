@@ -97,32 +97,32 @@ def test_what_was_retained_is_removed(
     server: PostgresServer, admin: Admin, state: RowState
 ) -> None:
     provision(server)
-    admin.insert_row(replace(RETAINED, state=state))
+    admin.tenants.rows.insert_row(replace(RETAINED, state=state))
     _rename, remove = sql_blocks("Retained data without a Tenant")
     said = ["SELECT 1", "SELECT 0", "DROP DATABASE", "DROP ROLE", "DELETE 1"]
     assert run(server, remove) == said
-    assert (admin.row(OLD), names(server)) == (None, set())
+    assert (admin.tenants.rows.row(OLD), names(server)) == (None, set())
 
 
 def test_the_row_of_a_database_that_is_managed_stays(server: PostgresServer, admin: Admin) -> None:
     managed = replace(RETAINED, state="managed")
-    admin.insert_row(managed)
+    admin.tenants.rows.insert_row(managed)
     for block in sql_blocks("Retained data without a Tenant"):
         *_, delete = filter(str.strip, block.split(";"))
         assert run(server, delete) == ["DELETE 0"]
-    assert admin.row(OLD) == managed
+    assert admin.tenants.rows.row(OLD) == managed
 
 
 def test_what_was_retained_is_kept_under_other_names(server: PostgresServer, admin: Admin) -> None:
     provision(server)
-    admin.insert_row(RETAINED)
+    admin.tenants.rows.insert_row(RETAINED)
     rename, _remove = sql_blocks("Retained data without a Tenant")
     assert run(server, rename) == ["ALTER DATABASE", "ALTER ROLE", "DELETE 1"]
-    assert (admin.row(OLD), names(server)) == (None, {"orders_2025"})
+    assert (admin.tenants.rows.row(OLD), names(server)) == (None, {"orders_2025"})
 
 
 def test_the_registry_can_be_looked_at(server: PostgresServer, admin: Admin) -> None:
-    admin.insert_row(RETAINED)
+    admin.tenants.rows.insert_row(RETAINED)
     (look,) = (block for block in sql_blocks("Repairs by hand") if block.startswith("SELECT n"))
     assert run(server, look) == ["SELECT 1"]
 

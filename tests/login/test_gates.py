@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from hooks.account.facts import Facts, Previous
 from hooks.account.spec import Spec
-from hooks.clients import Holdings, Row
+from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
 from hooks.login.gates import PRESENT, evaluate
@@ -47,7 +47,7 @@ MADE = Facts(
     previous=Previous("Ready", None, {}),
     now=NOW.timestamp(),
     instance=SEEN_INSTANCE,
-    server=Holdings(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin"),
+    server=Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin"),
     credential=STORED,
     owner=ROW,
 )
@@ -132,7 +132,7 @@ def test_rights_that_are_not_as_wanted_are_given(row: Row, wanted: str) -> None:
 
 
 def test_what_an_earlier_login_left_is_removed_only_for_one_that_is_there() -> None:
-    server = replace(MADE.the_server, row=None, rivals=(EARLIER,))
+    server = replace(MADE.the_server, row=None, conflicts=(EARLIER,))
     assert evaluate(seen(server=server, live=True)).action == RemoveEarlier(EARLIER, ROW)
     assert not isinstance(evaluate(seen(server=server, live=False)).verdict, Act)
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, cast
 
-from hooks.clients import Admin, CredentialStore, Druid, Endpoint, Login, Postgres, Services, Table
+from hooks.clients import Admin, CredentialStore, Druid, Endpoint, Login, Postgres, Services
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Router
 from hooks.clients.postgres.rights import Owner
@@ -24,13 +24,13 @@ READS = frozenset(
     {
         "try_lock",
         "server",
-        "registry",
+        "info",
         "row",
-        "tenant_row",
+        "of_database",
         "rights_in",
         "restored_logins",
         "require_closed_schemas",
-        "holdings",
+        "snapshot",
         "candidates",
         "role",
         "database",
@@ -122,6 +122,8 @@ class _Proxy:
 
     def __getattr__(self, name: str) -> Any:
         method = getattr(self._target, name)
+        if not callable(method):  # a member of Admin
+            return _Proxy(method, self._fuse)
         if name in READS:
             return method
         return lambda *args, **kwargs: self._fuse.blow(name, lambda: method(*args, **kwargs))
@@ -135,10 +137,9 @@ class _Postgres(_Proxy):
         login: Login,
         *,
         proved: bool = False,
-        table: Table = "tenant",
     ) -> Iterator[Admin]:
         target = cast("Postgres", self._target)
-        with target.administer(endpoint, login, proved=proved, table=table) as admin:
+        with target.administer(endpoint, login, proved=proved) as admin:
             yield cast("Admin", _Proxy(admin, self._fuse))
 
     @contextmanager

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from hooks.account.facts import Facts
-from hooks.clients import Holdings
+from hooks.clients import Snapshot
 from hooks.tenant.adopt import WORDS, Plan, Word, adopt, plan
 from tests.builders import CREDENTIAL, DATABASE, FRESH, OWNER, READY, ROLE, ROW, SEEN_INSTANCE
 from tests.tables import rows
@@ -27,8 +27,8 @@ LOST = replace(CREDENTIAL, login=None, lost=True)
 
 def seen(row: object = ROW, **changes: Any) -> Facts:
     server = {"row": row, "rivals": (), "role": ROLE, "database": DATABASE}
-    server |= {key: changes.pop(key) for key in list(changes) if hasattr(Holdings, key)}
-    return replace(READY, server=Holdings(admin_role="admin", **server), **changes)  # type: ignore[arg-type]  # mypy does not know the keys
+    server |= {key: changes.pop(key) for key in list(changes) if hasattr(Snapshot, key)}
+    return replace(READY, server=Snapshot(admin_role="admin", **server), **changes)  # type: ignore[arg-type]  # mypy does not know the keys
 
 
 def words(facts: Facts) -> list[Word]:
@@ -42,7 +42,7 @@ def words(facts: Facts) -> list[Word]:
     {
         "as-recorded": (seen(), []),
         "nothing-yet": (FRESH, []),
-        "retained": (seen(None, rivals=(RETAINED,), credential=OF_BEFORE), ["retained"]),
+        "retained": (seen(None, conflicts=(RETAINED,), credential=OF_BEFORE), ["retained"]),
         "restored": (
             seen(role=replace(ROLE, oid=7), database=replace(DATABASE, oid=8, owner_oid=7)),
             ["restored"],
@@ -57,9 +57,12 @@ def words(facts: Facts) -> list[Word]:
         "credential-destroyed": (seen(credential=LOST), ["credential"]),
         "dropped": (seen(role=None, database=None), ["lost"]),
         "dropped-by-its-owner": (seen(database=None), ["lost"]),
-        "dropped-after-it-was-retained": (seen(None, rivals=(RETAINED,), database=None), ["lost"]),
+        "dropped-after-it-was-retained": (
+            seen(None, conflicts=(RETAINED,), database=None),
+            ["lost"],
+        ),
         "retained-in-another-namespace": (
-            seen(None, rivals=(replace(RETAINED, namespace="team-b"),), credential=None),
+            seen(None, conflicts=(replace(RETAINED, namespace="team-b"),), credential=None),
             ["moved"],
         ),
         "marks-of-another-instance": (
@@ -70,7 +73,7 @@ def words(facts: Facts) -> list[Word]:
         "all-at-once": (
             seen(
                 None,
-                rivals=(replace(RETAINED, instance_uid="instance-0"),),
+                conflicts=(replace(RETAINED, instance_uid="instance-0"),),
                 role=replace(ROLE, oid=7),
                 database=replace(DATABASE, oid=8, owner_oid=7),
                 credential=None,
@@ -101,7 +104,7 @@ def test_each_step_has_a_word(facts: Facts, expected: list[Word]) -> None:
             "a credential of somebody else",
         ),
         "foreign-database": (
-            seen(None, rivals=(replace(ROW, uid="x", name="other"),), credential=None),
+            seen(None, conflicts=(replace(ROW, uid="x", name="other"),), credential=None),
             "registered for another Tenant",
         ),
         "the-old-instance-lives": (
@@ -121,7 +124,7 @@ def test_what_can_be_checked_is_no_matter_of_acceptance(facts: Facts, problem: s
 
 
 def test_what_is_of_another_tenant_is_not_to_be_repaired():
-    taken = seen(None, rivals=(replace(ROW, uid="x", name="other"),), role=None, credential=None)
+    taken = seen(None, conflicts=(replace(ROW, uid="x", name="other"),), role=None, credential=None)
     assert plan(taken, frozenset({"instance-1"})).problems == (
         "database 'orders' or its role is registered for another Tenant: choose another name",
     )

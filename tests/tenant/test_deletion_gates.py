@@ -8,7 +8,7 @@ from typing import Any
 from hooks.account import writes as common
 from hooks.account.deletion import HOLDS_CHILDREN, Remaining
 from hooks.account.spec import Identity
-from hooks.clients import Holdings
+from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
 from hooks.tenant import writes as actions
 from hooks.tenant.deletion import ABSENT, evaluate_removal
@@ -35,7 +35,7 @@ EVERYTHING = Remaining(
     adopt="hooks adopt team-a/orders --apply",
     credential=CREDENTIAL,
     instance=SEEN_INSTANCE,
-    server=Holdings(DELETING, role=ROLE, database=DATABASE),
+    server=Snapshot(DELETING, role=ROLE, database=DATABASE),
     external_secret=None,
 )
 """Deletion is recorded, the ExternalSecret is gone, all else is still there."""
@@ -49,7 +49,7 @@ def left(**changes: Any) -> Remaining:
 
 def held(**changes: Any) -> Remaining:
     server = EVERYTHING.server
-    assert isinstance(server, Holdings)
+    assert isinstance(server, Snapshot)
     return replace(EVERYTHING, server=replace(server, **changes))
 
 
@@ -79,7 +79,7 @@ NOLOGIN = replace(ROLE, can_login=False)
 @rows(
     ("seen", "expected"),
     {
-        "first-call": (left(recorded=False, server=Holdings(ROW)), "Reconciling"),
+        "first-call": (left(recorded=False, server=Snapshot(ROW)), "Reconciling"),
         "recorded-in-status-only": (held(row=ROW), common.MarkDeleting("tenant-1")),
         "es-there": (left(external_secret=external_secret()), "Reconciling"),
         "es-gone": (EVERYTHING, common.ForbidLogin("orders")),
@@ -87,10 +87,10 @@ NOLOGIN = replace(ROLE, can_login=False)
         "database-gone": (held(role=NOLOGIN, database=None), common.DropRole("orders", 20000)),
         "role-gone": (held(role=None, database=None), common.DestroyCredential(ROW.kv_path)),
         "credential-gone": (
-            left(server=Holdings(DELETING), credential=None),
+            left(server=Snapshot(DELETING), credential=None),
             common.DeleteRow("tenant-1"),
         ),
-        "row-gone": (left(server=Holdings(None), credential=None), "Ready"),
+        "row-gone": (left(server=Snapshot(None), credential=None), "Ready"),
     },
 )
 def test_each_step_follows_the_one_before(seen: Remaining, expected: object) -> None:
@@ -127,9 +127,9 @@ def test_each_step_follows_the_one_before(seen: Remaining, expected: object) -> 
             "RemainsKnown",
             "InstanceNotReady",
         ),
-        "kv-without-row": (left(server=Holdings(None)), "RemainsKnown", "Conflict"),
+        "kv-without-row": (left(server=Snapshot(None)), "RemainsKnown", "Conflict"),
         "no-row-and-kv-down": (
-            left(server=Holdings(None), credential=DOWN),
+            left(server=Snapshot(None), credential=DOWN),
             "RemainsKnown",
             "DependencyUnavailable",
         ),
@@ -185,8 +185,8 @@ NEVER_MADE = left(recorded=False, provisioned=False, pending=True, server=None, 
         "no-instance": left(provisioned=False, instance=None, server=None, credential=None),
         "no-instance-and-kv-down": replace(NEVER_MADE, instance=None, credential=DOWN),
         "server-never-reached": replace(NEVER_MADE, server=DOWN),
-        "nothing-recorded": left(server=Holdings(None), credential=None),
-        "the-loser-of-two": left(server=Holdings(None), credential=FOREIGN),
+        "nothing-recorded": left(server=Snapshot(None), credential=None),
+        "the-loser-of-two": left(server=Snapshot(None), credential=FOREIGN),
         "retain-was-observed-first": held(row=replace(ROW, state="unmanaged")),
     },
 )

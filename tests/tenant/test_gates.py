@@ -9,7 +9,7 @@ import pytest
 
 from hooks.account import writes as common
 from hooks.account.facts import ALLOWED_NAMESPACES, Facts, Instance, Previous, intent
-from hooks.clients import Available, Credential, Holdings, Login, Presence, Row
+from hooks.clients import Available, Credential, Login, Presence, Row, Snapshot
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks.tenant import writes as actions
@@ -38,7 +38,7 @@ KV_DOWN = Unavailable("OpenBao", "sealed")
 API_DOWN = Unavailable("Kubernetes", "timed out")
 
 
-def server(**changes: Any) -> Holdings:
+def server(**changes: Any) -> Snapshot:
     return replace(SEEN_SERVER, **changes)
 
 
@@ -197,12 +197,12 @@ def test_a_fresh_tenant_is_registered_first() -> None:
         ),
         "credential-without-row": ({"credential": CREDENTIAL}, "Conflict"),
         "registered-for-another": (
-            {"server": Holdings(None, (row(uid="other"),), None, None, "database_admin")},
+            {"server": Snapshot(None, (row(uid="other"),), None, None, "database_admin")},
             "Conflict",
         ),
         "secret-name-registered-for-another": (
             {
-                "server": Holdings(
+                "server": Snapshot(
                     None,
                     (row(uid="other", database="theirs", role="theirs"),),
                     None,
@@ -212,9 +212,9 @@ def test_a_fresh_tenant_is_registered_first() -> None:
             },
             "Conflict",
         ),
-        "foreign-role": ({"server": Holdings(None, (), ROLE, None, "database_admin")}, "Conflict"),
+        "foreign-role": ({"server": Snapshot(None, (), ROLE, None, "database_admin")}, "Conflict"),
         "foreign-database": (
-            {"server": Holdings(None, (), None, DATABASE, "database_admin")},
+            {"server": Snapshot(None, (), None, DATABASE, "database_admin")},
             "Conflict",
         ),
         "api-down": ({"external_secret": API_DOWN}, "DependencyUnavailable"),
@@ -259,7 +259,7 @@ def test_names_may_change_while_nothing_was_made() -> None:
     seen = facts(
         FRESH,
         spec=spec(database="other"),
-        server=Holdings(PLANNED, (), None, None, "database_admin"),
+        server=Snapshot(PLANNED, (), None, None, "database_admin"),
     )
     assert outcome(evaluate(seen))[2] == common.RewriteRow(replace(INTENT, database="other"))
 
@@ -300,7 +300,7 @@ def test_a_password_is_made_only_while_no_role_has_one(
     own: Row, credential: object, expected: object
 ) -> None:
     seen = facts(
-        FRESH, server=Holdings(own, (), None, None, "database_admin"), credential=credential
+        FRESH, server=Snapshot(own, (), None, None, "database_admin"), credential=credential
     )
     assert outcome(evaluate(seen)) == ("CredentialStored", "Planned", expected)
 

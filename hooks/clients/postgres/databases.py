@@ -2,35 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import asdict
-from functools import cache
 
 import psycopg
 from psycopg import sql
 
-from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.errors import DROPS, SYSTEM, Meaning, translating
-from hooks.clients.postgres.registry import RIVALS, ROWS, composed, made
-from hooks.clients.postgres.roles import V16, Roles, role_query
-from hooks.clients.postgres.values import Available, Database, Holdings, Role, Row, Table
+from hooks.clients.postgres.errors import DROPS, SYSTEM, translating
+from hooks.clients.postgres.table import Table
+from hooks.clients.postgres.values import Available, Database
 from hooks.core import ways_out
-from hooks.core.errors import Blocked, Denied, Taken, Unavailable
+from hooks.core.errors import Blocked, Denied, Taken
 
 # The server says so and succeeds, having done nothing.
 _NO_EFFECT = {"01006", "01007"}
 
 
-_BEHIND: Mapping[str, Meaning] = {
-    "42P01": (Unavailable, "its PostgreSQLInstance has yet to bring the registry up to date")
-}
-
-_NAMES = ("database", "role", "namespace", "name", "secret_name")
-
 # A role that we made is no keeper, whatever its name is. The comment tells that of a login, whose
 # table an earlier version of the registry does not have.
-_DATABASES = """
+DATABASES = """
     SELECT d.oid::int8, d.datdba::int8 AS owner_oid, d.datallowconn AS allows_connections,
         d.datconnlimit AS connection_limit, d.datistemplate AS is_template,
         ARRAY(SELECT a.privilege_type
@@ -43,39 +32,6 @@ _DATABASES = """
             AND shobj_description(r.oid, 'pg_authid') IS DISTINCT FROM 'made by database-hooks'
         ) AS keepers_missing
     FROM pg_database d WHERE
-"""
-
-_HOLDINGS = """
-    WITH own AS ({rows} uid = %(uid)s),
-        names AS (SELECT coalesce((SELECT role FROM own), %(role)s) AS role,
-            coalesce((SELECT database FROM own), %(database)s) AS database)
-    SELECT (SELECT to_json(own) FROM own),
-        (SELECT coalesce(json_agg(t ORDER BY t.uid), '[]') FROM ({rows} {rivals}) t),
-        (SELECT to_json(t) FROM ({roles} r.rolname = names.role) t),
-        (SELECT to_json(t) FROM ({databases} d.datname = names.database) t),
-        session_user::text,
-        EXISTS (SELECT FROM own JOIN pg_roles r ON r.oid = own.role_oid AND r.rolname <> own.role)
-        OR EXISTS (SELECT FROM own
-            JOIN pg_database d ON d.oid = own.database_oid AND d.datname <> own.database)
-    FROM names
-"""
-
-# A restore from a dump gives new OIDs, and a recorded one may be that of something else by then. So
-# a renamed role is one that we made, or that owns the recorded database; a renamed database still
-# belongs to the recorded role; and the registry knows neither by its new name.
-_RENAMED = """
-    SELECT
-        (SELECT r.rolname::text FROM pg_roles r
-            WHERE r.oid = own.role_oid AND r.rolname <> own.role_name
-                AND NOT EXISTS (SELECT FROM {registered} t WHERE t.role_name = r.rolname)
-                AND (shobj_description(r.oid, 'pg_authid') = 'made by database-hooks'
-                    OR EXISTS (SELECT FROM pg_database d
-                        WHERE d.oid = own.database_oid AND d.datdba = r.oid))),
-        (SELECT d.datname::text FROM pg_database d
-            WHERE d.oid = own.database_oid AND d.datname <> own.database_name
-                AND d.datdba = own.role_oid
-                AND NOT EXISTS (SELECT FROM {schema}.tenant t WHERE t.database_name = d.datname))
-    FROM {table} own WHERE own.uid = %s
 """
 
 # Whoever is connected to a database, but for the server's own processes, which have no user and are
@@ -103,67 +59,20 @@ _IN_USE = """
 """
 
 
-@cache
-def _holdings_query(schema: str, table: Table, *, since16: bool) -> bytes:
-    return composed(
-        _HOLDINGS,
-        schema,
-        table,
-        rows=composed(ROWS, schema, table),
-        rivals=sql.SQL(RIVALS[table]),
-        roles=role_query(schema, since16=since16),
-        databases=composed(_DATABASES, schema),
-    ).as_bytes(None)
-
-
-class Databases(Roles):
+class Databases:
     """The server's databases, and their OIDs in the registry."""
 
-    def __init__(
-        self,
-        connection: Connection,
-        schema: str,
-        keepers: frozenset[str],
-        table: Table = "tenant",
-    ) -> None:
-        super().__init__(connection, schema, table)
-        self._keeper_names = sorted(keepers)
+    def __init__(self, table: Table, keepers: list[str]) -> None:
+        self._table = table
+        self._connection = table.connection
+        self._keeper_names = keepers
 
     @translating("cannot read the database")
     def database(self, name: str) -> Database | None:
         """Read a database."""
         values = {"name": name, "keepers": self._keeper_names}
-        query = composed(_DATABASES + "d.datname = %(name)s", self._schema)
-        return next(iter(self._found(Database, query, values)), None)
-
-    @translating("cannot read what the server holds of the tenant", _BEHIND)
-    def holdings(self, uid: str, *, intent: Row | None = None) -> Holdings:
-        """Read everything under a Tenant's names in one statement, so that it is of one moment.
-
-        Args:
-            uid: the Tenant's.
-            intent: the names that it asks for; they count for rivals, and while it has no row.
-        """
-        wanted = asdict(intent) if intent else dict.fromkeys(_NAMES)
-        query = _holdings_query(self._schema, self._table, since16=self._since(V16))
-        values = wanted | {"uid": uid, "keepers": self._keeper_names}
-        found = self._connection.prepared(query, values)[0]
-        row, rivals, role, database, admin_role, other_name = found
-        renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)
-        return Holdings(
-            row=row and made(Row, row),
-            rivals=tuple(made(Row, each) for each in rivals),
-            role=role and made(Role, role),
-            database=database and made(Database, database),
-            admin_role=admin_role,
-            renamed_role=renamed_role,
-            renamed_database=renamed_database,
-        )
-
-    def _renamed(self, uid: str) -> tuple[str | None, str | None]:
-        """Return the names that somebody gave the role and the database, None for no other one."""
-        renamed = composed(_RENAMED, self._schema, self._table, registered=self._registered())
-        return next(iter(self._connection.rows(renamed, [uid])), (None, None))
+        query = self._table.compose(DATABASES + "d.datname = %(name)s")
+        return next(iter(self._table.found(Database, query, values)), None)
 
     @translating("cannot read the extensions that the server has")
     def available(self, extensions: frozenset[str]) -> list[Available]:
@@ -219,10 +128,13 @@ class Databases(Roles):
                 raise Denied(SYSTEM, "the admin role does not inherit the rights of the owner")
             changes = "COMMENT ON DATABASE {database} IS 'made by database-hooks'"
             # An earlier release let the owner in before there was a database.
-            if self._rows("uid = %s AND (NOT opened OR database_oid IS NULL)", [uid]):
+            closed = (
+                "SELECT uid FROM {table} WHERE uid = %s AND (NOT opened OR database_oid IS NULL)"
+            )
+            if self._table.read(closed, [uid]):
                 changes += "; ALTER DATABASE {database} ALLOW_CONNECTIONS true"
             self._on_database(changes, name)
-            self._write(
+            self._table.write(
                 """
                 UPDATE {schema}.tenant t SET
                     updated_at = CASE WHEN database_oid IS NULL THEN now() ELSE updated_at END,
@@ -234,7 +146,7 @@ class Databases(Roles):
                 [uid, name],
             )
 
-        self._retry(name, secure)
+        self._table.retry(name, secure)
 
     @translating("cannot drop the database", DROPS)
     def drop_database(self, name: str, *, oid: int) -> None:

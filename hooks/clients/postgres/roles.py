@@ -1,27 +1,18 @@
-"""Login roles: read, made, changed and dropped.
-
-PostgreSQL answers two concurrent changes of one role with an internal error. Ours wait for each
-other by a lock on the Tenant's registry row, which nobody else can take. After a change by somebody
-else ours is tried again.
-"""
+"""Read, create, alter and drop login roles."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypeVar
 
 import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres import scram
 from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, Meaning, translating
-from hooks.clients.postgres.registry import RegistryTables, composed, elsewhere
+from hooks.clients.postgres.table import ATTEMPTS, Table, composed, row_changed
 from hooks.clients.postgres.values import Login, Role
 from hooks.core.errors import Blocked, Denied, Taken
 
-T = TypeVar("T")
-
-_ATTEMPTS = 5
 V16 = 160000
 
 
@@ -106,13 +97,6 @@ _HAND_OVER = """
     WHERE instance_uid = {instance} ); END $$
 """
 
-# The roles that we made. An earlier version of the registry has no logins.
-_TENANTS = "{schema}.tenant"
-_TENANTS_AND_LOGINS = """
-    (SELECT role_oid, role_name, instance_uid FROM {schema}.tenant
-    UNION ALL SELECT role_oid, role_name, instance_uid FROM {schema}.login)
-"""
-
 # The Tenant's owner gives a login its rights, ends its sessions and takes all back.
 _OWNER = """
     SELECT r.rolname FROM {schema}.login l JOIN {schema}.tenant t USING (database_name)
@@ -144,14 +128,20 @@ def role_query(schema: str, *, since16: bool) -> sql.Composed:
     )
 
 
-class Roles(RegistryTables):
+class Roles:
     """The server's roles, and their OIDs in the registry."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+        self._connection = table.connection
 
     @translating("cannot read the role")
     def role(self, name: str) -> Role | None:
         """Read a role."""
-        query = role_query(self._schema, since16=self._since(V16)) + sql.SQL("r.rolname = %s")
-        return next(iter(self._found(Role, query, [name])), None)
+        query = role_query(self._table.schema, since16=self._table.since(V16)) + sql.SQL(
+            "r.rolname = %s"
+        )
+        return next(iter(self._table.found(Role, query, [name])), None)
 
     @translating("cannot create the role", PASSWORDS)
     def create_role(self, uid: str, login: Login) -> Role:
@@ -167,7 +157,7 @@ class Roles(RegistryTables):
                 verifier,
             )
             self._grant_to_admin(login.username)
-            recorded = self._read(
+            recorded = self._table.read(
                 """
                 UPDATE {table} SET
                     state = 'managed', updated_at = now(), opened = false,
@@ -179,12 +169,12 @@ class Roles(RegistryTables):
                 [uid, login.username],
             )
             if not recorded:
-                raise elsewhere()
+                raise row_changed()
             oid: int = recorded[0][0]
             return oid
 
         return Role(
-            oid=self._retry(login.username, create),
+            oid=self._table.retry(login.username, create),
             can_login=False,
             expired=False,
             connection_limit=-1,
@@ -198,28 +188,28 @@ class Roles(RegistryTables):
 
         Empty when there are none. Whoever made them may run it, or a superuser.
         """
-        if not self._since(V16):
+        if not self._table.since(V16):
             return ""
-        registered = self._registered()
-        strangers = composed(_STRANGERS, self._schema, registered=registered)
+        registered = self._table.registered()
+        strangers = self._table.compose(_STRANGERS, registered=registered)
         if not self._connection.rows(strangers, [instance_uid]):
             return ""
-        statement = composed(
-            _HAND_OVER, self._schema, instance=sql.Literal(instance_uid), registered=registered
+        statement = self._table.compose(
+            _HAND_OVER, instance=sql.Literal(instance_uid), registered=registered
         )
         return " ".join(statement.as_string().split())
 
     @translating("cannot give the admin role its rights on the tenant's role", _ANOTHER_MADE_IT)
     def administer_role(self, name: str) -> None:
-        """Make the admin, and of a login the Tenant's owner, a member with INHERIT and SET."""
-        self._retry(name, lambda: self._grant_to_admin(name))
+        """Make the admin a member with INHERIT and SET."""
+        self._table.retry(name, lambda: self._grant_to_admin(name))
 
     @translating("cannot set the role's password", PASSWORDS)
     def set_password(self, login: Login) -> None:
         """Give the role this password, as a SCRAM verifier."""
         name, verifier = login.username, scram.verifier(login)
         alter = "ALTER ROLE %I PASSWORD %L"
-        self._retry(name, lambda: self._with_verifier(alter, name, verifier))
+        self._table.retry(name, lambda: self._with_verifier(alter, name, verifier))
 
     @translating("cannot let the role log in")
     def open(self, uid: str, role: str, *, extensions: frozenset[str] = frozenset()) -> None:
@@ -227,7 +217,7 @@ class Roles(RegistryTables):
 
         def alter() -> None:
             self._alter("ALTER ROLE {role} LOGIN", role)
-            self._write(
+            self._table.write(
                 """
                 UPDATE {table} SET opened = true, updated_at = now(),
                     extensions = ARRAY(SELECT DISTINCT unnest(extensions || %s::text[]) ORDER BY 1)
@@ -236,7 +226,7 @@ class Roles(RegistryTables):
                 [sorted(extensions), uid],
             )
 
-        self._retry(role, alter)
+        self._table.retry(role, alter)
 
     @translating("cannot forbid the role to log in")
     def forbid_login(self, name: str) -> None:
@@ -249,8 +239,8 @@ class Roles(RegistryTables):
     @translating("cannot forbid the logins of other namespaces")
     def forbid_logins_elsewhere(self, database: str, namespace: str) -> None:
         """Shut the logins out that other namespaces have in a database."""
-        if self._has_logins():
-            for (name,) in self._read(_ELSEWHERE, [database, namespace]):
+        if self._table.has_logins():
+            for (name,) in self._table.read(_ELSEWHERE, [database, namespace]):
                 self.forbid_login(name)
 
     @translating("cannot drop the role")
@@ -305,39 +295,19 @@ class Roles(RegistryTables):
 
     def _unhindered(self, oid: int, name: str, change: Callable[[], None]) -> None:
         """Change a role although tenants hold locks on it, by ending their sessions."""
-        for _ in range(_ATTEMPTS - 1):
+        for _ in range(ATTEMPTS - 1):
             self._end_sessions(oid)
             try:
-                return self._retry(name, change)
+                return self._table.retry(name, change)
             except psycopg.errors.LockNotAvailable:
                 continue
-        return self._retry(name, change)
+        return self._table.retry(name, change)
 
     def _end_sessions(self, oid: int) -> None:
         """End the sessions of our roles that hold a lock on this one; its own among them."""
-        holders = composed(_HOLDERS, self._schema, registered=self._registered())
+        holders = self._table.compose(_HOLDERS, registered=self._table.registered())
         for (pid,) in self._connection.rows(holders, [oid, oid]):
             self._connection.rows("SELECT pg_terminate_backend(%s)", [pid])
-
-    def _registered(self) -> sql.Composed:
-        """Return what stands for all roles that we made."""
-        return composed(_TENANTS_AND_LOGINS if self._has_logins() else _TENANTS, self._schema)
-
-    def _retry(self, name: str, change: Callable[[], T]) -> T:
-        """Run the change in a transaction, again when somebody else changed the same row."""
-        for _ in range(_ATTEMPTS - 1):
-            try:
-                return self._in_transaction(name, change)
-            except psycopg.errors.InternalError_:
-                continue
-        return self._in_transaction(name, change)
-
-    def _in_transaction(self, name: str, change: Callable[[], T]) -> T:
-        """Run the change under a lock on the row that names this role or database."""
-        lock = "SELECT FROM {table} WHERE role_name = {name} OR database_name = {name} FOR UPDATE"
-        named = composed(lock, self._schema, self._table, name=sql.Literal(name))
-        with self._connection.atomic(named):
-            return change()
 
     def _role_oid(self, name: str) -> int | None:
         rows = self._connection.rows("SELECT oid FROM pg_roles WHERE rolname = %s", [name])
@@ -345,13 +315,15 @@ class Roles(RegistryTables):
 
     def _grant_to_admin(self, name: str) -> None:
         # Since 16 a plain GRANT leaves INHERIT FALSE as it is.
-        options = " WITH INHERIT TRUE, SET TRUE" if self._since(V16) else ""
+        options = " WITH INHERIT TRUE, SET TRUE" if self._table.since(V16) else ""
         self._alter(f"GRANT {{role}} TO CURRENT_USER{options}", name)
-        if self._table == "login":
-            for (owner,) in self._read(_OWNER, [name]):
-                self._alter(
-                    f"GRANT {{role}} TO {{owner}}{options}", name, owner=sql.Identifier(owner)
-                )
+
+    @translating("cannot grant the role to the Tenant's role", _ANOTHER_MADE_IT)
+    def grant_to_owner(self, name: str) -> None:
+        """Make the Tenant's role a member of the role of one of its PostgreSQLLogins."""
+        options = " WITH INHERIT TRUE, SET TRUE" if self._table.since(V16) else ""
+        for (owner,) in self._table.read(_OWNER, [name]):
+            self._alter(f"GRANT {{role}} TO {{owner}}{options}", name, owner=sql.Identifier(owner))
 
     def _alter(self, statement: str, role: str, **parts: sql.Composable) -> None:
         composed = sql.SQL(statement).format(role=sql.Identifier(role), **parts)
@@ -364,7 +336,7 @@ class Roles(RegistryTables):
         what COPY brings nor what a block executes. An error in the block would quote the statement
         that failed, so another one is raised in its place.
         """
-        handoff = sql.Identifier(self._schema, "handoff")
+        handoff = sql.Identifier(self._table.schema, "handoff")
         self._connection.send(handoff, verifier)
         block = sql.SQL(
             "BEGIN EXECUTE format({statement}, {role}, (SELECT verifier FROM {handoff}));"
@@ -373,6 +345,3 @@ class Roles(RegistryTables):
         ).format(statement=sql.Literal(statement), role=sql.Literal(role), handoff=handoff)
         body = sql.Literal(block.as_string(self._connection))
         self._connection.rows(sql.SQL("DO {}; DELETE FROM {}").format(body, handoff))
-
-    def _since(self, version: int) -> bool:
-        return self._connection.pgconn.server_version >= version

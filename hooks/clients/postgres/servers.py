@@ -11,10 +11,10 @@ from pathlib import Path
 import psycopg
 from psycopg import sql
 
-from hooks.clients.postgres import addresses, certificate, extensions, locks
+from hooks.clients.postgres import addresses, certificate, extensions
+from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.connection import Connection, closing_on_error
-from hooks.clients.postgres.databases import Databases
-from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, LimitReached, translating
+from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, translating
 from hooks.clients.postgres.idle import IdleSessions
 from hooks.clients.postgres.rights import Owner
 from hooks.clients.postgres.values import (
@@ -23,8 +23,6 @@ from hooks.clients.postgres.values import (
     Endpoint,
     Login,
     Presence,
-    ServerInfo,
-    Table,
 )
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
@@ -82,14 +80,9 @@ class Postgres:
 
     @contextmanager
     def administer(
-        self,
-        endpoint: Endpoint,
-        login: Login,
-        *,
-        proved: bool = False,
-        table: Table = "tenant",
+        self, endpoint: Endpoint, login: Login, *, proved: bool = False
     ) -> Iterator[Admin]:
-        """Open an admin session, for this table of the registry; leaving it frees its locks.
+        """Open an admin session; leaving it frees its locks.
 
         Where the Instance has proved this login, an idle session of the last minute will do.
         """
@@ -99,7 +92,7 @@ class Postgres:
             time.monotonic(),
         )
         with closing_on_error(connection):
-            yield Admin(connection, self._servers.schema, self._servers.keepers, table)
+            yield Admin(connection, self._servers.schema, self._servers.keepers)
         if proved:
             idle.give(key, connection, began)
         else:
@@ -212,47 +205,3 @@ def _let_create(connection: Connection, owner: str) -> bool:
                 f' tables there: have an administrator run GRANT "{keeper}" TO <admin role>',
             )
     return bool(connection.rows(_GRANTED, values))
-
-
-class Admin(Databases):
-    """One administrative session in endpoint.database, kept for the whole request."""
-
-    @translating("cannot take the tenant's lock")
-    def try_lock(self, key: str) -> bool:
-        """Take the session advisory lock of this UID; False when another session of ours has it."""
-        return locks.take(self._connection, key)
-
-    @contextmanager
-    def telling_how_to_make_room(self, role: str, database: str) -> Iterator[None]:
-        """Name the statement that lets one more session of the role in, where it has all it may."""
-        try:
-            yield
-        except LimitReached as reached:
-            of_role = reached.of == "role"
-            name = role if of_role else database
-            found = self.role(role) if of_role else self.database(database)
-            more = found.connection_limit + 1 if found else -1
-            told = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
-            raise LimitReached(SYSTEM, f"{reached.detail}: {told}", code=reached.code) from reached
-
-    @translating("cannot look at the server")
-    def server(self) -> ServerInfo:
-        """Read what the server says of itself and of us."""
-        rows = self._connection.rows(
-            """
-            SELECT split_part(current_setting('server_version'), ' ', 1),
-                current_setting('server_version_num')::int,
-                pg_is_in_recovery(), current_setting('transaction_read_only')::bool,
-                r.rolsuper, r.rolcreatedb, r.rolcreaterole, r.rolinherit,
-                coalesce(
-                    (SELECT pg_has_role(n.nspowner, 'USAGE')
-                        OR has_schema_privilege(n.oid, 'USAGE')
-                        AND has_schema_privilege(n.oid, 'CREATE')
-                    FROM pg_namespace n WHERE n.nspname = %s),
-                    has_database_privilege(current_database(), 'CREATE')),
-                coalesce((SELECT nspname::text FROM pg_namespace WHERE nspname = %s), '')
-            FROM pg_roles r WHERE r.rolname = current_user
-            """,
-            [self._schema, self._schema],
-        )
-        return ServerInfo(*rows[0])

@@ -8,8 +8,6 @@ from typing import Literal
 
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]
 RowState = Literal["planned", "managed", "deleting", "unmanaged"]
-Table = Literal["tenant", "login"]
-"""A table of the registry that says whose a role is."""
 LoginAccess = Literal["ReadOnly", "ReadWrite"]
 
 REGISTRY_VERSION = 3
@@ -191,12 +189,12 @@ class Database:
 
 
 @dataclass(frozen=True, slots=True)
-class Holdings:
+class Snapshot:
     """What a server and its registry hold under a Tenant's names, all of one moment.
 
     Attributes:
         row: the registry's row of the Tenant's UID.
-        rivals: rows of other UIDs that name the same database, role or Secret, or are of an earlier
+        conflicts: other rows that name the same database, role or Secret, or are of an earlier
             Tenant of this name.
         role, database: by the names of the row, or of the spec when there is no row.
         admin_role: the admin's own name, which no tenant may use.
@@ -204,7 +202,7 @@ class Holdings:
     """
 
     row: Row | None
-    rivals: tuple[Row, ...] = ()
+    conflicts: tuple[Row, ...] = ()
     role: Role | None = None
     database: Database | None = None
     admin_role: str = field(default="", repr=False)

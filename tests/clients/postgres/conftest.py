@@ -104,7 +104,7 @@ def sessions() -> Iterator[ExitStack]:
 def admin(world: World, sessions: ExitStack) -> Admin:
     """An admin session with an empty registry."""
     session = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-    session.create_registry()
+    session.registry.create()
     return session
 
 
@@ -135,17 +135,17 @@ def tenant(row: Row) -> Login:
 
 def with_role(admin: Admin, row: Row) -> None:
     """Make the tenant's row and role."""
-    admin.insert_row(row)
-    admin.create_role(row.uid, tenant(row))
+    admin.tenants.rows.insert_row(row)
+    admin.tenants.roles.create_role(row.uid, tenant(row))
 
 
 def provide(admin: Admin, row: Row) -> Row:
     """Make the tenant's row, role and database, and return the row as it is then."""
     with_role(admin, row)
-    admin.create_database(row.database, owner=row.role)
-    admin.secure_database(row.uid, row.database)
-    admin.open(row.uid, row.role)
-    return known(admin.row(row.uid))
+    admin.databases.create_database(row.database, owner=row.role)
+    admin.databases.secure_database(row.uid, row.database)
+    admin.tenants.roles.open(row.uid, row.role)
+    return known(admin.tenants.rows.row(row.uid))
 
 
 def inside(world: World, row: Row) -> Endpoint:

@@ -230,9 +230,9 @@ def test_variables_of_the_environment_do_not_count(
         for name, value in variables.items():
             environment.setenv(name, value)
         with world.bind().administer(world.endpoint, world.login) as admin:
-            admin.create_registry()
-            admin.record_sweep()
-            info = admin.registry()
+            admin.registry.create()
+            admin.registry.record_sweep()
+            info = admin.registry.info()
     assert info is not None
     assert info.sweep_age is not None
     assert 0 <= info.sweep_age < 60

@@ -103,17 +103,17 @@ def test_a_login_says_where_it_got(world: World, row: Row, admin: Admin) -> None
 def test_any_printable_password_will_do(
     world: World, row: Row, admin: Admin, password: str
 ) -> None:
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     login = replace(tenant(row), password=password)
-    admin.create_role(row.uid, login)
-    admin.open(row.uid, row.role)
+    admin.tenants.roles.create_role(row.uid, login)
+    admin.tenants.roles.open(row.uid, row.role)
     assert world.bind().log_in(world.endpoint, login).role == row.role
 
 
 def test_a_tenants_password_with_other_characters_is_refused(row: Row, admin: Admin) -> None:
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     login = replace(tenant(row), password="pässwörd ☃")
-    assert ended(lambda: admin.create_role(row.uid, login)) == Refused(
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, login)) == Refused(
         "PostgreSQL", "a Tenant's password must be of printable ASCII characters"
     )
 
@@ -306,7 +306,7 @@ def test_a_session_that_the_server_ends_is_unavailable(world: World) -> None:
             " AND ((classid::int8 << 32) | objid::int8) = hashtextextended(%s, 0)",
             world.schema,
         )
-        ended_by_server = ended(lambda: admin.role("postgres"))
+        ended_by_server = ended(lambda: admin.tenants.roles.role("postgres"))
     assert ended_by_server == Unavailable(
         "PostgreSQL",
         "cannot read the role: the server is starting up, shutting down or ended the session",

@@ -53,7 +53,7 @@ def session(world: World, row: Row, login: ServerLogin | None = None) -> Iterato
 @pytest.mark.parametrize("name", ["user", "all", "select", "b" * 63, 'a"b; --', "Ö{}%s"])
 def test_a_database_may_have_any_name(world: World, admin: Admin, name: str) -> None:
     row = provide(admin, planned(name, f"role_{secrets.token_hex(4)}"))
-    database = known(admin.database(name))
+    database = known(admin.databases.database(name))
     assert database == Database(
         oid=known(row.database_oid),
         owner_oid=known(row.role_oid),
@@ -64,19 +64,21 @@ def test_a_database_may_have_any_name(world: World, admin: Admin, name: str) -> 
         keepers_missing=frozenset(),
     )
     assert world.bind().log_in(inside(world, row), tenant(row)).database == name
-    admin.drop_database(name, oid=database.oid)
-    assert admin.database(name) is None
+    admin.databases.drop_database(name, oid=database.oid)
+    assert admin.databases.database(name) is None
 
 
 def test_a_strangers_database_is_taken_and_unchanged(world: World, admin: Admin, row: Row) -> None:
     world.sql("CREATE DATABASE {}", row.database)
     with_role(admin, row)
     before = shape(world, row.database)
-    assert ended(lambda: admin.create_database(row.database, owner=row.role)) == NAME_TAKEN
-    secure = ended(lambda: admin.secure_database(row.uid, row.database))
+    assert (
+        ended(lambda: admin.databases.create_database(row.database, owner=row.role)) == NAME_TAKEN
+    )
+    secure = ended(lambda: admin.databases.secure_database(row.uid, row.database))
     assert isinstance(secure, Denied)
     assert shape(world, row.database) == before
-    assert known(admin.row(row.uid)).database_oid is None
+    assert known(admin.tenants.rows.row(row.uid)).database_oid is None
 
 
 def test_of_racers_for_one_database_one_wins(
@@ -85,22 +87,28 @@ def test_of_racers_for_one_database_one_wins(
     with_role(admin, row)
     rival = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
     outcomes = race(
-        lambda: admin.create_database(row.database, owner=row.role),
-        lambda: rival.create_database(row.database, owner=row.role),
+        lambda: admin.databases.create_database(row.database, owner=row.role),
+        lambda: rival.databases.create_database(row.database, owner=row.role),
     )
     assert sorted(type(outcome).__name__ for outcome in outcomes) == ["NoneType", "Taken"]
-    assert known(admin.database(row.database)).owner_oid == known(admin.row(row.uid)).role_oid
+    assert (
+        known(admin.databases.database(row.database)).owner_oid
+        == known(admin.tenants.rows.row(row.uid)).role_oid
+    )
 
 
 def test_a_new_database_is_open_to_all_until_it_is_secured(admin: Admin, row: Row) -> None:
     with_role(admin, row)
-    admin.create_database(row.database, owner=row.role)
-    assert known(admin.database(row.database)).public_privileges == {"CONNECT", "TEMPORARY"}
-    admin.secure_database(row.uid, row.database)
-    admin.secure_database(row.uid, row.database)
-    database = known(admin.database(row.database))
+    admin.databases.create_database(row.database, owner=row.role)
+    assert known(admin.databases.database(row.database)).public_privileges == {
+        "CONNECT",
+        "TEMPORARY",
+    }
+    admin.databases.secure_database(row.uid, row.database)
+    admin.databases.secure_database(row.uid, row.database)
+    database = known(admin.databases.database(row.database))
     assert database.public_privileges == frozenset()
-    assert known(admin.row(row.uid)).database_oid == database.oid
+    assert known(admin.tenants.rows.row(row.uid)).database_oid == database.oid
 
 
 def test_roles_that_keep_connect_by_setting_keep_it(world: World, admin: Admin, row: Row) -> None:
@@ -109,10 +117,10 @@ def test_roles_that_keep_connect_by_setting_keep_it(world: World, admin: Admin, 
     row = provide(admin, row)
     keeping = world.servers(keepers=frozenset({keeper, "nonesuch"}))
     with keeping.bind(Deadline()).administer(world.endpoint, world.login) as second:
-        assert known(second.database(row.database)).keepers_missing == {keeper}
-        second.secure_database(row.uid, row.database)
-        assert known(second.database(row.database)).keepers_missing == frozenset()
-        assert known(second.database(row.database)).public_privileges == frozenset()
+        assert known(second.databases.database(row.database)).keepers_missing == {keeper}
+        second.databases.secure_database(row.uid, row.database)
+        assert known(second.databases.database(row.database)).keepers_missing == frozenset()
+        assert known(second.databases.database(row.database)).public_privileges == frozenset()
 
 
 def test_a_revoke_that_does_nothing_is_an_error(world: World, admin: Admin, row: Row) -> None:
@@ -121,24 +129,24 @@ def test_a_revoke_that_does_nothing_is_an_error(world: World, admin: Admin, row:
     world.server.sql(
         f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE', login=world.server.admin
     )
-    assert ended(lambda: admin.secure_database(row.uid, row.database)) == Denied(
+    assert ended(lambda: admin.databases.secure_database(row.uid, row.database)) == Denied(
         "PostgreSQL", "the admin role does not inherit the rights of the owner"
     )
-    admin.administer_role(row.role)
-    admin.secure_database(row.uid, row.database)
-    assert known(admin.database(row.database)).public_privileges == frozenset()
+    admin.tenants.roles.administer_role(row.role)
+    admin.databases.secure_database(row.uid, row.database)
+    assert known(admin.databases.database(row.database)).public_privileges == frozenset()
 
 
 def test_a_database_of_another_owner_is_not_recorded(world: World, admin: Admin, row: Row) -> None:
     with_role(admin, row)
     other = planned(f"other_{secrets.token_hex(4)}")
-    admin.insert_row(other)
-    admin.create_role(other.uid, tenant(other))
-    admin.create_database(row.database, owner=other.role)
+    admin.tenants.rows.insert_row(other)
+    admin.tenants.roles.create_role(other.uid, tenant(other))
+    admin.databases.create_database(row.database, owner=other.role)
     before = shape(world, row.database)
-    assert isinstance(ended(lambda: admin.secure_database(row.uid, row.database)), Taken)
+    assert isinstance(ended(lambda: admin.databases.secure_database(row.uid, row.database)), Taken)
     assert shape(world, row.database) == before
-    assert known(admin.row(row.uid)).database_oid is None
+    assert known(admin.tenants.rows.row(row.uid)).database_oid is None
 
 
 def test_open_sessions_do_not_keep_a_database(world: World, admin: Admin, row: Row) -> None:
@@ -146,7 +154,7 @@ def test_open_sessions_do_not_keep_a_database(world: World, admin: Admin, row: R
     with ExitStack() as stack:
         for _ in range(5):
             stack.enter_context(session(world, row))
-        admin.drop_database(row.database, oid=known(row.database_oid))
+        admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
@@ -164,13 +172,13 @@ def test_a_database_is_dropped_while_autovacuum_works_in_it(
     at_work = "SELECT 1 FROM pg_stat_activity WHERE datname = %s AND query ~ '^autovacuum: .*busy'"
     until(lambda: bool(world.query(at_work, row.database)))
     with session(world, row):
-        admin.drop_database(row.database, oid=known(row.database_oid))
+        admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
 def what_keeps(admin: Admin, row: Row) -> str:
     """Return what keeps a database from being dropped, and what to do about it."""
-    error = ended(lambda: admin.drop_database(row.database, oid=known(row.database_oid)))
+    error = ended(lambda: admin.databases.drop_database(row.database, oid=known(row.database_oid)))
     assert isinstance(error, Blocked)
     assert error.code == "55006"
     return error.detail.removeprefix("cannot drop the database: ")
@@ -208,7 +216,7 @@ def test_a_prepared_transaction_keeps_it(world: World, admin: Admin, row: Row) -
         )
     finally:
         world.sql("ROLLBACK PREPARED 'held'", database=row.database)
-    admin.drop_database(row.database, oid=known(row.database_oid))
+    admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
@@ -224,23 +232,23 @@ def test_a_subscription_keeps_it(world: World, admin: Admin, row: Row) -> None:
     )
     world.sql("ALTER SUBSCRIPTION feed SET (slot_name = NONE)", database=row.database)
     world.sql("DROP SUBSCRIPTION feed", database=row.database)
-    admin.drop_database(row.database, oid=known(row.database_oid))
+    admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
 def test_a_template_is_dropped_too(world: World, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
     world.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
-    assert known(admin.database(row.database)).is_template is True
-    admin.drop_database(row.database, oid=known(row.database_oid))
+    assert known(admin.databases.database(row.database)).is_template is True
+    admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
 def test_an_interrupted_drop_is_seen_and_done_again(world: World, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
     world.query("UPDATE pg_database SET datconnlimit = -2 WHERE datname = %s", row.database)
-    assert known(admin.database(row.database)).connection_limit == -2
-    admin.drop_database(row.database, oid=known(row.database_oid))
+    assert known(admin.databases.database(row.database)).connection_limit == -2
+    admin.databases.drop_database(row.database, oid=known(row.database_oid))
     assert shape(world, row.database) == []
 
 
@@ -249,22 +257,22 @@ def test_a_database_is_dropped_by_its_oid_only(world: World, admin: Admin, row: 
     world.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
     before = shape(world, row.database)
     oid = known(row.database_oid)
-    assert ended(lambda: admin.drop_database(row.database, oid=oid + 1)) == Taken(
+    assert ended(lambda: admin.databases.drop_database(row.database, oid=oid + 1)) == Taken(
         "PostgreSQL", "a database of this name exists that is not the recorded one"
     )
     assert shape(world, row.database) == before
-    admin.drop_database(row.database, oid=oid)
-    admin.drop_database(row.database, oid=oid)
+    admin.databases.drop_database(row.database, oid=oid)
+    admin.databases.drop_database(row.database, oid=oid)
     assert shape(world, row.database) == []
 
 
 def test_the_server_says_what_it_can_install(admin: Admin) -> None:
     asked = frozenset({"hstore", "pg_stat_statements", "nonesuch"})
-    assert admin.available(asked) == [
+    assert admin.databases.available(asked) == [
         Available("hstore", by_owner=True),
         Available("pg_stat_statements", by_owner=False),
     ]
-    assert admin.available(frozenset()) == []
+    assert admin.databases.available(frozenset()) == []
 
 
 def test_a_trusted_extension_is_installed_by_the_tenant(
@@ -374,7 +382,7 @@ def test_what_a_tenant_has_planted_is_not_run_as_superuser(
     endpoint = inside(world, row)
     with world.bind().administer(endpoint, world.superuser) as session_inside:
         session_inside.server()
-        session_inside.available(frozenset({"hstore"}))
+        session_inside.databases.available(frozenset({"hstore"}))
     world.bind().create_extension(endpoint, world.superuser, "hstore")
     assert world.sql("SELECT count(*) FROM public.trapped", database=row.database) == [0]
 
@@ -386,7 +394,7 @@ def test_a_cluster_whose_template_has_another_collation_says_what_to_do(
     [[before]] = world.query("SELECT datcollversion FROM pg_database WHERE datname = 'template0'")
     world.query("UPDATE pg_database SET datcollversion = '0' WHERE datname = 'template0'")
     try:
-        failed = ended(lambda: admin.create_database(row.database, owner=row.role))
+        failed = ended(lambda: admin.databases.create_database(row.database, owner=row.role))
     finally:
         world.query(
             "UPDATE pg_database SET datcollversion = %s WHERE datname = 'template0'", before
@@ -402,6 +410,6 @@ def test_a_cluster_whose_template_has_another_collation_says_what_to_do(
 def test_a_database_made_anew_is_not_the_recorded_one(world: World, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
     world.sql("DROP DATABASE {}", row.database)
-    admin.create_database(row.database, owner=row.role)
-    assert isinstance(ended(lambda: admin.secure_database(row.uid, row.database)), Taken)
-    assert admin.row(row.uid) == row
+    admin.databases.create_database(row.database, owner=row.role)
+    assert isinstance(ended(lambda: admin.databases.secure_database(row.uid, row.database)), Taken)
+    assert admin.tenants.rows.row(row.uid) == row

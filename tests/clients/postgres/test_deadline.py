@@ -41,8 +41,8 @@ def test_a_server_that_goes_silent_in_a_session_does_not_hold_us(world: World) -
         with servers.administer(endpoint, world.login) as admin:
             relay.go_silent()
             clock.now = 18.8
-            assert ended(lambda: admin.role("postgres")) == STATEMENT
-            assert isinstance(ended(lambda: admin.role("postgres")), Unavailable)
+            assert ended(lambda: admin.tenants.roles.role("postgres")) == STATEMENT
+            assert isinstance(ended(lambda: admin.tenants.roles.role("postgres")), Unavailable)
 
 
 def test_nothing_is_begun_with_too_little_time_left(world: World) -> None:
@@ -53,7 +53,7 @@ def test_nothing_is_begun_with_too_little_time_left(world: World) -> None:
         assert ended(lambda: servers.log_in(world.endpoint, world.login)) == NOT_ASKED
         assert admin.server().superuser is False
         clock.now = 19.5
-        assert ended(lambda: admin.role("postgres")) == NOT_ASKED
+        assert ended(lambda: admin.tenants.roles.role("postgres")) == NOT_ASKED
         assert ended(lambda: servers.certificate(world.endpoint)) == NOT_ASKED
 
 
@@ -69,31 +69,31 @@ def test_a_transaction_that_runs_out_of_time_leaves_nothing(
     clock = Clock()
     servers = world.bind(Deadline(20, clock=clock))
     admin = sessions.enter_context(servers.administer(world.endpoint, world.login))
-    admin.create_registry()
-    admin.insert_row(row)
+    admin.registry.create()
+    admin.tenants.rows.insert_row(row)
     blocker = _blocker(world, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
     clock.now = 18.8
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) == STATEMENT
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == STATEMENT
     blocker.execute("ROLLBACK")
     with world.bind().administer(world.endpoint, world.login) as second:
-        assert second.role(row.role) is None
-        assert second.row(row.uid) == row
+        assert second.tenants.roles.role(row.role) is None
+        assert second.tenants.rows.row(row.uid) == row
 
 
 def test_a_lock_that_stays_taken_ends_a_statement(
     world: World, row: Row, sessions: ExitStack
 ) -> None:
     admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-    admin.create_registry()
-    admin.insert_row(row)
+    admin.registry.create()
+    admin.tenants.rows.insert_row(row)
     blocker = _blocker(world, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) == Blocked(
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == Blocked(
         "PostgreSQL", "cannot create the role: another session holds a lock", code="55P03"
     )
     blocker.execute("ROLLBACK")
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) is None
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) is None
 
 
 def test_a_database_that_was_cut_off_is_finished_under_the_lock(
@@ -103,20 +103,20 @@ def test_a_database_that_was_cut_off_is_finished_under_the_lock(
     servers = world.bind(Deadline(20, clock=clock))
     admin = sessions.enter_context(servers.administer(world.endpoint, world.login))
     watcher = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-    admin.create_registry()
+    admin.registry.create()
     with_role(admin, row)
     assert admin.try_lock(row.uid)
     blocker = _blocker(world, sessions)
     blocker.execute("LOCK TABLE pg_database IN SHARE MODE")
     clock.now = 18.8
-    assert ended(lambda: admin.create_database(row.database, owner=row.role)) == AT_WORK
+    assert ended(lambda: admin.databases.create_database(row.database, owner=row.role)) == AT_WORK
     assert watcher.try_lock(row.uid) is False
-    assert watcher.database(row.database) is None
+    assert watcher.databases.database(row.database) is None
     blocker.execute("ROLLBACK")
     while not watcher.try_lock(row.uid):
-        assert watcher.database("nonesuch") is None  # ends with the watcher's deadline
-    made = known(watcher.database(row.database))
-    assert made.owner_oid == known(watcher.role(row.role)).oid
+        assert watcher.databases.database("nonesuch") is None  # ends with the watcher's deadline
+    made = known(watcher.databases.database(row.database))
+    assert made.owner_oid == known(watcher.tenants.roles.role(row.role)).oid
 
 
 def test_no_limit_of_the_server_cuts_a_database_off(
@@ -127,15 +127,15 @@ def test_no_limit_of_the_server_cuts_a_database_off(
         admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
     finally:
         world.sql("ALTER ROLE {} RESET transaction_timeout", world.login.username)
-    admin.create_registry()
+    admin.registry.create()
     with_role(admin, row)
     world.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS true")
     try:
         _blocker(world, sessions, database="template0")
         # PostgreSQL waits five seconds for the template, more than a plain statement may take.
-        assert ended(lambda: admin.create_database(row.database, owner=row.role)) == Blocked(
-            "PostgreSQL", "cannot create the database: it is in use", code="55006"
-        )
+        assert ended(
+            lambda: admin.databases.create_database(row.database, owner=row.role)
+        ) == Blocked("PostgreSQL", "cannot create the database: it is in use", code="55006")
     finally:
         world.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS false")
 

@@ -138,10 +138,10 @@ def test_a_session_plans_the_look_at_a_tenant_once(
     servers: PostgresServers, world: World, connection: Connection
 ) -> None:
     admin = Admin(connection, world.schema, frozenset())
-    admin.create_registry()
+    admin.registry.create()
     row = planned("once")
     for _ in range(2):
-        admin.holdings(row.uid, intent=row)
+        admin.tenants.snapshot(row.uid, intent=row)
         connection.rows("ALTER ROLE CURRENT_USER RESET ALL")
         assert handed_on(servers, world, connection) is connection
     plans = "SELECT generic_plans, custom_plans FROM pg_prepared_statements"
@@ -152,9 +152,9 @@ def test_an_extension_whose_package_came_later_is_found(
     world: World, connection: Connection
 ) -> None:
     admin, asked = Admin(connection, world.schema, frozenset()), frozenset({"hstore"})
-    admin.available(asked)
+    admin.databases.available(asked)
     del connection.extensions["hstore"]  # as if its package had come only now
-    assert admin.available(asked) == [Available("hstore", by_owner=True)]
+    assert admin.databases.available(asked) == [Available("hstore", by_owner=True)]
 
 
 def test_a_registry_that_was_restored_meanwhile_is_read(
@@ -168,8 +168,8 @@ def test_a_registry_that_was_restored_meanwhile_is_read(
 
     assert held() is None
     world.sql("DROP SCHEMA {} CASCADE", world.schema)
-    admin.create_registry()
-    admin.insert_row(row)
+    admin.registry.create()
+    admin.tenants.rows.insert_row(row)
     assert held() == row
 
 

@@ -55,29 +55,29 @@ def contents(world: World) -> list[object]:
 
 def tenants(world: World, admin: Admin) -> list[Row]:
     uids = world.sql("SELECT uid::text FROM {}.tenant ORDER BY uid", world.schema)
-    return [known(admin.row(str(uid))) for uid in uids]
+    return [known(admin.tenants.rows.row(str(uid))) for uid in uids]
 
 
 def test_it_becomes_what_a_new_one_is(world: World, admin: Admin) -> None:
-    assert admin.registry() == OUTDATED
-    admin.migrate_registry()
-    assert admin.registry() == CURRENT
+    assert admin.registry.info() == OUTDATED
+    admin.registry.migrate()
+    assert admin.registry.info() == CURRENT
     migrated = columns(world)
     world.sql("DROP SCHEMA {} CASCADE", world.schema)
-    admin.create_registry()
-    assert (columns(world), admin.registry()) == (migrated, CURRENT)
+    admin.registry.create()
+    assert (columns(world), admin.registry.info()) == (migrated, CURRENT)
 
 
 def test_tenants_are_read_before_and_after_and_their_owners_have_been_in(
     world: World, admin: Admin
 ) -> None:
     before = tenants(world, admin)
-    held = [admin.holdings(row.uid) for row in before]
-    admin.migrate_registry()
+    held = [admin.tenants.snapshot(row.uid) for row in before]
+    admin.registry.migrate()
     assert {row.opened for row in before} == {True}
     assert tenants(world, admin) == before
     # This session has planned the statement for the tables as they were.
-    assert [admin.holdings(row.uid) for row in before] == held
+    assert [admin.tenants.snapshot(row.uid) for row in before] == held
 
 
 def test_many_at_once_and_once_more_change_it_once(
@@ -87,10 +87,10 @@ def test_many_at_once_and_once_more_change_it_once(
         sessions.enter_context(world.bind().administer(world.endpoint, world.login))
         for _ in range(3)
     ]
-    assert race(*(each.migrate_registry for each in (admin, *more))) == [None] * 4
+    assert race(*(each.registry.migrate for each in (admin, *more))) == [None] * 4
     migrated = contents(world)
-    admin.migrate_registry()
-    assert (contents(world), admin.registry()) == (migrated, CURRENT)
+    admin.registry.migrate()
+    assert (contents(world), admin.registry.info()) == (migrated, CURRENT)
 
 
 def test_a_migration_that_fails_at_its_last_statement_changes_nothing(
@@ -98,11 +98,11 @@ def test_a_migration_that_fails_at_its_last_statement_changes_nothing(
 ) -> None:
     world.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (schema_version < 2)", world.schema)
     before = contents(world)
-    assert isinstance(ended(admin.migrate_registry), Blocked)
+    assert isinstance(ended(admin.registry.migrate), Blocked)
     assert contents(world) == before
     world.sql("ALTER TABLE {}.meta DROP CONSTRAINT old", world.schema)
-    admin.migrate_registry()
-    assert admin.registry() == CURRENT
+    admin.registry.migrate()
+    assert admin.registry.info() == CURRENT
 
 
 @contextmanager
@@ -117,19 +117,19 @@ def backup(world: World) -> Iterator[None]:
 
 def test_a_migration_does_not_wait_for_a_backup(world: World, admin: Admin) -> None:
     with backup(world):
-        blocked = ended(admin.migrate_registry)
+        blocked = ended(admin.registry.migrate)
     assert blocked == Blocked(
         "PostgreSQL", "cannot change its tables: another session holds a lock", code="55P03"
     )
-    admin.migrate_registry()
-    assert admin.registry() == CURRENT
+    admin.registry.migrate()
+    assert admin.registry.info() == CURRENT
 
 
 def test_a_newer_registry_stays_as_it_is(world: World, admin: Admin) -> None:
     world.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", world.schema)
     before = contents(world)
-    admin.migrate_registry()
-    assert admin.registry() == replace(CURRENT, min_code=8)
+    admin.registry.migrate()
+    assert admin.registry.info() == replace(CURRENT, min_code=8)
     assert contents(world) == before
 
 
@@ -141,15 +141,18 @@ def test_the_tables_of_another_role_are_migrated_by_the_statements_that_are_told
     world.sql("GRANT USAGE, CREATE ON SCHEMA {} TO {}", world.schema, heir.username)
     world.sql("GRANT ALL ON ALL TABLES IN SCHEMA {} TO {}", world.schema, heir.username)
     with world.bind().administer(world.endpoint, heir) as admin:
-        seen = known(admin.registry())
+        seen = known(admin.registry.info())
         world.server.sql(seen.migration.encode())
-        assert (seen, admin.registry()) == (replace(OUTDATED, migration=seen.migration), CURRENT)
+        assert (seen, admin.registry.info()) == (
+            replace(OUTDATED, migration=seen.migration),
+            CURRENT,
+        )
 
 
 def test_the_program_of_the_commit_works_on_the_migrated_registry(
     world: World, stored: Stored, admin: Admin
 ) -> None:
-    admin.migrate_registry()
+    admin.registry.migrate()
     stored.run("program.sql", world.server, world.server.admin, world.schema)
     late = tenants(world, admin)[0]
     assert (late.name, late.state, late.extensions) == ("late", "managed", frozenset({"hstore"}))
@@ -161,14 +164,16 @@ def test_what_a_program_without_opened_has_begun_is_finished(
     world: World, admin: Admin, begun: str
 ) -> None:
     """Before 'opened' there was one, a role could log in from the start."""
-    admin.migrate_registry()
+    admin.registry.migrate()
     row = planned(f"begun_{secrets.token_hex(4)}")
-    admin.insert_row(replace(row, opened=True))  # what the column says when nobody names it
-    admin.create_role(row.uid, tenant(row))
-    assert known(admin.row(row.uid)).opened is False
+    admin.tenants.rows.insert_row(
+        replace(row, opened=True)
+    )  # what the column says when nobody names it
+    admin.tenants.roles.create_role(row.uid, tenant(row))
+    assert known(admin.tenants.rows.row(row.uid)).opened is False
     if begun == "a role":
-        admin.open(row.uid, row.role)
-    admin.create_database(row.database, owner=row.role)
-    admin.secure_database(row.uid, row.database)
-    admin.open(row.uid, row.role)
+        admin.tenants.roles.open(row.uid, row.role)
+    admin.databases.create_database(row.database, owner=row.role)
+    admin.databases.secure_database(row.uid, row.database)
+    admin.tenants.roles.open(row.uid, row.role)
     assert world.bind().log_in(inside(world, row), tenant(row)).database == row.database

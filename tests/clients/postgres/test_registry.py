@@ -20,7 +20,7 @@ LOST = Taken("PostgreSQL", "the tenant's row in the registry is gone or in anoth
 
 
 def rivals(admin: Admin, wanted: Row) -> tuple[Row, ...]:
-    return admin.holdings(wanted.uid, intent=wanted).rivals
+    return admin.tenants.snapshot(wanted.uid, intent=wanted).conflicts
 
 
 def other() -> str:
@@ -29,11 +29,11 @@ def other() -> str:
 
 def test_there_is_no_registry_until_it_is_made(world: World, sessions: ExitStack) -> None:
     admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-    assert admin.registry() is None
-    admin.create_registry()
-    assert admin.registry() == FRESH
-    admin.create_registry()
-    assert admin.registry() == FRESH
+    assert admin.registry.info() is None
+    admin.registry.create()
+    assert admin.registry.info() == FRESH
+    admin.registry.create()
+    assert admin.registry.info() == FRESH
 
 
 def test_a_schema_without_tables_is_no_registry_and_is_filled(
@@ -43,12 +43,12 @@ def test_a_schema_without_tables_is_no_registry_and_is_filled(
     world.sql("REVOKE CREATE ON DATABASE postgres FROM {}", world.login.username)
     try:
         admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-        assert admin.registry() is None
+        assert admin.registry.info() is None
         assert admin.server().registry_creatable is True
-        admin.create_registry()
+        admin.registry.create()
     finally:
         world.sql("GRANT CREATE ON DATABASE postgres TO {}", world.login.username)
-    assert admin.registry() == FRESH
+    assert admin.registry.info() == FRESH
 
 
 def test_many_that_create_it_at_once_end_well(world: World, sessions: ExitStack) -> None:
@@ -56,38 +56,38 @@ def test_many_that_create_it_at_once_end_well(world: World, sessions: ExitStack)
         sessions.enter_context(world.bind().administer(world.endpoint, world.login))
         for _ in range(4)
     ]
-    assert race(*(admin.create_registry for admin in admins)) == [None] * 4
-    assert admins[0].registry() == FRESH
+    assert race(*(admin.registry.create for admin in admins)) == [None] * 4
+    assert admins[0].registry.info() == FRESH
     assert world.sql("SELECT count(*) FROM {}.meta", world.schema) == [1]
 
 
 def test_newer_tables_serve_us_while_their_min_code_lets_us(world: World, admin: Admin) -> None:
     world.sql("UPDATE {}.meta SET schema_version = 7", world.schema)
     world.sql("ALTER TABLE {}.tenant ADD COLUMN invented_later text", world.schema)
-    assert known(admin.registry()).usable
+    assert known(admin.registry.info()).usable
     row = planned(other())
-    admin.insert_row(row)
-    assert admin.row(row.uid) == row
+    admin.tenants.rows.insert_row(row)
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_a_min_code_above_ours_is_reported_and_nothing_changed(world: World, admin: Admin) -> None:
     world.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", world.schema)
-    admin.create_registry()
-    assert admin.registry() == replace(FRESH, min_code=8)
-    assert not known(admin.registry()).usable
+    admin.registry.create()
+    assert admin.registry.info() == replace(FRESH, min_code=8)
+    assert not known(admin.registry.info()).usable
 
 
 def test_a_registry_that_may_only_be_read_is_not_writable(world: World, admin: Admin) -> None:
     row = planned(other())
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     reader = Login(f"reader_{secrets.token_hex(4)}", "password")
     world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{reader.password}'", reader.username)
     world.sql("GRANT USAGE ON SCHEMA {} TO {}", world.schema, reader.username)
     world.sql("GRANT SELECT ON ALL TABLES IN SCHEMA {} TO {}", world.schema, reader.username)
     with world.bind().administer(world.endpoint, reader) as session:
-        assert session.registry() == replace(FRESH, writable=False)
-        assert session.row(row.uid) == row
-        assert ended(lambda: session.delete_row(row.uid)) == Denied(
+        assert session.registry.info() == replace(FRESH, writable=False)
+        assert session.tenants.rows.row(row.uid) == row
+        assert ended(lambda: session.tenants.rows.delete_row(row.uid)) == Denied(
             "PostgreSQL",
             "cannot remove the tenant from the ownership registry:"
             " the role lacks the right to do so",
@@ -96,11 +96,11 @@ def test_a_registry_that_may_only_be_read_is_not_writable(world: World, admin: A
 
 
 def test_strangers_see_no_rows(world: World, admin: Admin) -> None:
-    admin.insert_row(planned(other()))
+    admin.tenants.rows.insert_row(planned(other()))
     stranger = Login(f"stranger_{secrets.token_hex(4)}", "password")
     world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{stranger.password}'", stranger.username)
     with world.bind().administer(world.endpoint, stranger) as session:
-        assert isinstance(ended(session.registry), Denied)
+        assert isinstance(ended(session.registry.info), Denied)
 
 
 def test_a_row_is_read_as_it_was_written(admin: Admin) -> None:
@@ -111,9 +111,9 @@ def test_a_row_is_read_as_it_was_written(admin: Admin) -> None:
         role_oid=4_294_967_295,
         extensions=frozenset({"uuid-ossp", "hstore"}),
     )
-    admin.insert_row(row)
-    assert admin.row(row.uid) == row
-    assert admin.row(str(uuid.uuid4())) is None
+    admin.tenants.rows.insert_row(row)
+    assert admin.tenants.rows.row(row.uid) == row
+    assert admin.tenants.rows.row(str(uuid.uuid4())) is None
 
 
 @rows(
@@ -132,7 +132,7 @@ def test_whoever_names_the_same_thing_has_a_claim(
     admin: Admin, same: dict[str, str], *, claims: bool
 ) -> None:
     row = planned("one")
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     wanted = replace(planned("two"), **same)  # type: ignore[arg-type]  # mypy does not know the keys
     assert rivals(admin, wanted) == ((row,) if claims else ())
     assert rivals(admin, row) == ()
@@ -143,7 +143,7 @@ def test_rivals_come_in_the_same_order_each_time(admin: Admin) -> None:
     wanted = planned("two")
     for number in range(6):
         row = replace(planned(f"one{number}"), namespace=wanted.namespace, name=wanted.name)
-        admin.insert_row(row)
+        admin.tenants.rows.insert_row(row)
     found = [row.uid for row in rivals(admin, wanted)]
     assert (len(found), found) == (6, sorted(found))
 
@@ -161,14 +161,14 @@ def test_what_has_a_row_in_any_state_is_taken(
     admin: Admin, rival: dict[str, str], state: RowState
 ) -> None:
     row = replace(planned("one"), state=state)
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     changed = replace(row, **rival)  # type: ignore[arg-type]  # mypy does not know the keys
-    assert ended(lambda: admin.insert_row(changed)) == Taken(
+    assert ended(lambda: admin.tenants.rows.insert_row(changed)) == Taken(
         "PostgreSQL",
         "cannot record the tenant in the ownership registry: somebody else has the name",
         code="23505",
     )
-    assert admin.row(row.uid) == row
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_two_tenants_that_want_one_name_have_one_winner(
@@ -176,20 +176,22 @@ def test_two_tenants_that_want_one_name_have_one_winner(
 ) -> None:
     second = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
     one, two = planned("same"), planned("same")
-    outcomes = race(lambda: admin.insert_row(one), lambda: second.insert_row(two))
+    outcomes = race(
+        lambda: admin.tenants.rows.insert_row(one), lambda: second.tenants.rows.insert_row(two)
+    )
     assert sorted(type(outcome).__name__ for outcome in outcomes) == ["NoneType", "Taken"]
     assert len(rivals(admin, planned("same"))) == 1
 
 
 def test_a_planned_row_may_be_given_other_names(admin: Admin) -> None:
     row = planned("one")
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     renamed = replace(
         row, database="two", role="three", kv_path="postgres/shop/two", secret_name="two"
     )
-    admin.rewrite_row(renamed)
-    admin.rewrite_row(renamed)
-    assert admin.row(row.uid) == renamed
+    admin.tenants.rows.rewrite_row(renamed)
+    admin.tenants.rows.rewrite_row(renamed)
+    assert admin.tenants.rows.row(row.uid) == renamed
 
 
 @pytest.mark.parametrize(
@@ -199,47 +201,51 @@ def test_a_row_with_something_behind_it_keeps_its_names(
     admin: Admin, change: dict[str, object]
 ) -> None:
     row = replace(planned("one"), **change)  # type: ignore[arg-type]  # mypy does not know the keys
-    admin.insert_row(row)
-    assert ended(lambda: admin.rewrite_row(replace(row, database="two"))) == LOST
-    assert admin.row(row.uid) == row
+    admin.tenants.rows.insert_row(row)
+    assert ended(lambda: admin.tenants.rows.rewrite_row(replace(row, database="two"))) == LOST
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_names_that_somebody_has_cannot_be_rewritten_to(admin: Admin) -> None:
     row, rival = planned("one"), planned("two")
-    admin.insert_row(row)
-    admin.insert_row(rival)
-    assert isinstance(ended(lambda: admin.rewrite_row(replace(row, database="two"))), Taken)
-    assert admin.row(row.uid) == row
+    admin.tenants.rows.insert_row(row)
+    admin.tenants.rows.insert_row(rival)
+    assert isinstance(
+        ended(lambda: admin.tenants.rows.rewrite_row(replace(row, database="two"))), Taken
+    )
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_a_row_moves_only_from_an_expected_state(admin: Admin) -> None:
     row = planned("one")
-    admin.insert_row(row)
-    admin.mark(row.uid, state="managed", was=frozenset({"planned", "managed"}))
-    admin.mark(row.uid, state="managed", was=frozenset({"planned", "managed"}))
-    late = ended(lambda: admin.mark(row.uid, state="deleting", was=frozenset({"planned"})))
+    admin.tenants.rows.insert_row(row)
+    admin.tenants.rows.mark(row.uid, state="managed", was=frozenset({"planned", "managed"}))
+    admin.tenants.rows.mark(row.uid, state="managed", was=frozenset({"planned", "managed"}))
+    late = ended(
+        lambda: admin.tenants.rows.mark(row.uid, state="deleting", was=frozenset({"planned"}))
+    )
     assert late == LOST
-    assert admin.row(row.uid) == replace(row, state="managed")
+    assert admin.tenants.rows.row(row.uid) == replace(row, state="managed")
 
 
 def test_only_a_row_that_is_being_deleted_is_forgotten(admin: Admin) -> None:
     row = planned("one")
-    admin.insert_row(row)
-    assert ended(lambda: admin.delete_row(row.uid)) == Taken(
+    admin.tenants.rows.insert_row(row)
+    assert ended(lambda: admin.tenants.rows.delete_row(row.uid)) == Taken(
         "PostgreSQL", "the tenant's row in the registry is not being deleted"
     )
-    admin.mark(row.uid, state="deleting", was=frozenset({"planned"}))
-    admin.delete_row(row.uid)
-    admin.delete_row(row.uid)
-    assert admin.row(row.uid) is None
+    admin.tenants.rows.mark(row.uid, state="deleting", was=frozenset({"planned"}))
+    admin.tenants.rows.delete_row(row.uid)
+    admin.tenants.rows.delete_row(row.uid)
+    assert admin.tenants.rows.row(row.uid) is None
 
 
 def test_the_extensions_that_are_recorded_are_those_that_were_seen_last(admin: Admin) -> None:
     row = planned("one")
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     for seen in (frozenset({"adminpack", "hstore"}), frozenset({"hstore", "uuid-ossp"})):
-        admin.record_extensions(row.uid, seen)
-        assert admin.row(row.uid) == replace(row, extensions=seen)
+        admin.tenants.rows.record_extensions(row.uid, seen)
+        assert admin.tenants.rows.row(row.uid) == replace(row, extensions=seen)
 
 
 def test_candidates_are_old_rows_of_one_instance_in_two_states(world: World, admin: Admin) -> None:
@@ -250,50 +256,50 @@ def test_candidates_are_old_rows_of_one_instance_in_two_states(world: World, adm
         for number, state in enumerate(states)
     ]
     for row in [*rows, planned("of_another_instance")]:
-        admin.insert_row(row)
-    assert admin.candidates(instance, older_than=600) == []
+        admin.tenants.rows.insert_row(row)
+    assert admin.tenants.rows.candidates(instance, older_than=600) == []
     world.sql("UPDATE {}.tenant SET updated_at = now() - interval '11 minutes'", world.schema)
-    assert admin.candidates(instance, older_than=600) == rows[:2]
-    admin.mark(rows[0].uid, state="managed", was=frozenset({"planned"}))
-    assert admin.candidates(instance, older_than=600) == rows[1:2]
+    assert admin.tenants.rows.candidates(instance, older_than=600) == rows[:2]
+    admin.tenants.rows.mark(rows[0].uid, state="managed", was=frozenset({"planned"}))
+    assert admin.tenants.rows.candidates(instance, older_than=600) == rows[1:2]
 
 
 def test_a_retained_tenant_has_no_secret_any_more(admin: Admin) -> None:
     row = replace(planned("one"), state="unmanaged")
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     assert rivals(admin, replace(planned("two"), secret_name=row.secret_name)) == ()
 
 
 def test_what_a_tenant_left_is_retained_and_a_row_of_nothing_is_deleted(admin: Admin) -> None:
     nothing, role = planned("one"), replace(planned("two"), role_oid=20000)
     for row in (nothing, role):
-        admin.insert_row(row)
-        admin.retain(row.uid)
-    assert (admin.row(nothing.uid), admin.row(role.uid)) == (
+        admin.tenants.rows.insert_row(row)
+        admin.tenants.rows.retain(row.uid)
+    assert (admin.tenants.rows.row(nothing.uid), admin.tenants.rows.row(role.uid)) == (
         None,
         replace(role, state="unmanaged"),
     )
-    assert isinstance(ended(lambda: admin.discard_row(role.uid)), Taken)
+    assert isinstance(ended(lambda: admin.tenants.rows.discard_row(role.uid)), Taken)
 
 
 def test_a_sweep_is_recorded(world: World, admin: Admin) -> None:
-    admin.record_sweep()
+    admin.registry.record_sweep()
     world.sql("UPDATE {}.meta SET swept_at = swept_at - interval '1 hour'", world.schema)
-    age = known(known(admin.registry()).sweep_age)
+    age = known(known(admin.registry.info()).sweep_age)
     assert 3600 <= age < 3700
 
 
 def test_a_hostile_schema_name_is_a_name(world: World, sessions: ExitStack) -> None:
     hostile = replace(world, schema='a"b; drop {c}')
     admin = sessions.enter_context(hostile.bind().administer(world.endpoint, world.login))
-    admin.create_registry()
+    admin.registry.create()
     row = planned("one")
-    admin.insert_row(row)
-    assert admin.row(row.uid) == row
+    admin.tenants.rows.insert_row(row)
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_texts_of_failures_hold_no_values(admin: Admin) -> None:
     row = replace(planned("one"), uid="not-a-uuid")
-    error = ended(lambda: admin.insert_row(row))
+    error = ended(lambda: admin.tenants.rows.insert_row(row))
     assert isinstance(error, EffectError)
     assert "not-a-uuid" not in f"{error!r} {error.__cause__!r}"

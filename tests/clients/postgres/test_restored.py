@@ -12,14 +12,14 @@ from psycopg import sql
 
 from hooks.clients import Admin, Row
 from hooks.core.deadline import Deadline
-from tests.clients.postgres.conftest import World, known, planned, provide, with_role
+from tests.clients.postgres.conftest import World, known, planned, provide, tenant, with_role
 
 
 @pytest.fixture
 def left(admin: Admin) -> Row:
     """What a Tenant left, whose OIDs nobody writes again."""
     row = replace(planned(f"left_{secrets.token_hex(4)}"), state="unmanaged")
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     return row
 
 
@@ -46,11 +46,11 @@ def stranger(world: World, left: Row) -> str:
 def test_what_belongs_to_others_is_no_renamed_role_or_database(
     world: World, admin: Admin, row: Row, left: Row
 ) -> None:
-    held = admin.holdings(left.uid)
+    held = admin.tenants.snapshot(left.uid)
     assert (held.renamed_role, held.renamed_database) == (None, None)
     provide(admin, row)
     record(world, left.uid, row.role, row.database)
-    held = admin.holdings(left.uid)
+    held = admin.tenants.snapshot(left.uid)
     assert (held.renamed_role, held.renamed_database) == (None, None)
 
 
@@ -59,19 +59,19 @@ def test_a_role_of_nobody_may_have_members(
 ) -> None:
     with_role(admin, row)
     world.sql("GRANT {} TO {}", stranger, row.role)
-    assert known(admin.role(row.role)).reaches == frozenset()
+    assert known(admin.tenants.roles.role(row.role)).reaches == frozenset()
 
 
 def test_a_keeper_is_none_of_our_roles(world: World, admin: Admin, row: Row, stranger: str) -> None:
     row = provide(admin, row)
     keeping = world.servers(keepers=frozenset({stranger}))
     with keeping.bind(Deadline()).administer(world.endpoint, world.login) as second:
-        assert known(second.database(row.database)).keepers_missing == {stranger}
+        assert known(second.databases.database(row.database)).keepers_missing == {stranger}
 
 
 @pytest.mark.usefixtures("stranger")
 def test_the_admin_role_asks_for_no_role_of_others(admin: Admin, left: Row) -> None:
-    assert admin.hand_over(left.instance_uid) == ""
+    assert admin.tenants.roles.hand_over(left.instance_uid) == ""
 
 
 def test_a_session_of_others_is_not_ended(
@@ -83,7 +83,7 @@ def test_a_session_of_others_is_not_ended(
     parameters = world.server.parameters(world.server.superuser) | login
     theirs = sessions.enter_context(psycopg.connect("", **parameters))  # type: ignore[arg-type]  # all are text
     theirs.execute(f'GRANT "{row.role}" TO "{stranger}"')
-    admin.forbid_login(row.role)
+    admin.tenants.roles.forbid_login(row.role)
     assert theirs.execute("SELECT 1").fetchall() == [(1,)]
 
 
@@ -92,10 +92,11 @@ def test_the_logins_of_another_namespace_are_found_by_their_names(
 ) -> None:
     row = provide(admin, row)
     reader = replace(planned(row.database, f"reader_{secrets.token_hex(4)}"), name="reader")
-    with world.bind().administer(world.endpoint, world.login, table="login") as logins:
-        with_role(logins, reader)
-        logins.open(reader.uid, reader.role)
+    logins = admin.logins
+    logins.rows.insert_row(reader)
+    logins.roles.create_role(reader.uid, tenant(reader))
+    logins.roles.open(reader.uid, reader.role)
     record(world, reader.uid, stranger, table="login")
-    admin.forbid_logins_elsewhere(row.database, "another")
-    assert known(admin.role(reader.role)).can_login is False
-    assert known(admin.role(stranger)).can_login is True
+    admin.logins.roles.forbid_logins_elsewhere(row.database, "another")
+    assert known(admin.tenants.roles.role(reader.role)).can_login is False
+    assert known(admin.tenants.roles.role(stranger)).can_login is True

@@ -38,9 +38,7 @@ class Team:
 
     def __init__(self, world: World, admin: Admin, stack: ExitStack) -> None:
         self.world, self.admin, self.stack = world, admin, stack
-        self.logins = stack.enter_context(
-            world.bind().administer(world.endpoint, world.login, table="login")
-        )
+        self.logins = admin.logins
         self.row = provide(admin, planned(f"shop_{secrets.token_hex(4)}"))
         self.app = self.session(tenant(self.row))
 
@@ -67,15 +65,16 @@ class Team:
             name=name,
             secret_name=f"{self.row.role}-{name}",
         )
-        self.logins.insert_row(made)
-        self.logins.create_role(made.uid, tenant(made))
+        self.logins.rows.insert_row(made)
+        self.logins.roles.create_role(made.uid, tenant(made))
+        self.logins.roles.grant_to_owner(made.role)
         return made
 
     def give(self, login: Row, access: LoginAccess) -> None:
         """Give the rights, and let the login in."""
         with self.owner(login) as owner:
             owner.give(access)
-        self.logins.open(login.uid, login.role)
+        self.logins.roles.open(login.uid, login.role)
 
     def take(self, login: Row) -> None:
         with self.owner(login) as owner:
@@ -85,7 +84,7 @@ class Team:
         """Make a login with these rights, and open its session."""
         made = self.login()
         self.give(made, access)
-        return made, self.session(tenant(made))
+        self.logins.roles.grant_to_owner(made.role)
 
 
 @pytest.fixture
@@ -173,7 +172,7 @@ def test_the_tables_of_a_migration_that_was_open_are_readable(team: Team) -> Non
             pass
         migration.execute("COMMIT")
         giving.join(10)
-    team.logins.open(login.uid, login.role)
+    team.logins.roles.open(login.uid, login.role)
     assert may(team.session(tenant(login)), "SELECT FROM early") == "yes"
 
 
@@ -226,14 +225,14 @@ def test_a_deleted_login_is_gone_with_its_sessions_and_the_database_stays(team: 
     team.app.execute(MADE)
     login, session = team.reader()
     team.app.execute(f'GRANT UPDATE (a) ON one TO "{login.role}"')
-    oid = known(team.logins.role(login.role)).oid
-    assert team.logins.rights_in(oid) == {team.row.database_oid}
-    team.logins.forbid_login(login.role)
+    oid = known(team.logins.roles.role(login.role)).oid
+    assert team.logins.roles.rights_in(oid) == {team.row.database_oid}
+    team.logins.roles.forbid_login(login.role)
     assert may(session, "SELECT 1") in ("57P01", "lost")
     team.take(login)
-    assert team.logins.rights_in(oid) == frozenset()
-    team.logins.drop_role(login.role, oid=oid)
-    assert team.logins.role(login.role) is None
+    assert team.logins.roles.rights_in(oid) == frozenset()
+    team.logins.roles.drop_role(login.role, oid=oid)
+    assert team.logins.roles.role(login.role) is None
     assert may(team.app, "SELECT FROM one", "SELECT FROM app.two") == "yes"
 
 
@@ -255,12 +254,12 @@ def test_a_tenant_is_dropped_while_a_login_is_connected(team: Team) -> None:
     login, session = team.reader()
     session.execute("BEGIN")
     row = team.row
-    team.admin.forbid_login(row.role)
-    team.admin.drop_database(row.database, oid=known(row.database_oid))
-    team.admin.drop_role(row.role, oid=known(row.role_oid))
-    oid = known(team.logins.role(login.role)).oid
-    assert team.logins.rights_in(oid) == frozenset()
-    team.logins.drop_role(login.role, oid=oid)
+    team.admin.tenants.roles.forbid_login(row.role)
+    team.admin.databases.drop_database(row.database, oid=known(row.database_oid))
+    team.admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
+    oid = known(team.logins.roles.role(login.role)).oid
+    assert team.logins.roles.rights_in(oid) == frozenset()
+    team.logins.roles.drop_role(login.role, oid=oid)
 
 
 def test_a_schema_that_is_open_to_everybody_is_told_with_what_closes_it(team: Team) -> None:
@@ -299,23 +298,23 @@ def test_a_writer_cannot_keep_its_rights_by_what_it_keeps_open(team: Team) -> No
 
 def test_the_owner_becomes_a_member_of_its_logins_and_no_worse_for_it(team: Team) -> None:
     login = team.login()
-    owner = known(team.admin.role(team.row.role))
+    owner = known(team.admin.tenants.roles.role(team.row.role))
     assert (owner.reaches, owner.elevated, owner.administered) == (frozenset(), False, True)
     revoke = sql.SQL("REVOKE {} FROM {}")
     names = map(sql.Identifier, (login.role, team.row.role))
     team.world.server.sql(revoke.format(*names), login=team.world.server.admin)
     assert may(team.app, f'DROP OWNED BY "{login.role}"') == DENIED
-    team.logins.administer_role(login.role)
+    team.logins.roles.grant_to_owner(login.role)
     assert may(team.app, f'DROP OWNED BY "{login.role}"') == "yes"
 
 
 def test_a_role_has_one_owner_whoever_comes_first(team: Team) -> None:
     one, other = (planned(team.row.database, f"{team.row.role}_x") for _ in range(2))
-    team.logins.insert_row(one)
-    assert isinstance(ended(lambda: team.logins.insert_row(other)), Taken)
-    assert team.logins.holdings(other.uid, intent=other).rivals == (one,)
+    team.logins.rows.insert_row(one)
+    assert isinstance(ended(lambda: team.logins.rows.insert_row(other)), Taken)
+    assert team.logins.snapshot(other.uid, intent=other).conflicts == (one,)
     reader = replace(planned(team.row.database, f"{team.row.role}_y"), name="y", secret_name="y")
-    assert team.logins.holdings(reader.uid, intent=reader).rivals == ()
+    assert team.logins.snapshot(reader.uid, intent=reader).conflicts == ()
 
 
 def test_a_login_can_record_no_database_to_drop(team: Team) -> None:
@@ -335,11 +334,14 @@ def test_a_registry_that_has_no_logins_yet_serves_tenants_and_gets_the_table(
 ) -> None:
     world.sql("DROP TABLE {}.login", world.schema)
     world.sql("UPDATE {}.meta SET schema_version = 2", world.schema)
-    assert known(admin.registry()).outdated is True
+    assert known(admin.registry.info()).outdated is True
     row = provide(admin, planned(f"shop_{secrets.token_hex(4)}"))
-    admin.forbid_login(row.role)
-    late = known(ended(lambda: team.logins.holdings(row.uid)))
+    admin.tenants.roles.forbid_login(row.role)
+    late = known(ended(lambda: team.logins.snapshot(row.uid)))
     assert "its PostgreSQLInstance has yet to bring the registry up to date" in str(late)
-    admin.migrate_registry()
-    assert (known(admin.registry()).outdated, team.logins.holdings(row.uid).row) == (False, None)
+    admin.registry.migrate()
+    assert (known(admin.registry.info()).outdated, team.logins.snapshot(row.uid).row) == (
+        False,
+        None,
+    )
     team.login()

@@ -51,9 +51,9 @@ def shape(world: World, name: str) -> list[tuple[object, ...]]:
 def test_a_role_may_have_any_name(world: World, admin: Admin, name: str) -> None:
     row = planned(f"db_{secrets.token_hex(4)}", name)
     with_role(admin, row)
-    assert known(admin.role(name)).can_login is False
-    admin.open(row.uid, name)
-    role = known(admin.role(name))
+    assert known(admin.tenants.roles.role(name)).can_login is False
+    admin.tenants.roles.open(row.uid, name)
+    role = known(admin.tenants.roles.role(name))
     assert role == Role(
         oid=role.oid,
         can_login=True,
@@ -63,14 +63,14 @@ def test_a_role_may_have_any_name(world: World, admin: Admin, name: str) -> None
         administered=True,
     )
     made = replace(row, state="managed", role_oid=role.oid, opened=True)
-    assert admin.row(row.uid) == made
+    assert admin.tenants.rows.row(row.uid) == made
     assert world.bind().log_in(world.endpoint, tenant(row)).role == name
-    admin.drop_role(name, oid=role.oid)
-    assert admin.role(name) is None
+    admin.tenants.roles.drop_role(name, oid=role.oid)
+    assert admin.tenants.roles.role(name) is None
 
 
 def test_a_role_that_is_not_there_reads_as_none(admin: Admin) -> None:
-    assert admin.role("nonesuch") is None
+    assert admin.tenants.roles.role("nonesuch") is None
 
 
 def test_the_server_gets_a_verifier_and_its_log_neither_that_nor_the_password(
@@ -78,9 +78,9 @@ def test_the_server_gets_a_verifier_and_its_log_neither_that_nor_the_password(
 ) -> None:
     with_role(admin, row)
     changed = Login(row.role, f"changed-{secrets.token_hex(8)}")
-    admin.set_password(changed)
-    ended(lambda: admin.set_password(replace(changed, username="nonesuch")))
-    ended(lambda: admin.create_role(row.uid, changed))
+    admin.tenants.roles.set_password(changed)
+    ended(lambda: admin.tenants.roles.set_password(replace(changed, username="nonesuch")))
+    ended(lambda: admin.tenants.roles.create_role(row.uid, changed))
     [[stored]] = world.query("SELECT rolpassword FROM pg_authid WHERE rolname = %s", row.role)
     assert str(stored).startswith("SCRAM-SHA-256$4096:")
     log = world.server.log_text()
@@ -94,19 +94,19 @@ def test_the_server_gets_a_verifier_and_its_log_neither_that_nor_the_password(
 def test_a_strangers_role_is_taken_and_unchanged(world: World, admin: Admin, row: Row) -> None:
     world.sql("CREATE ROLE {} LOGIN PASSWORD 'theirs'", row.role)
     before = shape(world, row.role)
-    admin.insert_row(row)
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) == NAME_TAKEN
+    admin.tenants.rows.insert_row(row)
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == NAME_TAKEN
     assert shape(world, row.role) == before
-    assert admin.row(row.uid) == row
+    assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_a_role_is_not_made_for_a_row_that_does_not_want_it(
     world: World, admin: Admin, row: Row
 ) -> None:
     lost = Taken("PostgreSQL", "the tenant's row in the registry is gone or in another state")
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) == lost
-    admin.insert_row(replace(row, state="deleting"))
-    assert ended(lambda: admin.create_role(row.uid, tenant(row))) == lost
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
+    admin.tenants.rows.insert_row(replace(row, state="deleting"))
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
     assert role_oid(world, row.role) is None
 
 
@@ -114,21 +114,23 @@ def test_repeating_the_creation_changes_nothing(world: World, admin: Admin, row:
     with_role(admin, row)
     before = shape(world, row.role)
     again = replace(tenant(row), password="another")
-    assert ended(lambda: admin.create_role(row.uid, again)) == NAME_TAKEN
+    assert ended(lambda: admin.tenants.roles.create_role(row.uid, again)) == NAME_TAKEN
     assert shape(world, row.role) == before
 
 
 def test_of_racers_for_one_role_one_wins(
     world: World, admin: Admin, row: Row, sessions: ExitStack
 ) -> None:
-    admin.insert_row(row)
+    admin.tenants.rows.insert_row(row)
     rivals = [
         sessions.enter_context(world.bind().administer(world.endpoint, world.login))
         for _ in range(3)
     ]
-    outcomes = race(*(partial(rival.create_role, row.uid, tenant(row)) for rival in rivals))
+    outcomes = race(
+        *(partial(rival.tenants.roles.create_role, row.uid, tenant(row)) for rival in rivals)
+    )
     assert sorted(map(str, outcomes)) == sorted(["None", str(NAME_TAKEN), str(NAME_TAKEN)])
-    assert known(admin.row(row.uid)).role_oid == role_oid(world, row.role)
+    assert known(admin.tenants.rows.row(row.uid)).role_oid == role_oid(world, row.role)
 
 
 def test_changes_of_one_role_at_once_all_succeed(
@@ -140,10 +142,10 @@ def test_changes_of_one_role_at_once_all_succeed(
         for _ in range(4)
     ]
     outcomes = race(
-        repeated(partial(rivals[0].set_password, tenant(row))),
-        repeated(partial(rivals[1].forbid_login, row.role)),
-        repeated(partial(rivals[2].administer_role, row.role)),
-        repeated(partial(rivals[3].set_password, tenant(row))),
+        repeated(partial(rivals[0].tenants.roles.set_password, tenant(row))),
+        repeated(partial(rivals[1].tenants.roles.forbid_login, row.role)),
+        repeated(partial(rivals[2].tenants.roles.administer_role, row.role)),
+        repeated(partial(rivals[3].tenants.roles.set_password, tenant(row))),
     )
     assert outcomes == [None] * 4
 
@@ -152,19 +154,19 @@ def test_a_change_by_somebody_else_is_met_by_trying_again(
     world: World, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
-    admin.open(row.uid, row.role)
+    admin.tenants.roles.open(row.uid, row.role)
     changed = replace(tenant(row), password="ours")
     parameters = world.server.parameters(world.server.superuser)
     with psycopg.connect("", **parameters) as stranger, ThreadPoolExecutor(1) as pool:  # type: ignore[arg-type]  # all are text
         stranger.execute(f'ALTER ROLE "{row.role}" CONNECTION LIMIT 5')
-        ours = pool.submit(admin.set_password, changed)
+        ours = pool.submit(admin.tenants.roles.set_password, changed)
         while not world.query(
             "SELECT 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid'"
         ):
             assert not ours.done()
         stranger.commit()  # without another attempt: tuple concurrently updated
         ours.result()
-    assert known(admin.role(row.role)).connection_limit == 5
+    assert known(admin.tenants.roles.role(row.role)).connection_limit == 5
     assert world.bind().log_in(world.endpoint, changed).role == row.role
 
 
@@ -176,15 +178,15 @@ def test_a_membership_without_inherit_is_seen_and_repaired(
         f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE, SET FALSE',
         login=world.server.admin,
     )
-    assert known(admin.role(row.role)).administered is False
-    admin.administer_role(row.role)
-    admin.administer_role(row.role)
-    assert known(admin.role(row.role)).administered is True
+    assert known(admin.tenants.roles.role(row.role)).administered is False
+    admin.tenants.roles.administer_role(row.role)
+    admin.tenants.roles.administer_role(row.role)
+    assert known(admin.tenants.roles.role(row.role)).administered is True
 
 
 def test_a_strangers_role_cannot_be_administered(world: World, admin: Admin, row: Row) -> None:
     world.sql("CREATE ROLE {} LOGIN", row.role)
-    assert ended(lambda: admin.administer_role(row.role)) == Denied(
+    assert ended(lambda: admin.tenants.roles.administer_role(row.role)) == Denied(
         "PostgreSQL",
         "cannot give the admin role its rights on the tenant's role: another role made it, and its"
         " PostgreSQLInstance says how all of those are handed over",
@@ -210,23 +212,23 @@ def test_what_an_operator_has_set_is_seen(
     world: World, admin: Admin, row: Row, options: str, change: dict[str, object]
 ) -> None:
     with_role(admin, row)
-    before = known(admin.role(row.role))
+    before = known(admin.tenants.roles.role(row.role))
     world.sql(f"ALTER ROLE {{}} {options}", row.role)
-    assert admin.role(row.role) == replace(before, **change)  # type: ignore[arg-type]  # mypy does not know the keys
+    assert admin.tenants.roles.role(row.role) == replace(before, **change)  # type: ignore[arg-type]  # mypy does not know the keys
 
 
 def test_a_password_is_set_again_and_only_that(world: World, admin: Admin, row: Row) -> None:
     with_role(admin, row)
-    admin.open(row.uid, row.role)
+    admin.tenants.roles.open(row.uid, row.role)
     world.sql("ALTER ROLE {} PASSWORD 'by hand'", row.role)
     assert isinstance(ended(lambda: world.bind().log_in(world.endpoint, tenant(row))), Refused)
-    admin.set_password(tenant(row))
-    admin.set_password(tenant(row))
+    admin.tenants.roles.set_password(tenant(row))
+    admin.tenants.roles.set_password(tenant(row))
     assert world.bind().log_in(world.endpoint, tenant(row)).role == row.role
 
 
 def test_a_password_for_no_role_is_reported(admin: Admin) -> None:
-    assert ended(lambda: admin.set_password(Login("nonesuch", "x"))) == Blocked(
+    assert ended(lambda: admin.tenants.roles.set_password(Login("nonesuch", "x"))) == Blocked(
         "PostgreSQL",
         "cannot set the role's password: an object that it needs does not exist",
         code="42704",
@@ -235,22 +237,22 @@ def test_a_password_for_no_role_is_reported(admin: Admin) -> None:
 
 def test_forbidding_login_is_repeatable_and_needs_no_role(admin: Admin, row: Row) -> None:
     with_role(admin, row)
-    admin.forbid_login(row.role)
-    admin.forbid_login(row.role)
-    admin.forbid_login("nonesuch")
-    assert known(admin.role(row.role)).can_login is False
+    admin.tenants.roles.forbid_login(row.role)
+    admin.tenants.roles.forbid_login(row.role)
+    admin.tenants.roles.forbid_login("nonesuch")
+    assert known(admin.tenants.roles.role(row.role)).can_login is False
 
 
 def test_a_role_is_dropped_by_its_oid_only(world: World, admin: Admin, row: Row) -> None:
     with_role(admin, row)
     before = shape(world, row.role)
-    oid = known(admin.role(row.role)).oid
-    assert ended(lambda: admin.drop_role(row.role, oid=oid + 1)) == Taken(
+    oid = known(admin.tenants.roles.role(row.role)).oid
+    assert ended(lambda: admin.tenants.roles.drop_role(row.role, oid=oid + 1)) == Taken(
         "PostgreSQL", "a role of this name exists that is not the recorded one"
     )
     assert shape(world, row.role) == before
-    admin.drop_role(row.role, oid=oid)
-    admin.drop_role(row.role, oid=oid)
+    admin.tenants.roles.drop_role(row.role, oid=oid)
+    admin.tenants.roles.drop_role(row.role, oid=oid)
     assert role_oid(world, row.role) is None
 
 
@@ -262,7 +264,9 @@ def test_a_role_with_objects_in_another_database_stays(
         pass
     world.server.sql("CREATE TABLE public.kept ()", database=row.database)
     world.sql("ALTER TABLE public.kept OWNER TO {}", row.role, database=row.database)
-    assert ended(lambda: admin.drop_role(row.role, oid=known(row.role_oid))) == Blocked(
+    assert ended(
+        lambda: admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
+    ) == Blocked(
         "PostgreSQL",
         f"cannot drop the role: it owns database '{row.database}': if that is to stay, have a"
         f' superuser run REASSIGN OWNED BY "{row.role}" TO CURRENT_USER there; if not, run'
@@ -279,7 +283,9 @@ def test_a_rule_of_the_server_that_refuses_a_password_is_told_as_such(
     world.sql("ALTER ROLE {} SET session_preload_libraries = passwordcheck", world.login.username)
     try:
         with world.bind().administer(world.endpoint, world.login) as checked:
-            refused = ended(lambda: checked.set_password(Login(row.role, row.role, b"salt" * 4)))
+            refused = ended(
+                lambda: checked.tenants.roles.set_password(Login(row.role, row.role, b"salt" * 4))
+            )
     finally:
         world.sql("ALTER ROLE {} RESET session_preload_libraries", world.login.username)
     assert refused == Misconfigured(
@@ -311,7 +317,10 @@ def test_a_provider_that_takes_no_hashed_passwords_is_asked_once_and_told(
         " hashed passwords: use another server",
         code="XX000",
     )
-    assert (world.sql("SELECT last_value FROM {}.asked", world.schema), admin.role(row.role)) == (
+    assert (
+        world.sql("SELECT last_value FROM {}.asked", world.schema),
+        admin.tenants.roles.role(row.role),
+    ) == (
         [1],
         None,
     )

@@ -55,24 +55,27 @@ def live(world: World, login: Login) -> None:
     """Make a tenant, use its database and drop all of it, as this admin."""
     row = planned(f"shop-{token_hex(4)}")
     with world.bind().administer(world.endpoint, login) as admin:
-        admin.create_registry()
-        assert admin.registry() == RegistryInfo(1, None, writable=True)
+        admin.registry.create()
+        assert admin.registry.info() == RegistryInfo(1, None, writable=True)
         row = make(admin, row)
         use(world, row)
-        admin.record_extensions(row.uid, frozenset({"hstore"}))
-        admin.mark(row.uid, state="deleting", was=frozenset({"managed"}))
+        admin.tenants.rows.record_extensions(row.uid, frozenset({"hstore"}))
+        admin.tenants.rows.mark(row.uid, state="deleting", was=frozenset({"managed"}))
         drop(world, admin, row)
-        assert admin.row(row.uid) is None
+        assert admin.tenants.rows.row(row.uid) is None
     assert remains(world, row) == []
 
 
 def make(admin: Admin, row: Row) -> Row:
     """Make role and database; what is read of them agrees with the row."""
     assert admin.try_lock(row.uid)
-    admin.insert_row(row)
-    admin.create_role(row.uid, tenant(row))
-    admin.create_database(row.database, owner=row.role)
-    role, database = known(admin.role(row.role)), known(admin.database(row.database))
+    admin.tenants.rows.insert_row(row)
+    admin.tenants.roles.create_role(row.uid, tenant(row))
+    admin.databases.create_database(row.database, owner=row.role)
+    role, database = (
+        known(admin.tenants.roles.role(row.role)),
+        known(admin.databases.database(row.database)),
+    )
     assert role == Role(
         oid=role.oid,
         can_login=False,
@@ -90,16 +93,16 @@ def make(admin: Admin, row: Row) -> Row:
         public_privileges=frozenset({"CONNECT", "TEMPORARY"}),  # datacl is NULL
     )
     assert database == made
-    admin.secure_database(row.uid, row.database)
-    assert admin.database(row.database) == replace(
+    admin.databases.secure_database(row.uid, row.database)
+    assert admin.databases.database(row.database) == replace(
         made, allows_connections=True, public_privileges=frozenset()
     )
-    admin.open(row.uid, row.role)
-    assert known(admin.role(row.role)) == replace(role, can_login=True)
+    admin.tenants.roles.open(row.uid, row.role)
+    assert known(admin.tenants.roles.role(row.role)) == replace(role, can_login=True)
     recorded = replace(
         row, state="managed", role_oid=role.oid, database_oid=database.oid, opened=True
     )
-    assert admin.row(row.uid) == recorded
+    assert admin.tenants.rows.row(row.uid) == recorded
     return recorded
 
 
@@ -123,11 +126,11 @@ def drop(world: World, admin: Admin, row: Row) -> None:
     """Drop everything below a session that is open."""
     endpoint, login = inside(world, row), tenant(row)
     with session(world, row.database, login):
-        admin.forbid_login(row.role)
+        admin.tenants.roles.forbid_login(row.role)
         assert ended(lambda: world.bind().log_in(endpoint, login)) == NOT_LET_IN
-        admin.drop_database(row.database, oid=known(row.database_oid))
-    admin.drop_role(row.role, oid=known(row.role_oid))
-    admin.delete_row(row.uid)
+        admin.databases.drop_database(row.database, oid=known(row.database_oid))
+    admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
+    admin.tenants.rows.delete_row(row.uid)
 
 
 def remains(world: World, row: Row) -> list[object]:

@@ -72,18 +72,18 @@ def test_before_16_an_admin_that_does_not_inherit_is_told_apart(world: World, ro
     login = make_admin(world, "CREATEDB CREATEROLE NOINHERIT")
     with world.bind().administer(world.endpoint, login) as admin:
         assert admin.server().inherit is False
-        admin.create_registry()
-        admin.insert_row(row)
-        admin.create_role(row.uid, tenant(row))
-        assert known(admin.role(row.role)).administered is False
-        admin.create_database(row.database, owner=row.role)
-        assert ended(lambda: admin.secure_database(row.uid, row.database)) == Denied(
+        admin.registry.create()
+        admin.tenants.rows.insert_row(row)
+        admin.tenants.roles.create_role(row.uid, tenant(row))
+        assert known(admin.tenants.roles.role(row.role)).administered is False
+        admin.databases.create_database(row.database, owner=row.role)
+        assert ended(lambda: admin.databases.secure_database(row.uid, row.database)) == Denied(
             "PostgreSQL", "the admin role does not inherit the rights of the owner"
         )
-        oid = known(admin.database(row.database)).oid
-        assert ended(lambda: admin.drop_database(row.database, oid=oid)) == MAY_NOT_DROP
-        assert admin.row(row.uid) == replace(
-            row, state="managed", role_oid=known(admin.role(row.role)).oid
+        oid = known(admin.databases.database(row.database)).oid
+        assert ended(lambda: admin.databases.drop_database(row.database, oid=oid)) == MAY_NOT_DROP
+        assert admin.tenants.rows.row(row.uid) == replace(
+            row, state="managed", role_oid=known(admin.tenants.roles.role(row.role)).oid
         )
 
 
@@ -92,8 +92,8 @@ def test_before_16_nothing_but_the_registry_protects_a_strangers_role(
     world: World, admin: Admin, row: Row
 ) -> None:
     world.sql("CREATE ROLE {} LOGIN", row.role)
-    admin.administer_role(row.role)
-    assert known(admin.role(row.role)).administered is True
+    admin.tenants.roles.administer_role(row.role)
+    assert known(admin.tenants.roles.role(row.role)).administered is True
 
 
 def test_a_new_admin_can_take_over_only_where_createrole_is_enough(
@@ -104,9 +104,9 @@ def test_a_new_admin_can_take_over_only_where_createrole_is_enough(
     world.sql("GRANT USAGE ON SCHEMA {} TO {}", world.schema, successor.username)
     world.sql("GRANT ALL ON ALL TABLES IN SCHEMA {} TO {}", world.schema, successor.username)
     with world.bind().administer(world.endpoint, successor) as later:
-        assert known(later.role(row.role)).administered is False
-        refused = ended(lambda: later.administer_role(row.role))
-        assert known(later.role(row.role)).administered is (world.version < V16)
+        assert known(later.tenants.roles.role(row.role)).administered is False
+        refused = ended(lambda: later.tenants.roles.administer_role(row.role))
+        assert known(later.tenants.roles.role(row.role)).administered is (world.version < V16)
     expected = Denied(
         "PostgreSQL",
         "cannot give the admin role its rights on the tenant's role: another role made it, and its"
@@ -124,10 +124,10 @@ def test_a_keepers_session_keeps_a_database_until_the_admin_may_end_it(
     exporter = make_role(world, "exporter")
     servers = world.servers(keepers=frozenset({exporter.username})).bind(Deadline())
     with servers.administer(world.endpoint, login) as admin:
-        admin.create_registry()
+        admin.registry.create()
         oid = known(provide(admin, row).database_oid)
         with session(world, row.database, exporter):
-            drop = ended(lambda: admin.drop_database(row.database, oid=oid))
+            drop = ended(lambda: admin.databases.drop_database(row.database, oid=oid))
             assert drop == Blocked(
                 "PostgreSQL",
                 f"cannot drop the database: role '{exporter.username}' has a session there that the"
@@ -136,13 +136,13 @@ def test_a_keepers_session_keeps_a_database_until_the_admin_may_end_it(
                 code="55006",
             )
             world.sql("GRANT pg_signal_backend TO {}", login.username)
-            admin.drop_database(row.database, oid=oid)
-        assert admin.database(row.database) is None
+            admin.databases.drop_database(row.database, oid=oid)
+        assert admin.databases.database(row.database) is None
 
 
 def test_extensions_are_trusted_or_not(admin: Admin) -> None:
     names = {"pgcrypto": True, "uuid-ossp": True, "earthdistance": False, "dblink": False}
-    assert admin.available(frozenset({*names, "nonesuch"})) == [
+    assert admin.databases.available(frozenset({*names, "nonesuch"})) == [
         Available(name, by_owner=names[name], requires=name == "earthdistance")
         for name in sorted(names)
     ]

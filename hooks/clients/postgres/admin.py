@@ -1,0 +1,180 @@
+"""An admin session, and the catalog snapshot that a sync decides on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import asdict
+from functools import cache
+from typing import Generic, TypeVar
+
+from psycopg import sql
+
+from hooks.clients.postgres import locks
+from hooks.clients.postgres.connection import Connection
+from hooks.clients.postgres.databases import DATABASES, Databases
+from hooks.clients.postgres.errors import SYSTEM, LimitReached, Meaning, translating
+from hooks.clients.postgres.registry import Registry
+from hooks.clients.postgres.roles import V16, Roles, role_query
+from hooks.clients.postgres.rows import ROWS, LoginRows, Rows, TenantRows
+from hooks.clients.postgres.table import Table, composed, from_json
+from hooks.clients.postgres.values import (
+    Database,
+    Role,
+    Row,
+    ServerInfo,
+    Snapshot,
+)
+from hooks.core.errors import Unavailable
+
+R_co = TypeVar("R_co", bound=Rows, covariant=True)
+
+_BEHIND: Mapping[str, Meaning] = {
+    "42P01": (Unavailable, "its PostgreSQLInstance has yet to bring the registry up to date")
+}
+
+_NAMES = ("database", "role", "namespace", "name", "secret_name")
+
+_SNAPSHOT = """
+    WITH own AS ({rows} uid = %(uid)s),
+        names AS (SELECT coalesce((SELECT role FROM own), %(role)s) AS role,
+            coalesce((SELECT database FROM own), %(database)s) AS database)
+    SELECT (SELECT to_json(own) FROM own),
+        (SELECT coalesce(json_agg(t ORDER BY t.uid), '[]')
+            FROM ({rows} uid <> %(uid)s AND ({conflicts})) t),
+        (SELECT to_json(t) FROM ({roles} r.rolname = names.role) t),
+        (SELECT to_json(t) FROM ({databases} d.datname = names.database) t),
+        session_user::text,
+        EXISTS (SELECT FROM own JOIN pg_roles r ON r.oid = own.role_oid AND r.rolname <> own.role)
+        OR EXISTS (SELECT FROM own
+            JOIN pg_database d ON d.oid = own.database_oid AND d.datname <> own.database)
+    FROM names
+"""
+
+# A restore from a dump gives new OIDs, and a recorded one may be that of something else by then. So
+# a renamed role is one that we made, or that owns the recorded database; a renamed database still
+# belongs to the recorded role; and the registry knows neither by its new name.
+_RENAMED = """
+    SELECT
+        (SELECT r.rolname::text FROM pg_roles r
+            WHERE r.oid = own.role_oid AND r.rolname <> own.role_name
+                AND NOT EXISTS (SELECT FROM {registered} t WHERE t.role_name = r.rolname)
+                AND (shobj_description(r.oid, 'pg_authid') = 'made by database-hooks'
+                    OR EXISTS (SELECT FROM pg_database d
+                        WHERE d.oid = own.database_oid AND d.datdba = r.oid))),
+        (SELECT d.datname::text FROM pg_database d
+            WHERE d.oid = own.database_oid AND d.datname <> own.database_name
+                AND d.datdba = own.role_oid
+                AND NOT EXISTS (SELECT FROM {schema}.tenant t WHERE t.database_name = d.datname))
+    FROM {table} own WHERE own.uid = %s
+"""
+
+
+@cache
+def _snapshot_query(schema: str, table: str, conflicts: str, *, since16: bool) -> bytes:
+    return composed(
+        _SNAPSHOT,
+        schema,
+        table,
+        rows=composed(ROWS, schema, table),
+        conflicts=sql.SQL(conflicts),
+        roles=role_query(schema, since16=since16),
+        databases=composed(DATABASES, schema),
+    ).as_bytes(None)
+
+
+class Accounts(Generic[R_co]):
+    """The registry rows and the roles of one kind."""
+
+    def __init__(self, table: Table, rows: type[R_co], keepers: list[str]) -> None:
+        self.rows = rows(table)
+        self.roles = Roles(table)
+        self._table = table
+        self._keeper_names = keepers
+
+    @translating("cannot read what the server holds of the tenant", _BEHIND)
+    def snapshot(self, uid: str, *, intent: Row | None = None) -> Snapshot:
+        """Read everything under a Tenant's names in one statement, so that it is of one moment.
+
+        Args:
+            uid: the Tenant's.
+            intent: the names that it asks for; they count for conflicts, and while it has no row.
+        """
+        wanted = asdict(intent) if intent else dict.fromkeys(_NAMES)
+        query = _snapshot_query(
+            self._table.schema,
+            self._table.name,
+            self.rows.conflicts,
+            since16=self._table.since(V16),
+        )
+        values = wanted | {"uid": uid, "keepers": self._keeper_names}
+        found = self._table.connection.prepared(query, values)[0]
+        row, conflicts, role, database, admin_role, other_name = found
+        renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)
+        return Snapshot(
+            row=row and from_json(Row, row),
+            conflicts=tuple(from_json(Row, each) for each in conflicts),
+            role=role and from_json(Role, role),
+            database=database and from_json(Database, database),
+            admin_role=admin_role,
+            renamed_role=renamed_role,
+            renamed_database=renamed_database,
+        )
+
+    def _renamed(self, uid: str) -> tuple[str | None, str | None]:
+        """Return the names that somebody gave the role and the database, None for no other one."""
+        renamed = self._table.compose(_RENAMED, registered=self._table.registered())
+        return next(iter(self._table.connection.rows(renamed, [uid])), (None, None))
+
+
+class Admin:
+    """One administrative session in endpoint.database, kept for the whole request."""
+
+    def __init__(self, connection: Connection, schema: str, keepers: frozenset[str]) -> None:
+        tenants, logins = Table(connection, schema, "tenant"), Table(connection, schema, "login")
+        self.registry = Registry(tenants)
+        self.tenants = Accounts(tenants, TenantRows, sorted(keepers))
+        self.logins = Accounts(logins, LoginRows, sorted(keepers))
+        self.databases = Databases(tenants, sorted(keepers))
+        self._connection = connection
+        self._schema = schema
+
+    @translating("cannot take the tenant's lock")
+    def try_lock(self, key: str) -> bool:
+        """Take the session advisory lock of this UID; False when another session of ours has it."""
+        return locks.take(self._connection, key)
+
+    @contextmanager
+    def telling_how_to_make_room(self, role: str, database: str) -> Iterator[None]:
+        """Name the statement that lets one more session of the role in, where it has all it may."""
+        try:
+            yield
+        except LimitReached as reached:
+            of_role = reached.of == "role"
+            name = role if of_role else database
+            found = self.tenants.roles.role(role) if of_role else self.databases.database(database)
+            more = found.connection_limit + 1 if found else -1
+            told = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
+            raise LimitReached(SYSTEM, f"{reached.detail}: {told}", code=reached.code) from reached
+
+    @translating("cannot look at the server")
+    def server(self) -> ServerInfo:
+        """Read what the server says of itself and of us."""
+        rows = self._connection.rows(
+            """
+            SELECT split_part(current_setting('server_version'), ' ', 1),
+                current_setting('server_version_num')::int,
+                pg_is_in_recovery(), current_setting('transaction_read_only')::bool,
+                r.rolsuper, r.rolcreatedb, r.rolcreaterole, r.rolinherit,
+                coalesce(
+                    (SELECT pg_has_role(n.nspowner, 'USAGE')
+                        OR has_schema_privilege(n.oid, 'USAGE')
+                        AND has_schema_privilege(n.oid, 'CREATE')
+                    FROM pg_namespace n WHERE n.nspname = %s),
+                    has_database_privilege(current_database(), 'CREATE')),
+                coalesce((SELECT nspname::text FROM pg_namespace WHERE nspname = %s), '')
+            FROM pg_roles r WHERE r.rolname = current_user
+            """,
+            [self._schema, self._schema],
+        )
+        return ServerInfo(*rows[0])

@@ -1,0 +1,217 @@
+"""The registry rows, which record who owns each database and role.
+
+Every write names the state that it expects in its WHERE clause, and raises Taken if no row matches.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+
+from hooks.clients.postgres.connection import Values
+from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.table import Table
+from hooks.clients.postgres.values import (
+    LoginAccess,
+    Row,
+    RowState,
+)
+from hooks.core.errors import Taken
+
+# Columns are named as the fields of Row, since they are returned as JSON. Tables of version 1 may
+# lack `opened`, and their Tenants are served all the same; `access` is only in the table of logins.
+ROWS = """
+    SELECT uid::text, instance_uid::text, instance_name, namespace, name,
+        database_name AS database, role_name AS role, kv_path, secret_name, state,
+        database_oid::int8, role_oid::int8, extensions,
+        coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS opened,
+        to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in
+    FROM {table} r WHERE
+"""
+
+_DISCARD = """
+    DELETE FROM {table}
+    WHERE uid = %s AND state = 'planned' AND role_oid IS NULL AND database_oid IS NULL
+"""
+
+
+class Rows:
+    """The operations that both tables support."""
+
+    conflicts: str
+    """The condition for rows that claim one of an object's names."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+        self._connection = table.connection
+
+    @translating("cannot read the ownership registry")
+    def row(self, uid: str) -> Row | None:
+        """Read one tenant's row."""
+        rows = self._rows("uid = %s", [uid])
+        return rows[0] if rows else None
+
+    @translating("cannot record the tenant in the ownership registry")
+    def insert_row(self, row: Row) -> None:
+        """Record the intent. Raises Taken when the UID, database or role has a row."""
+        self._table.write(
+            """
+            INSERT INTO {table} (
+                uid, instance_uid, instance_name, namespace, name, database_name, role_name,
+                kv_path, secret_name, state, database_oid, role_oid, extensions, opened)
+            VALUES (
+                %(uid)s, %(instance_uid)s, %(instance_name)s, %(namespace)s, %(name)s,
+                %(database)s, %(role)s, %(kv_path)s, %(secret_name)s, %(state)s,
+                %(database_oid)s::int8::oid, %(role_oid)s::int8::oid, %(extensions)s, %(opened)s)
+            """,
+            asdict(row) | {"extensions": sorted(row.extensions)},
+        )
+
+    @translating("cannot change the tenant's names in the ownership registry")
+    def rewrite_row(self, row: Row) -> None:
+        """Change the names of a row that is still planned and has no OID."""
+        self._table.write(
+            """
+            UPDATE {table} SET
+                instance_name = %(instance_name)s, namespace = %(namespace)s, name = %(name)s,
+                database_name = %(database)s, role_name = %(role)s, kv_path = %(kv_path)s,
+                secret_name = %(secret_name)s, updated_at = now()
+            WHERE uid = %(uid)s AND instance_uid = %(instance_uid)s AND state = 'planned'
+                AND database_oid IS NULL AND role_oid IS NULL
+            """,
+            asdict(row),
+        )
+
+    @translating("cannot remove an unused row from the ownership registry")
+    def discard_row(self, uid: str) -> None:
+        """Delete a row of which no role was made."""
+        self._table.write(_DISCARD, [uid])
+
+    @translating("cannot change the tenant's state in the ownership registry")
+    def mark(self, uid: str, *, state: RowState, was: frozenset[RowState]) -> None:
+        """Move a row to a state. Raises Taken when it is in none of `was`."""
+        self._table.write(
+            """
+            UPDATE {table} SET
+                state = %s, updated_at = now(),
+                unmanaged_at = CASE WHEN %s = 'unmanaged' THEN coalesce(unmanaged_at, now()) END
+            WHERE uid = %s AND state = ANY(%s)
+            """,
+            [state, state, uid, sorted(was)],
+        )
+
+    @translating("cannot remove the tenant from the ownership registry")
+    def delete_row(self, uid: str) -> None:
+        """Forget a row in state deleting; no row is success."""
+        statement = "DELETE FROM {table} WHERE uid = %s AND state = 'deleting'"
+        if not self._table.change(statement, [uid]) and self._rows("uid = %s", [uid]):
+            raise Taken(SYSTEM, "the tenant's row in the registry is not being deleted")
+
+    def _rows(self, condition: str, values: Values) -> list[Row]:
+        return self._table.found(Row, self._table.compose(ROWS + condition), values)
+
+
+class TenantRows(Rows):
+    """The rows of PostgreSQLTenants."""
+
+    conflicts = """
+        database_name = %(database)s OR role_name = %(role)s OR namespace = %(namespace)s
+            AND (name = %(name)s OR secret_name = %(secret_name)s AND state <> 'unmanaged')
+    """
+
+    @translating("cannot read the ownership registry")
+    def of_database(self, database: str) -> Row | None:
+        """Read the row that owns a database, in any state."""
+        return next(iter(self._rows("database_name = %s", [database])), None)
+
+    @translating("cannot read the ownership registry")
+    def candidates(self, instance_uid: str, *, older_than: float) -> list[Row]:
+        """Read rows of an Instance, planned or managed, unchanged for so many seconds."""
+        return self._rows(
+            "instance_uid = %s AND state IN ('planned', 'managed')"
+            " AND updated_at < now() - make_interval(secs => %s)",
+            [instance_uid, older_than],
+        )
+
+    @translating("cannot read the ownership registry")
+    def inherited(self, instance: str, uid: str) -> frozenset[tuple[str, str]]:
+        """Return the Tenants, by namespace and name, of another Instance of this name.
+
+        Those that have a database of this one too are not meant: there are two of them, in two
+        clusters.
+        """
+        rows = self._table.read(
+            "SELECT namespace, name FROM {schema}.tenant"
+            " WHERE instance_name = %s AND instance_uid <> %s AND state = 'managed'"
+            " EXCEPT SELECT namespace, name FROM {schema}.tenant WHERE instance_uid = %s",
+            [instance, uid, uid],
+        )
+        return frozenset((namespace, name) for namespace, name in rows)
+
+    @translating("cannot record in the ownership registry that the database stays")
+    def retain(self, uid: str) -> None:
+        """Let what a Tenant left behind go its own way; a row without a role is deleted."""
+        if not self._table.change(_DISCARD, [uid]):
+            self.mark(uid, state="unmanaged", was=frozenset({"planned", "managed"}))
+
+    @translating("cannot record the extensions in the ownership registry")
+    def record_extensions(self, uid: str, extensions: frozenset[str]) -> None:
+        """Record the extensions that are there, in the place of those that were."""
+        self._table.write(
+            "UPDATE {table} SET extensions = %s::text[], updated_at = now() WHERE uid = %s",
+            [sorted(extensions), uid],
+        )
+
+    @translating("cannot record in the ownership registry what was adopted")
+    def adopt(self, row: Row, *, former: str) -> None:
+        """Write a row as an administrator vouches for it, in the place of an earlier one."""
+        with self._connection.atomic():
+            if former:
+                self._table.change("DELETE FROM {table} WHERE uid = %s", [former])
+            self.insert_row(row)
+            if self._table.has_logins():  # they are where the database is
+                statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
+                self._table.change(statement, [row.instance_uid, row.database])
+
+
+class LoginRows(Rows):
+    """The rows of PostgreSQLLogins."""
+
+    conflicts = """
+        role_name = %(role)s
+        OR database_name = %(database)s AND namespace = %(namespace)s AND name = %(name)s
+    """
+
+    @translating("cannot record the login's rights in the ownership registry")
+    def record_access(self, uid: str, access: LoginAccess | None, *, database: int | None) -> None:
+        """Record what a login may do, and in which database; None while that changes."""
+        self._table.write(
+            """
+            UPDATE {schema}.login SET
+                access = %s, rights_in = %s::int8::oid, updated_at = now()
+            WHERE uid = %s
+            """,
+            [access, database, uid],
+        )
+
+    @translating("cannot read the logins in the ownership registry")
+    def restored_logins(self, database: str, namespace: str) -> tuple[str, ...]:
+        """Return the roles of a namespace's logins there that are not the recorded ones."""
+        if not self._table.has_logins():
+            return ()
+        query = """
+            SELECT l.role_name FROM {schema}.login l LEFT JOIN pg_roles r ON r.rolname = l.role_name
+            WHERE l.database_name = %s AND l.namespace = %s AND l.role_oid <> coalesce(r.oid, 0)
+            ORDER BY 1
+        """
+        return tuple(role for (role,) in self._table.read(query, [database, namespace]))
+
+    @translating("cannot record the logins in the ownership registry")
+    def adopt_logins(self, roles: Sequence[str]) -> None:
+        """Record the roles of these names as those of their logins; one without is made anew."""
+        statement = """
+            UPDATE {schema}.login SET
+                role_oid = (SELECT oid FROM pg_roles WHERE rolname = role_name), updated_at = now()
+            WHERE role_name = ANY(%s) AND role_oid IS NOT NULL
+        """
+        self._table.change(statement, [list(roles)])

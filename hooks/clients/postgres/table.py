@@ -1,0 +1,117 @@
+"""Statements that refer to a registry table, as `{schema}` and `{table}`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any, TypeVar
+
+import psycopg
+from psycopg import sql
+from psycopg.rows import TupleRow
+
+from hooks.clients.postgres.connection import Connection, Values
+from hooks.clients.postgres.errors import SYSTEM
+from hooks.core.errors import Taken
+
+T = TypeVar("T")
+
+ATTEMPTS = 5
+
+_AS_JSON = sql.SQL("SELECT to_json(t) FROM ({}) t")
+_HAS_LOGINS = """
+    SELECT true FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+    WHERE n.nspname = %s AND c.relname = 'login'
+"""
+
+_TENANTS = "{schema}.tenant"
+_TENANTS_AND_LOGINS = """
+    (SELECT role_oid, role_name, instance_uid FROM {schema}.tenant
+    UNION ALL SELECT role_oid, role_name, instance_uid FROM {schema}.login)
+"""
+
+
+def from_json(kind: type[T], found: Mapping[str, Any]) -> T:
+    """Make a value of a JSON object; our values have sets where JSON has lists."""
+    fields = {
+        name: frozenset(value) if isinstance(value, list) else value
+        for name, value in found.items()
+    }
+    return kind(**fields)
+
+
+def row_changed() -> Taken:
+    """Return the error for a change that found no row which it fits."""
+    return Taken(SYSTEM, "the tenant's row in the registry is gone or in another state")
+
+
+def composed(
+    statement: str, schema: str, table: str = "tenant", **parts: sql.Composable
+) -> sql.Composed:
+    """Return a statement with the registry's schema, the table, and other parts in their places."""
+    return sql.SQL(statement).format(
+        schema=sql.Identifier(schema), table=sql.Identifier(schema, table), **parts
+    )
+
+
+@lru_cache(200)
+def _written(statement: str, schema: str, table: str) -> bytes:
+    return composed(statement, schema, table).as_bytes(None)
+
+
+class Table:
+    """The table `tenant` or `login` of the registry, on an admin connection."""
+
+    def __init__(self, connection: Connection, schema: str, name: str) -> None:
+        self.connection = connection
+        self.schema = schema
+        self.name = name
+
+    def compose(self, statement: str, **parts: sql.Composable) -> sql.Composed:
+        """Fill in the schema, the table and other parts of a statement."""
+        return composed(statement, self.schema, self.name, **parts)
+
+    def read(self, query: str, values: Values = ()) -> list[TupleRow]:
+        """Run a statement and return its rows."""
+        return self.connection.rows(_written(query, self.schema, self.name), values)
+
+    def found(self, kind: type[T], query: sql.Composable, values: Values) -> list[T]:
+        """Run a query whose columns are named after the fields of `kind`."""
+        rows = self.connection.rows(_AS_JSON.format(query), values)
+        return [from_json(kind, found) for (found,) in rows]
+
+    def change(self, statement: str, values: Values = ()) -> int:
+        """Run a statement and return the number of rows that it changed."""
+        return self.connection.changed(_written(statement, self.schema, self.name), values)
+
+    def write(self, statement: str, values: Values) -> None:
+        """Change one row, or raise Taken."""
+        if not self.change(statement, values):
+            raise row_changed()
+
+    def retry(self, name: str, change: Callable[[], T]) -> T:
+        """Run a change in a transaction that locks the row of this role or database.
+
+        PostgreSQL fails concurrent changes of a catalog row with an internal error. The lock
+        serializes the controller's own; a collision with another client is retried.
+        """
+        lock = "SELECT FROM {table} WHERE role_name = {name} OR database_name = {name} FOR UPDATE"
+        locking = self.compose(lock, name=sql.Literal(name))
+        for _ in range(ATTEMPTS - 1):
+            with suppress(psycopg.errors.InternalError_), self.connection.atomic(locking):
+                return change()
+        with self.connection.atomic(locking):
+            return change()
+
+    def has_logins(self) -> bool:
+        """Return whether the table `login` exists; it does from version 3."""
+        return bool(self.connection.rows(_HAS_LOGINS, [self.schema]))
+
+    def registered(self) -> sql.Composed:
+        """Return a relation of all registered roles."""
+        return self.compose(_TENANTS_AND_LOGINS if self.has_logins() else _TENANTS)
+
+    def since(self, version: int) -> bool:
+        """Return whether the server has at least this server_version_num."""
+        return self.connection.pgconn.server_version >= version
