@@ -1,7 +1,4 @@
-"""What `hooks why` prints, as values: the `explain.py` of each resource makes them.
-
-They say how an object stands: a condition, its gates, and what to type next.
-"""
+"""The diagnosis that `hooks why` prints; the `explain.py` of each resource builds it."""
 
 from __future__ import annotations
 
@@ -15,7 +12,8 @@ from typing import Literal
 from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests, report
 from hooks.core.conditions import READY, RECONCILING, Condition, ready_from_status
-from hooks.core.decision import A, Act, Decision, F, Gate, Wait
+from hooks.core.decision import A, Act, Decision, F, Gate, Stuck, Wait
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 
 NOT_CALLED = "NotCalled"
@@ -24,7 +22,7 @@ NOT_CALLED = "NotCalled"
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A gate, or a condition, and how it stands."""
+    """A gate or a condition, and its state."""
 
     name: str
     requirement: str
@@ -33,23 +31,35 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How an object stands.
+    """The diagnosis of an object.
 
     Attributes:
-        ready: the condition Ready, as a sync would write it now or as the last one did.
-        steps: what has to be true, in order; empty when only the program's pod can tell.
-        said: what the next sync does about the condition, which need not be waited for.
-        more: what is to be known of this look itself.
+        ready: the Ready condition, as a sync would write it now or as the last one did.
+        steps: the checks in order; empty if they can only run in the controller's pod.
+        said: notes on the condition, such as what the next sync will do.
+        more: a note on the diagnosis itself.
     """
 
     ready: Condition
     steps: tuple[Step, ...] = ()
     said: tuple[str, ...] = ()
     more: str = ""
+    remedy: Remedy | None = None
+
+    def next_step(self, *, conflict: Remedy = Remedy.EDIT) -> Remedy:
+        """Return the verdict's remedy, or the reason's usual one if there is only a status."""
+        return self.remedy or {
+            RECONCILING: Remedy.WATCH,
+            "InvalidSpec": Remedy.EDIT,
+            "ImmutableField": Remedy.EDIT,
+            "Conflict": conflict,
+            "InstanceNotReady": Remedy.INSPECT_SERVER,
+            "CredentialProjectionFailed": Remedy.INSPECT_STORE,
+        }.get(self.ready.reason, Remedy.DESCRIBE)
 
     @property
     def unmet_gate(self) -> str:
-        """Return the name of the step that holds; empty when none does."""
+        """The name of the first unmet step; empty if all are met."""
         return next((step.name for step in self.steps if step.state == "holds"), "")
 
 
@@ -103,26 +113,27 @@ class Kind:
 
 
 def not_called(message: str) -> Standing:
-    """Return how an object stands of which no call was made."""
+    """Return the diagnosis of an object that was never synced."""
     return Standing(Condition(READY, "Unknown", NOT_CALLED, message))
 
 
 def not_looked_at() -> Standing:
-    """Return how an object stands that has no status yet."""
-    return not_called("Metacontroller has not called the program for this object yet")
+    """Return the diagnosis of an object without a status."""
+    return not_called("Metacontroller has not called the controller for this object yet")
 
 
 def invalid(reason: str, problems: Sequence[str]) -> Standing:
-    """Return how an object stands whose spec cannot be used."""
+    """Return the diagnosis of an object with an invalid spec."""
     return Standing(Condition(READY, "False", reason, "; ".join(problems)))
 
 
 def judged(
     gates: Sequence[Gate[F, A]], decision: Decision[A], found: Manifest, now: datetime
 ) -> Standing:
-    """Return how an object stands by what its gates decided."""
-    ready = report.ready(decision, ready_of(found), met="every gate is passed", now=now)
-    return trying_again(Standing(ready, passed(gates, decision)), decision)
+    """Return the diagnosis for a decision."""
+    ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
+    remedy = decision.verdict.remedy if isinstance(decision.verdict, Wait | Stuck) else None
+    return trying_again(Standing(ready, passed(gates, decision), remedy=remedy), decision)
 
 
 def trying_again(why: Standing, decision: Decision[A]) -> Standing:
@@ -156,7 +167,7 @@ def kubectl(found: Manifest) -> str:
 
 
 def login_again(namespace: str, name: str, user: str, password: str) -> Iterator[str]:
-    """Write the Secret of a login anew, under its own keys; its annotations stay."""
+    """Yield the command that replaces the credentials in a Secret and keeps its annotations."""
     where, secret, user, password = map(shlex.quote, (namespace, name, user, password))
     yield f"kubectl -n {where} create secret generic {secret} \\"
     yield f"  --from-file={user}=username.txt --from-file={password}=password.txt \\"

@@ -97,7 +97,7 @@ def tenant_config(settings: Settings) -> TenantConfig:
         store_kind=settings.secret_store_kind,
         refresh_interval=settings.secret_refresh_interval,
         authorities=Authorities(ca_file) if ca_file else str,
-        keepers=frozenset(settings.connect_keepers),
+        connect_roles=frozenset(settings.connect_keepers),
     )
 
 

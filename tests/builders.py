@@ -7,8 +7,9 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-from hooks.account.facts import Facts, Instance, Previous
-from hooks.account.spec import Config, Spec
+from hooks.account import gates
+from hooks.account.facts import AccountFacts, Instance, Previous
+from hooks.account.spec import Config
 from hooks.clients import (
     Available,
     Credential,
@@ -22,7 +23,9 @@ from hooks.clients import (
     Snapshot,
 )
 from hooks.core.manifests import Manifest
-from hooks.tenant.spec import parse
+from hooks.tenant.facts import TenantFacts
+from hooks.tenant.gates import PRESENT
+from hooks.tenant.spec import TenantSpec, parse
 
 NOW = datetime(2026, 3, 1, 12, 0, 0, tzinfo=UTC)
 EARLIER = "2026-03-01T10:00:00Z"
@@ -146,10 +149,10 @@ def login(**changes: Any) -> Manifest:
     )
 
 
-def spec(**changes: Any) -> Spec:
+def spec(**changes: Any) -> TenantSpec:
     """Return the valid spec of `tenant(spec=changes)`."""
     parsed = parse(tenant(spec=changes), CONFIG)
-    assert isinstance(parsed, Spec), parsed
+    assert isinstance(parsed, TenantSpec), parsed
     return parsed
 
 
@@ -255,27 +258,41 @@ SEEN_SERVER = Snapshot(
 )
 NOTHING = Snapshot(row=None, conflicts=(), role=None, database=None, admin_role="database_admin")
 
-READY = Facts(
-    spec=spec(),
-    previous=Previous(phase="Ready", database_oid=20001, ready={"status": "True", "type": "Ready"}),
+ACCOUNT = AccountFacts(
+    spec=spec().account,
+    previous=Previous(phase="Ready", has_data=True, ready={"status": "True", "type": "Ready"}),
     now=NOW.timestamp(),
     instance=SEEN_INSTANCE,
     server=SEEN_SERVER,
     credential=CREDENTIAL,
     external_secret=external_secret(),
     secret=SECRET,
-    login=Presence(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
+    probe=Presence(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
 )
-"""A Ready Tenant, seen at rest."""
+READY = TenantFacts(spec(), ACCOUNT.previous, instance=SEEN_INSTANCE, observation=ACCOUNT)
+"""A Ready Tenant."""
 
-FRESH = replace(
-    READY,
-    previous=Previous(phase="", database_oid=None, ready={}),
+
+def facts(base: TenantFacts = READY, **changes: Any) -> TenantFacts:
+    """Return the facts of a Tenant, with changes to its own fields or to those of its account."""
+    tenant = replace(base, **{key: changes[key] for key in changes if hasattr(base, key)})
+    shared = {key: changes[key] for key in changes if key != "available"}
+    account = replace(base.account, **shared | {"spec": tenant.spec.account})
+    readable = isinstance(account.server, Snapshot)
+    return replace(tenant, observation=account if readable else account.server)
+
+
+def evaluate(observed: TenantFacts):
+    return gates.evaluate(PRESENT, observed)
+
+
+FRESH = facts(
+    previous=Previous(phase="", has_data=False, ready={}),
     server=NOTHING,
     credential=None,
     external_secret=None,
     secret=None,
-    login=None,
+    probe=None,
 )
 """A Tenant of which nothing exists yet."""
 

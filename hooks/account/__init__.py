@@ -1,1 +1,1 @@
-"""What a Tenant and a login have in common: a role, its password in OpenBao, and its Secret."""
+"""An account: a registry row, a credential, a login role and a Secret, for any kind."""

@@ -1,351 +1,310 @@
-"""When is a Tenant or a login gone? The gates of its deletion that both have in common.
+"""Delete an account.
 
-Names come from the registry row by UID, never from the spec, so a broken spec deletes too.
-Ownership (row, OIDs, the UID in OpenBao) is proved before each step; what is gone is success.
+Names come from the registry row, never from the spec, so an object with an invalid spec can be
+deleted too. Ownership is verified before each step, and anything already absent counts as deleted.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import Instance, Previous, named_instance
-from hooks.account.ownership import not_administered
+from hooks.account.facts import Instance, Previous, read_instance
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,
+    FAILURES,
     INSTANCE_NOT_READY,
     PROVISIONING_FAILED,
 )
-from hooks.account.spec import PENDING, Config, Identity
-from hooks.account.writes import (
-    DeleteRow,
-    DestroyCredential,
-    DropRole,
-    ForbidLogin,
-    MarkDeleting,
-    RegainRole,
-    Removal,
-)
-from hooks.clients import EXTERNAL_SECRETS, Credential, Role, Row, Snapshot
-from hooks.clients.instances import InstanceSession
+from hooks.account.role import not_administered
+from hooks.account.session import AccountSession
+from hooks.account.spec import PENDING, Fix, Identity, Recovery
+from hooks.clients import EXTERNAL_SECRETS, Credential, Role, Row, RowState, Snapshot
 from hooks.core import manifests, ways_out
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
-from hooks.core.errors import EffectError, read_or_error
+from hooks.core.errors import EffectError, Remedy, read_or_error
 from hooks.core.manifests import Manifest
 
 DELETING = "Deleting"
+KNOWN = "RemainsKnown"
+"""The first gate. Until it is met the deletion has not begun, and the phase does not change."""
 
-_BY_HAND = "drop by hand what is left there, then remove the finalizer of this {}"
+Removal = Callable[[AccountSession], None]
+"""An idempotent action of a deletion, as a dataclass without secrets. It raises EffectError."""
 
 
 @dataclass(frozen=True, slots=True)
-class Remaining:
-    """What is left of a Tenant or a login.
+class DeletionFacts:
+    """What is left of an account.
 
     Attributes:
-        recorded: the deletion was written down before: status.phase is Deleting.
-        provisioned: the previous status claims that something was made.
-        pending: the previous status says that nothing was recorded yet.
-        kv_path: where the credential is, by the row, or derived while there is none.
-        instance_name: by the credential's metadata, else by spec.instanceRef of the Tenant.
-        adopt: the command by which an administrator vouches for it; a word follows. Empty for a
-            login.
-        owner: the registry's row of the Tenant in whose database a login is.
-        rights_in: the databases in which a login has rights, by OID.
-        adopt_tenant: the command by which an administrator vouches for a login's Tenant.
+        kv_path: from the row, or derived from the object's name if there is none.
+        instance_name: from the credential's metadata, or else from the object.
     """
 
     identity: Identity
-    recorded: bool
-    provisioned: bool
-    pending: bool
+    previous: Previous
+    recovery: Recovery
     kv_path: str
-    instance_name: str
-    adopt: str
+    instance_name: str | None
     credential: Credential | EffectError | None = None
     instance: Instance | EffectError | None = None
     server: Snapshot | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
-    owner: Row | EffectError | None = None
-    rights_in: frozenset[int] | EffectError = frozenset()
-    adopt_tenant: str = ""
+
+    @property
+    def begun(self) -> bool:
+        """Whether the status already records the deletion."""
+        return self.previous.phase == DELETING
 
     @property
     def row(self) -> Row | None:
-        """Return the registry row, None when there is none or the server was not read."""
+        """The registry row, if there is one and it was read."""
         return self.server.row if isinstance(self.server, Snapshot) else None
 
     @property
     def role(self) -> Role | None:
-        """Return the role of the row's name, None when there is none or it was not read."""
-        return self.server.role if isinstance(self.server, Snapshot) else None
+        """The role with the row's name, if a role was ever created for the row."""
+        created = self.row is not None and self.row.role_oid is not None
+        return self.server.role if created and isinstance(self.server, Snapshot) else None
 
     @property
-    def owns_credential(self) -> bool:
-        """Say whether OpenBao was seen to hold a credential with this object's UID."""
-        return isinstance(self.credential, Credential) and self.identity.owns(self.credential)
+    def manual_fix(self) -> Fix:
+        """The advice for when the controller cannot drop anything."""
+        text = "drop what is left manually, then remove the finalizer of this"
+        return Fix(f"{text} {self.identity.kind.noun}", Remedy.DESCRIBE)
 
 
-def gather(remaining: Remaining, access: InstanceSession) -> Remaining:
-    """Look at what is left, live."""
-    services = access.services
-    credential = read_or_error(lambda: services.credentials.read(remaining.kv_path))
-    remaining = replace(remaining, credential=credential)
-    if isinstance(credential, Credential) and remaining.owns_credential:
-        name = credential.owner.get("instance") or remaining.instance_name
-        remaining = replace(remaining, instance_name=name)
-    instance = read_or_error(lambda: named_instance(remaining.instance_name, access))
-    remaining = replace(remaining, instance=instance)
-    if not isinstance(instance, Instance):
-        return remaining
-    server = read_or_error(lambda: access.accounts().snapshot(remaining.identity.uid))
-    remaining = replace(remaining, server=server)
-    row = remaining.row
+def observe(
+    facts: DeletionFacts, session: AccountSession, child_name: Callable[[Row], str]
+) -> DeletionFacts:
+    """Observe what is left; `child_name` returns the name of a row's ExternalSecret."""
+    store, api, name = (
+        session.services.credentials,
+        session.services.kubernetes,
+        facts.instance_name,
+    )
+    credential = read_or_error(lambda: store.read(facts.kv_path))
+    if facts.identity.owns(credential):
+        name = credential.owner.get("instance") or name
+    instance = read_instance(name, session) if name else None
+    facts = replace(facts, credential=credential, instance_name=name, instance=instance)
+    if isinstance(instance, Instance):
+        server = read_or_error(lambda: session.accounts().snapshot(facts.identity.uid))
+        facts = replace(facts, server=server)
+    row = facts.row
     if row is None:
-        return remaining
-    if row.kv_path != remaining.kv_path:
-        credential = read_or_error(lambda: services.credentials.read(row.kv_path))
-        remaining = replace(remaining, kv_path=row.kv_path, credential=credential)
-    name = remaining.identity.external_secret_name(row.instance_name)
-    return replace(
-        remaining,
-        external_secret=read_or_error(
-            lambda: services.kubernetes.get(EXTERNAL_SECRETS, name, row.namespace)
-        ),
-    )
+        return facts
+    if row.kv_path != facts.kv_path:
+        credential = read_or_error(lambda: store.read(row.kv_path))
+    child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
+    return replace(facts, kv_path=row.kv_path, credential=credential, external_secret=child)
 
 
-def begin(parent: Manifest, identity: Identity, config: Config, *, instance: str) -> Remaining:
-    """Return what the parent itself says, before anything was asked.
-
-    Args:
-        parent: the object, as it is now.
-        identity: its own.
-        config: the deployment's.
-        instance: the Instance that it names.
-    """
-    previous = Previous.of(parent)
-    return Remaining(
-        identity=identity,
-        recorded=previous.phase == DELETING,
-        provisioned=previous.provisioned,
-        pending=previous.phase == PENDING,
-        kv_path=identity.kv_path(config),
-        instance_name=instance,
-        adopt=identity.adopt(config),
-    )
-
-
-def known(remaining: Remaining) -> Verdict[Removal]:
-    """It is known what there is to delete, or that there is nothing."""
-    server = remaining.server
-    if isinstance(remaining.instance, EffectError):
-        return Wait.on(remaining.instance, reason=DEPENDENCY_UNAVAILABLE)
-    if not isinstance(server, Snapshot) and _never_made(remaining):
+def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
+    """Check that what is left could be read, or that nothing was ever created."""
+    server, subject = facts.server, f"PostgreSQLInstance {facts.instance_name or '(none named)'}"
+    if isinstance(facts.instance, EffectError):
+        return Wait.on(facts.instance, reason=DEPENDENCY_UNAVAILABLE)
+    if not isinstance(server, Snapshot) and _was_never_provisioned(facts):
         return Met()
     if isinstance(server, EffectError):
-        subject = f"PostgreSQLInstance {instance_name(remaining)}"
         return Wait.on(server, reason=INSTANCE_NOT_READY, subject=subject)
-    if isinstance(remaining.credential, EffectError):
-        return Wait.on(remaining.credential, reason=DEPENDENCY_UNAVAILABLE)
-    if server is not None and server.row is not None:
-        return Met()
-    return _without_instance(remaining) if server is None else _without_row(remaining)
+    if isinstance(facts.credential, EffectError):
+        return Wait.on(facts.credential, reason=DEPENDENCY_UNAVAILABLE)
+    if server is None:
+        fix = facts.manual_fix if facts.begun else instance_missing
+        message = f"{subject} does not exist, so nothing can be dropped on its server: {fix.text}"
+        return Wait(INSTANCE_NOT_READY, message)
+    unregistered = server.row is None and facts.identity.owns(facts.credential)
+    return _unregistered(facts) if unregistered else Met()
 
 
-def _never_made(remaining: Remaining) -> bool:
-    """Say without a server whether there never was a role or a database.
+def _was_never_provisioned(facts: DeletionFacts) -> bool:
+    """Return, without reading the server, whether there never was a role or a database.
 
-    The credential is marked as this object's before either is made, and goes after both. While
-    OpenBao cannot be read, the last status counts, if there is no Instance to ask either.
+    The credential is reserved before either is created, and deleted after both. If OpenBao is down
+    and there is no Instance either, the previous status decides.
     """
-    if isinstance(remaining.credential, EffectError):
-        return remaining.pending and remaining.instance is None
-    if remaining.provisioned or remaining.owns_credential:
+    if isinstance(facts.credential, EffectError):
+        return facts.previous.phase == PENDING and facts.instance is None
+    if facts.previous.provisioned or facts.identity.owns(facts.credential):
         return False
-    # Once deletion has begun, the row may be what is left.
-    return remaining.server is None or not remaining.recorded
+    return facts.server is None or not facts.begun  # once begun, only the row may be left
 
 
-def instance_name(remaining: Remaining) -> str:
-    """Return the Instance's name, or a word for none."""
-    return remaining.instance_name or "(none named)"
-
-
-def made_for(remaining: Remaining) -> str:
-    """Return what messages call that which is to be dropped."""
-    return "role" if remaining.identity.tenant else "database"
-
-
-def by_hand(remaining: Remaining) -> str:
-    """Return the way out where the program can drop nothing."""
-    return _BY_HAND.format(remaining.identity.who)
-
-
-def _without_instance(remaining: Remaining) -> Wait:
-    way_out = (
-        by_hand(remaining)
-        if remaining.recorded or not remaining.adopt
-        else "set spec.deletionPolicy to Retain, which leaves the database there; or create the"
-        f" Instance again and run {remaining.adopt} instance"
-    )
-    return Wait(
-        INSTANCE_NOT_READY,
-        f"PostgreSQLInstance {instance_name(remaining)} does not exist, so nothing can be dropped"
-        f" on its server: {way_out}",
+def _unregistered(facts: DeletionFacts) -> Stuck:
+    kind = facts.identity.kind
+    return facts.manual_fix.conflict(
+        f"OpenBao holds a credential of this {kind.noun} at {facts.kv_path}, but the registry has"
+        f" no row for it, so its {kind.asset} cannot be verified and nothing was deleted:"
     )
 
 
-def _without_row(remaining: Remaining) -> Verdict[Removal]:
-    if not remaining.owns_credential:
-        return Met()
-    return Stuck(
-        CONFLICT,
-        f"OpenBao holds a credential of this {remaining.identity.who} at {remaining.kv_path}, but"
-        f" the registry has no row of it, so nothing proves which {made_for(remaining)} is its own:"
-        f" nothing was deleted{'' if remaining.adopt else ': ' + by_hand(remaining)}",
-    )
-
-
-def marked(remaining: Remaining) -> Verdict[Removal]:
-    """Delete is written down twice, in status and in the row, before anything is destroyed."""
-    row = remaining.row
+def recorded(facts: DeletionFacts, *, instance_replaced: Fix, message: str) -> Verdict[Removal]:
+    """Record the deletion in the status, with this message, and then in the row."""
+    row, instance = facts.row, facts.instance
     if row is None:
         return Met()
-    instance = remaining.instance
     if isinstance(instance, Instance) and row.instance_uid != instance.uid:
-        begun = row.state == "deleting" or not remaining.adopt
-        way_out = (
-            by_hand(remaining)
-            if begun
-            else f"if it is the same server, run {remaining.adopt} instance"
+        return (facts.manual_fix if row.state == "deleting" else instance_replaced).conflict(
+            f"the {facts.identity.kind.asset} belongs to a previous PostgreSQLInstance"
+            f" {instance.name} (another UID), and was not dropped:"
         )
-        return Stuck(
-            CONFLICT,
-            f"the {made_for(remaining)} belongs to an earlier PostgreSQLInstance {instance.name}"
-            f" (another UID), and is not touched: {way_out}",
-        )
-    if isinstance(remaining.credential, Credential) and not remaining.owns_credential:
-        return Stuck(
-            CONFLICT,
-            f"the credential at {remaining.kv_path} belongs to somebody else: nothing was deleted",
-        )
+    if isinstance(facts.credential, Credential) and not facts.identity.owns(facts.credential):
+        foreign = f"the credential at {facts.kv_path} has another owner: nothing was deleted"
+        return Stuck(CONFLICT, foreign)
     if row.state == "deleting":
-        return _renamed(remaining) or Met()
-    if not remaining.recorded:
-        why = "the policy is Delete" if remaining.adopt else "the role goes, and no data"
-        return Wait(RECONCILING, f"deleting: {why}", recheck=1.0)
+        return _renamed(facts) or Met()
+    if not facts.begun:
+        return Wait(RECONCILING, message, recheck=1.0)
     return Act(MarkDeleting(row.uid), PROVISIONING_FAILED, "recording the deletion")
 
 
-def _renamed(remaining: Remaining) -> Stuck | None:
-    """Report what an operator renamed: gone by name, and still there."""
-    server = remaining.server
-    assert isinstance(server, Snapshot)  # noqa: S101  behind the gate known
-    for kind, name in (("role", server.renamed_role), ("database", server.renamed_database)):
+def _renamed(facts: DeletionFacts) -> Stuck | None:
+    server = facts.server
+    assert isinstance(server, Snapshot)  # noqa: S101  there is a row
+    for what, name in (("role", server.renamed_role), ("database", server.renamed_database)):
         if name is not None:
             return Stuck(
                 PROVISIONING_FAILED,
-                f"the {kind} of this {remaining.identity.who} was renamed to {name!r}: nothing"
-                " more is deleted until it has its name again, or is dropped",
+                f"the {what} of this {facts.identity.kind.noun} was renamed to {name!r}: rename it"
+                " back, or drop it, to continue the deletion",
             )
     return None
 
 
-def external_secret_gone(remaining: Remaining) -> Verdict[Removal]:
-    """Applications lose the projected credential first."""
-    observed = remaining.external_secret
-    if isinstance(observed, EffectError):
-        return Wait.on(observed, reason=DEPENDENCY_UNAVAILABLE)
-    if observed is None or manifests.controller_uid(observed) != remaining.identity.uid:
+def external_secret_deleted(facts: DeletionFacts) -> Verdict[Removal]:
+    """The ExternalSecret is deleted, so applications lose the Secret first."""
+    child = facts.external_secret
+    if isinstance(child, EffectError):
+        return Wait.on(child, reason=DEPENDENCY_UNAVAILABLE)
+    if child is None or manifests.controller_uid(child) != facts.identity.uid:
         return Met()
-    name, held = manifests.name(observed), manifests.metadata(observed).get("finalizers") or ()
-    waiting = f"waiting for ExternalSecret {name} to go"
-    if manifests.deleting(observed) and held:
-        waiting += (
-            f", which keeps the finalizer {ways_out.few(map(str, held))}: see that External Secrets"
-            " runs; only if it never will again, remove that finalizer"
+    message = f"waiting for ExternalSecret {manifests.name(child)} to be deleted"
+    finalizers = manifests.metadata(child).get("finalizers")
+    if manifests.deleting(child) and finalizers:
+        message += (
+            f"; it has the finalizer {ways_out.few(map(str, finalizers))}: check that External"
+            " Secrets is running, or remove that finalizer if it was uninstalled"
         )
-    return Wait(
-        RECONCILING,
-        waiting,
-        recheck=2.0,
-        overdue=PROVISIONING_FAILED,
-    )
+    return Wait(RECONCILING, message, recheck=2.0, overdue=PROVISIONING_FAILED)
 
 
-def ours_by_oid(
-    remaining: Remaining, kind: str, name: str, there: int, recorded: int | None
-) -> Stuck | None:
-    """Report what has the recorded name, and another OID."""
-    if recorded == there:
-        return None
-    return Stuck(
-        CONFLICT,
-        f"{kind} {name!r} is not the one that was created for this {remaining.identity.who}:"
-        " it was not touched; rename or remove it",
-    )
+def oid_mismatch(facts: DeletionFacts, subject: str) -> Stuck:
+    """Report a role or database that has the recorded name and another OID."""
+    problem = f"{subject} is not the one that was created for this {facts.identity.kind.noun}"
+    return Stuck(CONFLICT, f"{problem}, and was not dropped: rename or remove it")
 
 
-def logins_forbidden(remaining: Remaining) -> Verdict[Removal]:
-    """Nobody opens a new session with the role."""
-    row, role = remaining.row, remaining.role
-    if row is None or role is None or row.role_oid is None:
+def role_disabled(facts: DeletionFacts) -> Verdict[Removal]:
+    """The role cannot open new sessions."""
+    row, role = facts.row, facts.role
+    if row is None or role is None:
         return Met()
-    foreign = ours_by_oid(remaining, "role", row.role, role.oid, row.role_oid)
-    if foreign:
-        return foreign
+    if role.oid != row.role_oid:
+        return oid_mismatch(facts, f"role {row.role!r}")
     if not role.administered:
         return Act(RegainRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
     if not role.can_login:
         return Met()
-    return Act(ForbidLogin(row.role), PROVISIONING_FAILED, f"forbidding logins of {row.role!r}")
+    return Act(ForbidLogin(row.role), PROVISIONING_FAILED, f"setting role {row.role!r} to NOLOGIN")
 
 
-def role_gone(remaining: Remaining) -> Verdict[Removal]:
+def role_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     """The role is dropped; objects it owns elsewhere are reported, not dropped."""
-    row, role = remaining.row, remaining.role
-    if row is None or role is None or row.role_oid is None:
+    row = facts.row
+    if row is None or row.role_oid is None or facts.role is None:
         return Met()
-    return ours_by_oid(remaining, "role", row.role, role.oid, row.role_oid) or Act(
-        DropRole(row.role, role.oid), PROVISIONING_FAILED, f"dropping role {row.role!r}"
-    )
+    return Act(DropRole(row.role, row.role_oid), PROVISIONING_FAILED, f"dropping role {row.role!r}")
 
 
-def credential_gone(remaining: Remaining) -> Verdict[Removal]:
-    """All versions of the password are deleted."""
-    if not remaining.owns_credential:
+def credential_deleted(facts: DeletionFacts) -> Verdict[Removal]:
+    """All versions of the credential are deleted."""
+    if not facts.identity.owns(facts.credential):
         return Met()
-    return Act(DestroyCredential(remaining.kv_path), PROVISIONING_FAILED, "deleting the credential")
+    return Act(DestroyCredential(facts.kv_path), PROVISIONING_FAILED, "deleting the credential")
 
 
-def row_gone(remaining: Remaining) -> Verdict[Removal]:
-    """The registry forgets the names, last of all."""
-    row = remaining.row
-    if row is None:
+def row_deleted(facts: DeletionFacts) -> Verdict[Removal]:
+    """The registry row is deleted."""
+    if facts.row is None:
         return Met()
-    return Act(DeleteRow(row.uid), PROVISIONING_FAILED, "deleting the registry row")
+    return Act(DeleteRow(facts.row.uid), PROVISIONING_FAILED, "deleting the registry row")
 
 
-FAILURES = frozenset({CONFLICT, DEPENDENCY_UNAVAILABLE, INSTANCE_NOT_READY, PROVISIONING_FAILED})
+REASONS = FAILURES | {INSTANCE_NOT_READY}
 
-FIRST: tuple[Gate[Remaining, Removal], ...] = (
-    Gate("RemainsKnown", known, reasons=FAILURES),
-    Gate("DeletionRecorded", marked, reasons=FAILURES),
-    Gate("ExternalSecretGone", external_secret_gone, reasons=FAILURES),
-    Gate("LoginsForbidden", logins_forbidden, reasons=FAILURES),
+DISABLE: tuple[Gate[DeletionFacts, Removal], ...] = (
+    Gate("ExternalSecretGone", external_secret_deleted, reasons=REASONS),
+    Gate("LoginsForbidden", role_disabled, reasons=REASONS),
 )
-"""What comes before the database, or the rights in it."""
-
-LAST: tuple[Gate[Remaining, Removal], ...] = (
-    Gate("RoleGone", role_gone, reasons=FAILURES),
-    Gate("CredentialGone", credential_gone, reasons=FAILURES),
-    Gate("RowGone", row_gone, reasons=FAILURES),
+REMOVE: tuple[Gate[DeletionFacts, Removal], ...] = (
+    Gate("RoleGone", role_dropped, reasons=REASONS),
+    Gate("CredentialGone", credential_deleted, reasons=REASONS),
+    Gate("RowGone", row_deleted, reasons=REASONS),
 )
 
-KNOWN = FIRST[0].name
-"""Before it is met nothing has begun, and a Tenant's policy may still be changed."""
 
-HOLDS_CHILDREN = frozenset(gate.name for gate in FIRST[:2])
-"""Once deletion is recorded, and only then, the ExternalSecret is no longer listed."""
+@dataclass(frozen=True, slots=True)
+class MarkDeleting:
+    """Record the deletion before anything is destroyed."""
+
+    uid: str
+
+    def __call__(self, session: AccountSession) -> None:
+        was = frozenset[RowState]({"planned", "managed"})
+        session.accounts().rows.mark(self.uid, state="deleting", was=was)
+
+
+@dataclass(frozen=True, slots=True)
+class RegainRole:
+    """Grant the role to the admin role, which has to drop it."""
+
+    role: str
+
+    def __call__(self, session: AccountSession) -> None:
+        session.accounts().roles.administer_role(self.role)
+
+
+@dataclass(frozen=True, slots=True)
+class ForbidLogin:
+    """Set NOLOGIN and terminate the role's sessions."""
+
+    role: str
+
+    def __call__(self, session: AccountSession) -> None:
+        session.accounts().roles.forbid_login(self.role)
+
+
+@dataclass(frozen=True, slots=True)
+class DropRole:
+    """Drop the role if it has this OID."""
+
+    role: str
+    oid: int
+
+    def __call__(self, session: AccountSession) -> None:
+        session.accounts().roles.drop_role(self.role, oid=self.oid)
+
+
+@dataclass(frozen=True, slots=True)
+class DestroyCredential:
+    """Delete all versions and the metadata of the credential."""
+
+    path: str
+
+    def __call__(self, session: AccountSession) -> None:
+        session.services.credentials.destroy(self.path)
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteRow:
+    """Delete the registry row."""
+
+    uid: str
+
+    def __call__(self, session: AccountSession) -> None:
+        session.accounts().rows.delete_row(self.uid)

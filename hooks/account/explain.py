@@ -1,50 +1,30 @@
-"""What to type next for a Tenant or a login that is not Ready."""
+"""The commands that `hooks why` suggests for an account."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
-from hooks.account.projection import OBSERVED, PROJECTED
-from hooks.account.reasons import (
-    CONFLICT,
-    CREDENTIAL_PROJECTION_FAILED,
-    IMMUTABLE_FIELD,
-    INSTANCE_NOT_READY,
-    INVALID_SPEC,
-)
 from hooks.core import manifests
-from hooks.core.conditions import RECONCILING
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
-from hooks.standing import Standing, kubectl
+from hooks.standing import kubectl
 
 
-def next_steps(found: Manifest, why: Standing, short: str, external: str) -> Iterator[str]:
-    """Yield the commands that both kinds have in common.
+def commands(found: Manifest, remedy: Remedy, *, short: str, child: str, adopt: str) -> list[str]:
+    """Return the commands for a remedy.
 
     Args:
         found: the object.
-        why: how it stands.
-        short: what kubectl calls the kind.
-        external: the name of the ExternalSecret.
+        remedy: from the diagnosis.
+        short: the short name of its kind.
+        child: the name of its ExternalSecret.
+        adopt: the command that shows its adoption steps.
     """
-    name, here, reason, unmet = (
-        manifests.name(found),
-        kubectl(found),
-        why.ready.reason,
-        why.unmet_gate,
-    )
-    if reason in (INVALID_SPEC, IMMUTABLE_FIELD):
-        yield f"{here} edit {short} {name}"
-    elif reason == INSTANCE_NOT_READY:
-        yield "kubectl get pginstance -o wide"
-    elif reason == CREDENTIAL_PROJECTION_FAILED or (
-        reason == RECONCILING and unmet in (OBSERVED, PROJECTED)
-    ):
-        yield f"{here} get secretstore"
-        yield f"{here} describe externalsecret {external}"
-    elif reason == CONFLICT and unmet == OBSERVED:
-        yield f"{here} describe externalsecret {external}"
-    elif reason == RECONCILING:
-        yield f"{here} get {short} {name} --watch"
-    else:
-        yield f"{here} describe {short} {name}"
+    here, target = kubectl(found), f"{short} {manifests.name(found)}"
+    describe_child = f"{here} describe externalsecret {child}"
+    return {
+        Remedy.EDIT: [f"{here} edit {target}"],
+        Remedy.WATCH: [f"{here} get {target} --watch"],
+        Remedy.ADOPT: [adopt],
+        Remedy.INSPECT_SERVER: ["kubectl get pginstance -o wide"],
+        Remedy.INSPECT_STORE: [f"{here} get secretstore", describe_child],
+        Remedy.INSPECT_CHILD: [describe_child],
+    }.get(remedy, [f"{here} describe {target}"])

@@ -1,19 +1,20 @@
-"""What is so, read live: the only input of the decisions on a Tenant or a login.
+"""The observed state of an account, read without a cache.
 
-A read that failed is an EffectError in the place of its value, and what is not there is None. What
-was not asked is None too: an earlier answer was missing, and the gate of that one does not open.
+A failed read is an EffectError in place of its value. None means not found, or not read because an
+earlier read failed; the gate of that earlier read then stops the evaluation.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TypeGuard
 
 from hooks.account import stores
-from hooks.account.spec import Identity, Spec
+from hooks.account.session import AccountSession
+from hooks.account.spec import AccountSpec, Identity
 from hooks.clients import (
     EXTERNAL_SECRETS,
-    Available,
     Credential,
     Endpoint,
     Login,
@@ -22,31 +23,26 @@ from hooks.clients import (
     Secret,
     Snapshot,
 )
-from hooks.clients.instances import InstanceSession, condition_is_current, endpoint_of
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.instances import condition_is_current, endpoint_of
 from hooks.core import manifests
 from hooks.core.errors import EffectError, Refused, Unavailable, read_or_error
 from hooks.core.manifests import Manifest
 
 ALLOWED_NAMESPACES = "database.ddupan.top/allowed-namespaces"
-"""Annotation of an Instance: the namespaces that may have new Tenants there, by commas."""
+"""Annotation of an Instance: the namespaces that may create Tenants on it, comma-separated."""
 
 FORCE_SYNC = "force-sync"
-"""Annotation of an ExternalSecret: the stamp of the credential that it was last written for."""
-
-
-_NOTHING_MADE = frozenset({"", "Pending", "Planned", "Deleting"})
-"""Phases that claim nothing of what is there."""
+"""Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
 
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """The PostgreSQLInstance on which the role is.
+    """The PostgreSQLInstance of an account.
 
     Attributes:
-        usable: not being deleted, and Ready for its current generation.
-        edited: Ready for an earlier generation, until it is checked again.
-        namespaces: whose new Tenants it takes, as shell patterns; None for every namespace.
+        usable: Ready for its current generation, and not being deleted.
+        edited: Ready for a previous generation, and not reconciled since.
+        namespaces: shell patterns of the allowed namespaces; None allows all.
     """
 
     uid: str
@@ -59,7 +55,7 @@ class Instance:
 
     @classmethod
     def of(cls, manifest: Manifest) -> Instance:
-        """Read a manifest of the API server."""
+        """Read a manifest from the API server."""
         deleting = manifests.deleting(manifest)
         ready = not deleting and manifests.condition(manifest, "Ready").get("status") == "True"
         current = condition_is_current(manifest)
@@ -77,189 +73,156 @@ class Instance:
 
 @dataclass(frozen=True, slots=True)
 class Previous:
-    """What the previous status claimed; a fact, never a permission."""
+    """What the previous status reported. It can prevent a write, but never authorizes one."""
 
     phase: str
-    database_oid: int | None
+    has_data: bool
     ready: Manifest
 
     @classmethod
-    def of(cls, parent: Manifest) -> Previous:
+    def of(cls, parent: Manifest, *, has_data: bool = False) -> Previous:
         """Read the status of the parent."""
-        status = parent.get("status") or {}
-        return cls(
-            phase=str(status.get("phase") or ""),
-            database_oid=status.get("databaseOID"),
-            ready=manifests.condition(parent, "Ready"),
-        )
+        phase = str((parent.get("status") or {}).get("phase") or "")
+        return cls(phase, has_data, manifests.condition(parent, "Ready"))
 
     @property
     def provisioned(self) -> bool:
-        """Say whether the status claims that something was made."""
-        return self.phase not in _NOTHING_MADE or self.database_oid is not None
+        """Whether the status reports that something was created."""
+        return self.has_data or self.phase not in {"", "Pending", "Planned", "Deleting"}
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
-    """Everything that deciding needs.
+class AccountFacts:
+    """The state of an account whose server could be read.
 
     Attributes:
-        now: the time of this look, for grace periods.
-        login: what the role sees in its database; None when there was nothing to log in for.
-        store: name of the store for the ExternalSecret, asked for once the role may log in.
-        available: extensions still to be installed that the server offers.
-        live: the object is still there, and not being deleted; None when the registry has it.
-        owner: the registry's row of the Tenant in whose database a login is.
+        now: the time of the observation, for grace periods.
+        probe: the result of logging in with the credential; None if that was not attempted.
+        store: the store for the ExternalSecret, read once the role can log in.
+        live: the object exists and is not being deleted; only read if it has no managed row.
     """
 
-    spec: Spec
+    spec: AccountSpec
     previous: Previous
     now: float
-    instance: Instance | EffectError | None = None
-    server: Snapshot | EffectError | None = None
+    instance: Instance
+    server: Snapshot
     credential: Credential | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
     secret: Secret | EffectError | None = None
-    login: Presence | EffectError | None = None
-    available: tuple[Available, ...] | EffectError = ()
+    probe: Presence | EffectError | None = None
     live: bool | EffectError | None = None
-    owner: Row | EffectError | None = None
-    store: str | EffectError = ""
+    store: str | EffectError | None = None
 
     @property
-    def the_instance(self) -> Instance:
-        """Return the Instance, behind the gate that proved that there is one."""
-        assert isinstance(self.instance, Instance)  # noqa: S101  the order of the gates
-        return self.instance
+    def row(self) -> Row:
+        """The registry row, for gates after Registered."""
+        assert self.server.row is not None  # noqa: S101  guaranteed by the order of the gates
+        return self.server.row
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Observed:
+    """The part of a kind's facts that leads to its account."""
+
+    instance: Instance | EffectError | None = None
+    observation: AccountFacts | EffectError | None = None
 
     @property
-    def the_server(self) -> Snapshot:
-        """Return the server, behind the gate that proved that it was read."""
-        assert isinstance(self.server, Snapshot)  # noqa: S101  the order of the gates
-        return self.server
+    def account(self) -> AccountFacts:
+        """The account, for gates after InstanceReady."""
+        assert isinstance(self.observation, AccountFacts)  # noqa: S101  as above
+        return self.observation
 
     @property
-    def the_row(self) -> Row:
-        """Return the registry row, behind the gate that proved that it is ours."""
-        row = self.the_server.row
-        assert row is not None  # noqa: S101  the order of the gates
-        return row
-
-    @property
-    def the_available(self) -> tuple[Available, ...]:
-        """Return the extensions to install, behind the gate that proved that they were read."""
-        assert isinstance(self.available, tuple)  # noqa: S101  the order of the gates
-        return self.available
-
-    @property
-    def installed(self) -> frozenset[str]:
-        """Return the extensions that the registry has, and that a login found if one looked."""
-        row = self.server.row if isinstance(self.server, Snapshot) else None
-        recorded = row.extensions if row else frozenset()
-        if self.login is None or isinstance(self.login, LimitReached):
-            return recorded
-        return recorded & self.login.extensions if isinstance(self.login, Presence) else frozenset()
+    def row(self) -> Row | None:
+        """The registry row, if there is one and it was read."""
+        return self.account.server.row if isinstance(self.observation, AccountFacts) else None
 
 
-def gather(spec: Spec, previous: Previous, access: InstanceSession) -> Facts:
-    """Look at everything that a Tenant's sync needs, in the order in which the gates ask."""
-    facts = Facts(spec=spec, previous=previous, now=access.services.now.timestamp())
-    instance = read_or_error(lambda: named_instance(spec.instance, access))
-    return look(replace(facts, instance=instance), access)
+Provision = Callable[[AccountFacts, AccountSession], AccountFacts | None]
+"""An idempotent action, as a dataclass without secrets. Its name is a metric label.
+
+It returns the updated facts, or None to have everything observed again. It raises EffectError if it
+failed or its outcome is unknown.
+"""
 
 
-def reachable(instance: object) -> TypeGuard[Instance]:
-    """Say whether there is an Instance whose server can be asked."""
+def read_instance(name: str, session: AccountSession) -> Instance | EffectError | None:
+    """Read an Instance."""
+    manifest = read_or_error(lambda: session.instance(name))
+    return Instance.of(manifest) if isinstance(manifest, dict) else manifest
+
+
+def is_reachable(instance: object) -> TypeGuard[Instance]:
+    """Return whether this is an Instance whose server may be read."""
     return isinstance(instance, Instance) and (instance.usable or instance.deleting)
 
 
-def look(facts: Facts, access: InstanceSession) -> Facts:
-    """Look at the server of an Instance that was read, and at what is around."""
-    spec, instance = facts.spec, facts.instance
-    if not reachable(instance):
-        return facts
-    server = read_or_error(lambda: _holdings(spec, instance, access))
-    facts = replace(facts, server=server)
-    if not isinstance(server, Snapshot):
-        return facts
-    facts = replace(
-        facts,
-        credential=read_or_error(lambda: access.services.credentials.read(spec.kv_path)),
-        live=None if _managed(server) else read_or_error(lambda: _live(spec.identity, access)),
-    )
-    return _around(facts, access)
+def observe(
+    spec: AccountSpec, previous: Previous, instance: Instance, session: AccountSession
+) -> AccountFacts:
+    """Observe an account. Raises EffectError if the server cannot be read."""
+    server = session.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
+    managed = server.row is not None and server.row.state != "unmanaged"
+    credential = read_or_error(lambda: session.services.credentials.read(spec.kv_path))
+    live = None if managed else read_or_error(lambda: _is_live(spec.identity, session))
+    now = session.services.now.timestamp()
+    facts = AccountFacts(spec, previous, now, instance, server, credential, live=live)
+    return _observe_secret(facts, session)
 
 
-def look_again(facts: Facts, access: InstanceSession) -> Facts:
-    """Look after the last write at what was made, and at names that somebody may have taken."""
-    server = read_or_error(lambda: _holdings(facts.spec, facts.the_instance, access))
-    facts = replace(facts, server=server)
-    return _around(facts, access) if isinstance(server, Snapshot) else facts
+def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    """Observe, after the last action, what was created and which names were taken meanwhile."""
+    wanted = intent(facts.spec, facts.instance)
+    server = session.accounts().snapshot(wanted.uid, intent=wanted)
+    return _observe_secret(replace(facts, server=server, probe=None), session)
 
 
-def _around(facts: Facts, access: InstanceSession) -> Facts:
-    """Look at the ExternalSecret, the Secret, and the inside of the database."""
-    spec = facts.spec
-    facts = replace(
-        facts,
-        external_secret=read_or_error(lambda: external_secret(spec, access)),
-        secret=read_or_error(
-            lambda: access.services.kubernetes.secret(spec.identity.namespace, spec.secret_name)
-        ),
-    )
-    facts = replace(facts, credential=_not_older(facts))
-    facts = replace(facts, login=_login(facts, access))
-    if isinstance(facts.login, Refused) and isinstance(facts.credential, Credential):
-        # The role gets the stored password next, so it must be the current one for certain.
-        read = read_or_error(lambda: access.services.credentials.read(spec.kv_path, confirmed=True))
+def _observe_secret(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    spec, api, row = facts.spec, session.services.kubernetes, facts.server.row
+    namespace = spec.identity.namespace
+    # Read by name: a child can be missing from Metacontroller's cache.
+    child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
+    secret = read_or_error(lambda: api.secret(namespace, spec.secret_name))
+    facts = _reject_stale(replace(facts, external_secret=child, secret=secret))
+    if isinstance(child, dict) or (child is None and row is not None and row.opened):
+        store = read_or_error(lambda: stores.choose(spec, child, session.services))
+        facts = replace(facts, store=store)
+    return facts if secret is None else with_probe(facts, session)
+
+
+def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    """Log in with the credential, and add the result to the facts."""
+    probe, path = _probe(facts, session), facts.spec.kv_path
+    if isinstance(probe, Refused) and isinstance(facts.credential, Credential):
+        # The stored password is set on the role next, so it must be confirmed as the current one.
+        read = read_or_error(lambda: session.services.credentials.read(path, confirmed=True))
         if read != facts.credential:
-            facts = replace(facts, credential=read)
-            facts = replace(facts, credential=_not_older(facts))
-            facts = replace(facts, login=_login(facts, access))
-    external = facts.external_secret
-    if isinstance(external, dict) or (external is None and _opened(facts)):
-        facts = replace(facts, store=read_or_error(lambda: stores.chosen(spec, external, access)))
-    return replace(facts, available=read_or_error(lambda: _available(facts, access)))
+            facts = _reject_stale(replace(facts, credential=read))
+            probe = _probe(facts, session)
+    return replace(facts, probe=probe)
 
 
-def _opened(facts: Facts) -> bool:
-    row = facts.server.row if isinstance(facts.server, Snapshot) else None
-    return row is not None and row.opened
-
-
-def _not_older(facts: Facts) -> Credential | EffectError | None:
-    """Return the credential, or an error in the place of one that is older than the last.
-
-    The last one is in an annotation. Who removes it says that the earlier one is to count.
-    """
+def _reject_stale(facts: AccountFacts) -> AccountFacts:
+    """Replace the credential with an error if it is older than the ExternalSecret's stamp."""
     spec, credential, external = facts.spec, facts.credential, facts.external_secret
-    if not isinstance(credential, Credential) or not spec.identity.owns(credential):
-        return credential
     if not isinstance(external, dict) or manifests.controller_uid(external) != spec.identity.uid:
-        return credential
-    if not credential.precedes(manifests.annotations(external).get(FORCE_SYNC, "")):
-        return credential
-    return Unavailable(
-        "OpenBao",
-        f"it gave version {credential.version} of the credential, which is older than the last one:"
-        " a standby is late, or it was restored from a backup, and then run kubectl -n"
+        return facts
+    stamp = manifests.annotations(external).get(FORCE_SYNC, "")
+    if not (spec.identity.owns(credential) and credential.precedes(stamp)):
+        return facts
+    stale = (
+        f"it returned version {credential.version} of the credential, which is older than the last"
+        " one: a standby may be lagging; if it was restored from a backup, run kubectl -n"
         f" {spec.identity.namespace} annotate externalsecret {spec.external_secret_name}"
-        f" {FORCE_SYNC}-",
+        f" {FORCE_SYNC}-"
     )
+    return replace(facts, credential=Unavailable("OpenBao", stale))
 
 
-def named_instance(name: str, access: InstanceSession) -> Instance | None:
-    """Read an Instance; None when there is none, or no name."""
-    manifest = access.instance(name) if name else None
-    return None if manifest is None else Instance.of(manifest)
-
-
-def _holdings(spec: Spec, instance: Instance, access: InstanceSession) -> Snapshot:
-    return access.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
-
-
-def intent(spec: Spec, instance: Instance) -> Row:
-    """Return the registry row that a spec asks for."""
+def intent(spec: AccountSpec, instance: Instance) -> Row:
+    """Return the registry row for a spec."""
     return Row(
         uid=spec.identity.uid,
         instance_uid=instance.uid,
@@ -273,60 +236,37 @@ def intent(spec: Spec, instance: Instance) -> Row:
     )
 
 
-def external_secret(spec: Spec, access: InstanceSession) -> Manifest | None:
-    """Read the ExternalSecret by name, live: a child may be missing from a cache."""
-    return access.services.kubernetes.get(
-        EXTERNAL_SECRETS, spec.external_secret_name, spec.identity.namespace
-    )
+def _is_live(who: Identity, session: AccountSession) -> bool:
+    found = session.services.kubernetes.get(who.kind.resource, who.name, who.namespace)
+    return found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
 
 
-def _managed(server: Snapshot) -> bool:
-    """Say whether the registry has the object, so that no late call can bring it back."""
-    return server.row is not None and server.row.state != "unmanaged"
-
-
-def _live(identity: Identity, access: InstanceSession) -> bool:
-    found = access.services.kubernetes.get(identity.resource, identity.name, identity.namespace)
-    return (
-        found is not None and manifests.uid(found) == identity.uid and not manifests.deleting(found)
-    )
-
-
-def _login(facts: Facts, access: InstanceSession) -> Presence | EffectError | None:
-    server = facts.the_server
-    row, role, database = server.row, server.role, server.database
+def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectError | None:
+    row, role, database = facts.server.row, facts.server.role, facts.server.database
     if row is None or role is None or database is None or database.oid != row.connects_to:
         return None
-    if facts.secret is None and facts.spec.extensions == row.extensions:
-        return None  # nobody has the login yet, and there is no extension to look for
     connectable = database.allows_connections and database.connection_limit not in (0, -2)
-    login = presented(facts)
-    if login is None or not role.can_login or role.expired or not connectable:
+    credentials = current_credentials(facts)
+    if credentials is None or not role.can_login or role.expired or not connectable:
         return None
-    endpoint = replace(facts.the_instance.endpoint, database=row.database)
-    return read_or_error(lambda: access.services.postgres.log_in(endpoint, login))
+    endpoint = replace(facts.instance.endpoint, database=row.database)
+    return read_or_error(lambda: session.services.postgres.log_in(endpoint, credentials))
 
 
-def presented(facts: Facts) -> Login | None:
-    """Return the role's login: OpenBao's, or while that cannot be read the Secret's."""
+def current_credentials(facts: AccountFacts) -> Login | None:
+    """Return the username and password from OpenBao, or from the Secret while that is down."""
+    found = None
     if isinstance(facts.credential, Credential):
-        login = facts.credential.login
+        found = facts.credential.login
     elif isinstance(facts.credential, EffectError) and isinstance(facts.secret, Secret):
-        login = secret_login(facts.secret)
-    else:
-        login = None
-    return None if login is None else replace(login, salt=facts.spec.identity.uid.encode())
+        found = secret_credentials(facts.secret)
+    return found and replace(found, salt=facts.spec.identity.uid.encode())
 
 
-def secret_login(secret: Secret) -> Login | None:
-    """Read username and password of a projected Secret, None when they are no text."""
+def secret_credentials(secret: Secret) -> Login | None:
+    """Return the username and password of a projected Secret, if both are valid text."""
     try:
-        login = Login(secret.data["username"].decode(), secret.data["password"].decode())
+        found = Login(secret.data["username"].decode(), secret.data["password"].decode())
     except (KeyError, UnicodeDecodeError):
         return None
-    return login if login.username and login.password else None
-
-
-def _available(facts: Facts, access: InstanceSession) -> tuple[Available, ...]:
-    missing = facts.spec.extensions - facts.installed
-    return tuple(access.admin().databases.available(missing)) if missing else ()
+    return found if found.username and found.password else None

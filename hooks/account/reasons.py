@@ -1,7 +1,4 @@
-"""The condition reasons of a Tenant and a login besides Ready and Reconciling.
-
-Alerts and scripts read them.
-"""
+"""The condition reasons besides Ready and Reconciling. Alerts and scripts depend on them."""
 
 INVALID_SPEC = "InvalidSpec"
 IMMUTABLE_FIELD = "ImmutableField"
@@ -11,3 +8,5 @@ CONFLICT = "Conflict"
 PROVISIONING_FAILED = "ProvisioningFailed"
 CREDENTIAL_PROJECTION_FAILED = "CredentialProjectionFailed"
 TENANT_NOT_READY = "TenantNotReady"
+
+FAILURES = frozenset({CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING_FAILED})

@@ -1,40 +1,42 @@
-"""Who has a role in a database, and what it asks for, with every default computed."""
+"""The desired state of an account, and the validation of its names."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, TypeGuard
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 
-from hooks.clients import LOGINS, TENANTS, Credential, LoginAccess, Resource
-from hooks.core import manifests, ways_out
+from hooks.account.reasons import CONFLICT
+from hooks.clients import Admin, Credential, Resource, Row
+from hooks.clients.postgres.admin import Accounts
+from hooks.clients.postgres.rows import Rows
+from hooks.core import manifests
+from hooks.core.decision import Stuck
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.names import DNS_SUBDOMAIN, IDENTIFIER, IDENTIFIER_RULE, MAX_NAME
 
 RESERVED = frozenset({"postgres", "template0", "template1", "public", "none"})
 
-
 PENDING = "Pending"
-"""The phase in which nothing was recorded yet."""
+"""The phase before anything is recorded in the registry."""
 
 
 @dataclass(frozen=True, slots=True)
 class Config:
-    """What the deployment decides for all Tenants and logins.
+    """The controller settings that apply to all accounts.
 
     Attributes:
-        controller_namespace: where the admin Secrets are.
-        mount: the KV v2 mount.
-        base_path: under the mount; a tenant's path is base_path/namespace/name.
-        consumer_address: how users reach OpenBao; goes to status.credential.openBaoURL.
-        store_name, store_kind: the SecretStore that ExternalSecrets name; stores.py knows a name
-            when there is none here.
+        controller_namespace: the namespace of the admin Secrets.
+        mount, base_path: the KV v2 mount, and the path of the credentials below it.
+        consumer_address: the address of OpenBao in status.credential.openBaoURL.
+        store_name, store_kind: the store of the ExternalSecrets; see stores.py for the default.
         refresh_interval: of the ExternalSecrets, a Go duration.
-        authorities: returns the CA of the PostgreSQL servers, for key ca.crt; empty for none.
-        keepers: roles of the administration, which may connect to every Tenant's database.
+        authorities: returns the CA bundle for the key ca.crt; empty for none.
+        connect_roles: the roles that retain CONNECT on every managed database.
     """
 
     controller_namespace: str
@@ -45,47 +47,46 @@ class Config:
     store_kind: Literal["SecretStore", "ClusterSecretStore"]
     refresh_interval: str
     authorities: Callable[[], str] = str
-    keepers: frozenset[str] = frozenset()
+    connect_roles: frozenset[str] = frozenset()
+
+    def kv_path(self, *names: str) -> str:
+        """Return the path of a credential, relative to the mount."""
+        return "/".join(filter(None, (self.base_path, *names)))
+
+
+@dataclass(frozen=True, slots=True)
+class AccountKind:
+    """A kind whose objects have an account.
+
+    Attributes:
+        noun, asset: what messages call an object, and what is provisioned for it.
+        label: the key of the label that names the object on its ExternalSecret and Secret.
+        accounts: selects the kind's rows and roles in an admin session.
+    """
+
+    resource: Resource
+    noun: str
+    asset: str
+    label: str
+    accounts: Callable[[Admin], Accounts[Rows]]
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Which object it is; known even when its spec is wrong.
+    """Identifies an object, even if its spec is invalid."""
 
-    Attributes:
-        tenant: the name of the Tenant in whose database a login is; empty for a Tenant itself.
-    """
-
+    kind: AccountKind
     uid: str
     namespace: str
     name: str
-    tenant: str = ""
 
     @classmethod
-    def of(cls, parent: Manifest, *, tenant: str = "") -> Identity:
-        """Read metadata."""
-        return cls(
-            uid=manifests.uid(parent),
-            namespace=manifests.namespace(parent),
-            name=manifests.name(parent),
-            tenant=tenant,
-        )
-
-    @property
-    def resource(self) -> Resource:
-        """Return the kind, as the API server's paths name it."""
-        return LOGINS if self.tenant else TENANTS
-
-    @property
-    def who(self) -> str:
-        """Return what messages call it."""
-        return "login" if self.tenant else "Tenant"
+    def of(cls, kind: AccountKind, parent: Manifest) -> Identity:
+        """Read the object's metadata."""
+        return cls(kind, manifests.uid(parent), manifests.namespace(parent), manifests.name(parent))
 
     def owner(self, instance: str, instance_uid: str) -> dict[str, str]:
-        """Return the custom metadata that marks a credential as this object's.
-
-        The keys are the same for a login, whose path begins with that of its Tenant.
-        """
+        """Return the credential's ownership metadata; the stored keys are the same for any kind."""
         return {
             "tenant-uid": self.uid,
             "tenant-namespace": self.namespace,
@@ -94,80 +95,51 @@ class Identity:
             "instance-uid": instance_uid,
         }
 
-    def owns(self, credential: Credential) -> bool:
-        """Say whether a credential carries this object's UID."""
-        return credential.owner.get("tenant-uid") == self.uid
+    def owns(self, credential: object) -> TypeGuard[Credential]:
+        """Return whether a credential was read and carries this object's UID."""
+        return isinstance(credential, Credential) and credential.owner.get("tenant-uid") == self.uid
 
-    def adopt(self, config: Config) -> str:
-        """Return the command by which an administrator vouches for it; a word follows.
-
-        It is empty for a login: that holds no data, so it can be deleted and created again.
-        """
-        if self.tenant:
-            return ""
-        return ways_out.adopt_command(config.controller_namespace, f"{self.namespace}/{self.name}")
-
-    def external_secret_name(self, instance: str) -> str:
-        """Return the name of the ExternalSecret, by default its Secret's too."""
-        return f"{self.name}-login" if self.tenant else f"{instance}-{self.name}-postgresql"
-
-    def kv_path(self, config: Config) -> str:
-        """Return the path of the credential, relative to the mount."""
-        path = (config.base_path, self.namespace, self.tenant, self.name)
-        return "/".join(filter(None, path))
-
-
-_ADOPTED_TOGETHER = frozenset({"instance", "restored"})
-"""What an administrator accepts for a Tenant and its logins at once."""
+    def has_name_of(self, row: Row) -> bool:
+        """Return whether a row is of this object, or of a deleted one with the same name."""
+        return (row.namespace, row.name) == (self.namespace, self.name)
 
 
 @dataclass(frozen=True, slots=True)
-class Spec:
-    """A valid Tenant or login: names are effective, defaults applied.
+class Fix:
+    """Advice, as the end of a message and as data for `hooks why`."""
 
-    Attributes:
-        mount: where kv_path is.
-        store_kind, store_name: of the store that the ExternalSecret names; the name is empty when
-            no setting says it.
-        adopt: the command by which an administrator vouches for what no proof covers; a word
-            follows. Empty for a login.
-        access: what a login may do; None for a Tenant, whose role owns the database.
-        adopt_tenant: the command by which an administrator vouches for a login's Tenant, and for
-            the roles of its logins too.
-    """
+    text: str
+    remedy: Remedy
+
+    def conflict(self, problem: str) -> Stuck:
+        """Return a Conflict whose message ends with this advice."""
+        return Stuck(CONFLICT, f"{problem} {self.text}", self.remedy)
+
+
+@dataclass(frozen=True, slots=True)
+class Recovery:
+    """A kind's advice for each case in which ownership cannot be verified."""
+
+    instance_replaced: Fix
+    role_replaced: Fix
+    data_lost: Fix
+    credential_lost: Fix
+    row_lost: Fix
+
+
+@dataclass(frozen=True, slots=True)
+class AccountSpec:
+    """The effective names of an account, with all defaults applied."""
 
     identity: Identity
     instance: str
     database: str
     role: str
-    extensions: frozenset[str]
     secret_name: str
     external_secret_name: str
     kv_path: str
-    mount: str
-    store_kind: str
-    store_name: str
-    adopt: str
-    access: LoginAccess | None = None
-    adopt_tenant: str = ""
-
-    def way_out(self, word: str, when: str = "") -> str:
-        """Return how to go on where no proof covers what is there, to stand behind a colon.
-
-        Args:
-            word: of `hooks adopt`.
-            when: the condition on which that is right, for a Tenant.
-        """
-        if self.adopt_tenant and when and word in _ADOPTED_TOGETHER:
-            return way_out(self.adopt_tenant, word, when)
-        return way_out(self.adopt, word, when)
-
-
-def way_out(adopt: str, word: str, when: str = "") -> str:
-    """Return the same for an object of which only its command is known."""
-    if adopt:
-        return f"{when} run {adopt} {word}"
-    return " delete this login and create it again, which loses no data"
+    recovery: Recovery
+    config: Config
 
 
 class Model(BaseModel):
@@ -183,38 +155,29 @@ class CredentialModel(Model):
 
 
 def problems_of(error: ValidationError) -> list[str]:
-    """Return what is wrong, each with its path."""
+    """Return each validation error with the path of its field."""
     return [
         f"{'.'.join(('spec', *map(str, problem['loc'])))}: {problem['msg']}"
         for problem in error.errors(include_url=False, include_input=False)
     ]
 
 
-def identifier_problems(
-    path: str, given: str | None, value: str, *, default: str = "metadata.name"
-) -> Iterator[str]:
-    """Yield what keeps a value from being the name of a role or a database.
-
-    Args:
-        path: of the field.
-        given: what the field has; None when the value is the default.
-        value: the name.
-        default: what the default is made of.
-    """
+def identifier_problems(path: str, value: str, *, default: str | None = None) -> Iterator[str]:
+    """Validate a role or database name; `default` names its source if the field is unset."""
     if not IDENTIFIER.match(value):
-        hint = "" if given is not None else f" (it defaults to {default}: set {path})"
+        hint = f" (it defaults to {default}: set {path})" if default else ""
         yield f"{path}: {value!r} cannot be used: {IDENTIFIER_RULE}{hint}"
     elif value in RESERVED or value.startswith("pg_"):
         yield f"{path}: {value!r} is reserved by PostgreSQL: choose another name"
 
 
 def reference_problems(path: str, value: str) -> Iterator[str]:
-    """Yield what keeps a value from being the name of an object."""
+    """Validate the name of a Kubernetes object."""
     if len(value) > MAX_NAME or not DNS_SUBDOMAIN.match(value):
         yield f"{path}: {value!r} is not a valid name for a Kubernetes object"
 
 
-def keeper_problems(role: str, config: Config) -> Iterator[str]:
-    """Yield that a role is one of the administration."""
-    if role in config.keepers:
+def reserved_role_problems(role: str, config: Config) -> Iterator[str]:
+    """Reject the name of a role that retains CONNECT on every database."""
+    if role in config.connect_roles:
         yield f"spec.loginRole: {role!r} is reserved here: choose another name"

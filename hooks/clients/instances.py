@@ -5,18 +5,16 @@ Shared by the Instance, which proves that this works, and the Tenant, which reli
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from hooks.clients import Services
 from hooks.clients.kubernetes.api import Kubernetes
 from hooks.clients.kubernetes.values import INSTANCES
-from hooks.clients.postgres.admin import Accounts, Admin
-from hooks.clients.postgres.rows import Rows
+from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.values import Endpoint, Login
 from hooks.core import manifests
-from hooks.core.errors import Refused, Unavailable
+from hooks.core.errors import Refused, Remedy, Unavailable
 from hooks.core.manifests import Manifest
 
 
@@ -30,7 +28,6 @@ class InstanceSession:
     Attributes:
         namespace: where the admin Secrets are.
         proved: the Instance has proved the admin's login, so an idle session will do.
-        table: whose rows of the registry are meant.
         manifest: the Instance that was read last.
     """
 
@@ -38,7 +35,6 @@ class InstanceSession:
     namespace: str
     stack: ExitStack
     proved: bool = True
-    table: Callable[[Admin], Accounts[Rows]] = lambda admin: admin.tenants
     manifest: Manifest | None = field(default=None, repr=False)
     _ahead: bool = False
     _login: Login | None = field(default=None, repr=False)
@@ -77,16 +73,12 @@ class InstanceSession:
             )
             self._admin, self._endpoint = self.stack.enter_context(session), endpoint
         elif self._endpoint != endpoint:
-            raise Unavailable("PostgreSQL", "the Instance's endpoint changed during this call")
+            raise Unavailable("PostgreSQL", "the Instance's endpoint changed during this request")
         return self._admin
-
-    def accounts(self) -> Accounts[Rows]:
-        """Return the rows and roles of the kind."""
-        return self.table(self.admin())
 
     def _read(self) -> Manifest:
         if self.manifest is None:
-            raise Unavailable("Kubernetes", "the PostgreSQLInstance is not there")
+            raise Unavailable("Kubernetes", "the PostgreSQLInstance does not exist")
         return self.manifest
 
 
@@ -120,7 +112,9 @@ def admin_login(kubernetes: Kubernetes, namespace: str, instance: Manifest) -> L
     secret = kubernetes.secret(namespace, name)
     if secret is None:
         raise Unavailable(
-            "Kubernetes", f"Secret {namespace}/{name} with the admin login is not there: create it"
+            "Kubernetes",
+            f"Secret {namespace}/{name} with the admin credentials does not exist: create it",
+            remedy=Remedy.REPLACE_CREDENTIALS,
         )
     values = []
     for name_of, default in (("usernameKey", "username"), ("passwordKey", "password")):
@@ -131,6 +125,7 @@ def admin_login(kubernetes: Kubernetes, namespace: str, instance: Manifest) -> L
                 "Kubernetes",
                 f"Secret {namespace}/{name} has no usable value under key {key!r}:"
                 f" add it, or correct spec.adminCredentialRef.{name_of}",
+                remedy=Remedy.REPLACE_CREDENTIALS,
             )
         values.append(value)
     username, password = values

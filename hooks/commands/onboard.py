@@ -103,12 +103,12 @@ def for_namespace(settings: Settings, namespace: str) -> str:
     name = _name(settings, f"-{namespace}")
     accounts, earlier = _store(settings), ""
     if not settings.secret_store_name:
-        accounts += f",{stores.OF_THE_FIRST_RELEASE}"
+        accounts += f",{stores.LEGACY}"
         earlier = _EARLIER.format(
             namespace=namespace,
-            store=stores.OF_THE_FIRST_RELEASE,
+            store=stores.LEGACY,
             role=f"{settings.openbao_role or 'database-hooks'}-{namespace}",
-            apply=_apply(settings, stores.OF_THE_FIRST_RELEASE, namespace, name),
+            apply=_apply(settings, stores.LEGACY, namespace, name),
         )
     return _script(
         settings,

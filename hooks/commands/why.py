@@ -43,7 +43,7 @@ HOME = "database-hooks"
 """The namespace of the program, where its settings do not tell."""
 NOTHING_HAPPENS = "docs/runbook.md#no-status-or-an-old-one"
 BEHIND = (
-    "The status in the cluster is older than this result. The next sync updates it. If that lasts,"
+    "The status in the cluster is older than this result. The next sync updates it. If it does not,"
     f" see {NOTHING_HAPPENS}"
 )
 NOT_ALLOWED = (
@@ -154,11 +154,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     kinds = [kind.short for kind in KINDS]
     parser.add_argument("kind", metavar="KIND", help=f"{', '.join(kinds[:-1])} or {kinds[-1]}")
     parser.add_argument(
-        "target", nargs="?", default="", metavar="[NAMESPACE/]NAME", help="of the object"
+        "target", nargs="?", default="", metavar="[NAMESPACE/]NAME", help="name of the object"
     )
     parser.add_argument("-n", "--namespace", default="", help="namespace of the object")
     parser.add_argument(
-        "--context", default="", help="context of the kubeconfig; by default the current one"
+        "--context", default="", help="kubeconfig context (default: the current context)"
     )
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
 
@@ -186,7 +186,7 @@ def _named(word: str, target: str, namespace: str) -> tuple[Kind, str, str]:
     kind = next((one for one in KINDS if one.called(word)), None)
     if kind is None:
         raise NoSuchObject(
-            f"there is no kind {word}: use one of {', '.join(one.short for one in KINDS)}"
+            f"unknown kind {word}: use one of {', '.join(one.short for one in KINDS)}"
         )
     before, slash, name = target.rpartition("/")
     namespace = before if slash else namespace

@@ -1,4 +1,4 @@
-"""What every resource shares: the wire contract, deciding, reconciling and conditions.
+"""What all resources share: the webhook contract, decisions, the reconcile loop and conditions.
 
-Knows Metacontroller and Kubernetes, no resource and no driver; standard library only.
+This package knows Metacontroller, but no resource, and uses only the standard library.
 """

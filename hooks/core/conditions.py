@@ -1,7 +1,7 @@
-"""Kubernetes status conditions: what they say, and when their time moves.
+"""Kubernetes status conditions.
 
-`lastTransitionTime` moves only when the status flips, and nothing else in a status is a time, so
-two syncs that see the same world write the same bytes.
+`lastTransitionTime` changes only with the condition's status, so two syncs that observe the same
+state return identical bytes.
 """
 
 from __future__ import annotations
@@ -18,20 +18,19 @@ READY = "Ready"
 
 MIN_RECHECK = 2.0
 YOUNG = 60.0
-"""Seconds that something in flight may take before it is a failure."""
+"""Seconds that work in progress may take before it is reported as a failure."""
 MAX_BACKOFF_TRANSIENT = 60.0
-"""Seconds, at most, until a failure that may pass by itself is checked again."""
+"""The longest delay, in seconds, before a transient failure is retried."""
 MAX_BACKOFF_MANUAL = 300.0
-"""The same for one that somebody must fix; the first time is after MAX_BACKOFF_TRANSIENT."""
+"""The longest delay for a failure that needs a manual fix."""
 
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """One condition, before it is set against the previous status.
+    """A condition, before it is merged with the previous status.
 
     Attributes:
-        type, status, reason, message: as in metav1.Condition.
-        conclusive: this generation was judged; False for an older verdict that is carried on.
+        conclusive: it applies to the current generation, and is not carried over from an older one.
     """
 
     type: str
@@ -41,14 +40,9 @@ class Condition:
     conclusive: bool = True
 
     def or_last_failure(self, before: Manifest, reasons: frozenset[str]) -> Condition:
-        """Return this, or the last failure while the work that may end it is in flight.
+        """Keep the previous failure, if it has one of these reasons, while its gate is retried.
 
-        Work in flight is Unknown. If it replaced a failure of the same gate, each retry would flip
-        the status and wake everybody who watches.
-
-        Args:
-            before: the condition as it was written last.
-            reasons: the failures that the gate which is worked on can have.
+        Otherwise every retry would flip the status to Unknown and back, and notify every watcher.
         """
         failing = before.get("status") == "False" and before.get("reason") in reasons
         if self.status != "Unknown" or not failing:
@@ -58,7 +52,7 @@ class Condition:
 
 
 def ready_from_status(ready: Manifest) -> Condition:
-    """Return the condition Ready as a status has it."""
+    """Parse the Ready condition of a status."""
     status: Literal["True", "False", "Unknown"] = "Unknown"
     if ready.get("status") in ("True", "False"):
         status = ready["status"]
@@ -74,8 +68,7 @@ def set_conditions(
 ) -> list[Manifest]:
     """Return the conditions to write, in the order of `current`.
 
-    observedGeneration is the last generation that was judged to its end: an inconclusive
-    condition carries the previous one on, and has none when there was none.
+    observedGeneration is the last generation with a conclusive result, and is unset until then.
     """
     before = {str(entry.get("type")): entry for entry in previous}
     return [
@@ -87,7 +80,7 @@ def set_conditions(
 def _set_condition(
     before: Manifest, condition: Condition, generation: int, now: datetime
 ) -> Manifest:
-    # A time in the future, of a clock that was set right since, is now.
+    # A time in the future comes from a clock that has since been corrected.
     since = timestamp(before.get("lastTransitionTime"))
     moved = before.get("status") != condition.status or since is None or since > now
     settled: Manifest = {
@@ -97,23 +90,23 @@ def _set_condition(
         "message": condition.message,
         "lastTransitionTime": stamp(now) if moved else before["lastTransitionTime"],
     }
-    judged_to_the_end = condition.conclusive and condition.status != "Unknown"
-    observed = generation if judged_to_the_end else before.get("observedGeneration")
+    concluded = condition.conclusive and condition.status != "Unknown"
+    observed = generation if concluded else before.get("observedGeneration")
     if observed is not None:
         settled["observedGeneration"] = observed
     return settled
 
 
 def stamp(moment: datetime) -> str:
-    """Write a time as Kubernetes does: UTC, whole seconds."""
+    """Format a time as Kubernetes does: UTC, whole seconds."""
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def backoff(condition: Manifest, *, now: datetime, cap: float) -> float:
-    """Return after how many seconds to look again: as many as the condition has lasted.
+    """Return the seconds until the next sync: as many as the condition has lasted.
 
-    So the delay doubles each time, without a counter that a restart would lose. What only a person
-    can fix is left alone for a minute at once: many such objects would make others wait.
+    This doubles the delay each time, without a counter that a restart would lose. A problem that
+    needs a manual fix starts at one minute, so that many such objects do not delay the others.
     """
     shortest = MIN_RECHECK if cap <= MAX_BACKOFF_TRANSIENT else MAX_BACKOFF_TRANSIENT
     return min(max(lasted(condition, now=now), shortest), cap)

@@ -1,11 +1,11 @@
-"""The webhook contract of Metacontroller: what it POSTs, and what it may be answered.
+"""Metacontroller's webhook contract: its requests, and the responses that are safe to send.
 
-A 200 is the whole truth to Metacontroller: status is replaced, a child that is not listed is
-deleted, and a null item ends its process. So a reply is checked here before it leaves, and one
-that fails the check is a bug (500), which changes nothing in the cluster.
+Metacontroller treats a 200 as complete: it replaces the status, deletes every child that is not
+listed, and crashes on a null item. Each response is therefore validated here. An invalid one is a
+bug and becomes a 500, which changes nothing in the cluster.
 
-A CompositeController owns its parent and is answered with a Response. A DecoratorController adds to
-an object that belongs to somebody else and is answered with a Decoration.
+A CompositeController owns its parent and gets a Response. A DecoratorController adds to an object
+that another controller owns and gets a Decoration.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from hooks.core import manifests
 from hooks.core.manifests import Manifest
 
 MAX_CHILD_BYTES = 250 * 1024
-"""A child travels a second time inside its last-applied annotation; all annotations of an object
+"""A child is repeated in its last-applied annotation; all annotations of an object
 may hold 256 KiB."""
 
 Objects = Mapping[str, Mapping[str, Manifest]]
@@ -30,16 +30,16 @@ class BadRequest(Exception):
 
 
 class BadReply(Exception):
-    """Our own answer would do harm; a bug."""
+    """The response is unsafe to send; this is a bug."""
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """One sync or finalize call (facts of `version: v2` hooks).
+    """A sync or finalize request, in the format of `version: v2` hooks.
 
     Attributes:
-        decorates: a DecoratorController asks: the parent is its `object`, the children are its
-            `attachments`. Its customize calls cannot be told from others.
+        decorates: it is from a DecoratorController, whose `object` is the parent and whose
+            `attachments` are the children. Always false for customize requests.
     """
 
     parent: Manifest
@@ -57,13 +57,13 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """The answer to sync and finalize of a CompositeController.
+    """The response to sync and finalize of a CompositeController.
 
     Attributes:
         status: replaces the parent's status.
         children: all children that should exist; those left out are deleted.
-        recheck: seconds until Metacontroller asks again, or None.
-        finalized: our finalizer may go; only ever true in finalize.
+        recheck: seconds until the next sync, or None.
+        finalized: the finalizer can be removed; only ever true in finalize.
     """
 
     status: Manifest
@@ -79,16 +79,16 @@ class Response:
 
 @dataclass(frozen=True, slots=True)
 class Decoration:
-    """The answer to sync and finalize of a DecoratorController.
+    """The response to sync and finalize of a DecoratorController.
 
     Attributes:
         children: all attachments that should exist; those left out are deleted.
-        annotations: to set on the object; None takes one away, others stay.
-        status: replaces the object's whole status, unless somebody has changed the object since it
+        annotations: to set on the object; None removes one, others stay.
+        status: replaces the object's whole status, unless the object was changed since it
             was observed; None leaves it.
-        recheck: seconds until Metacontroller asks again, or None.
-        finalized: our finalizer may go; only ever true in finalize.
-        ready: how the object stands, as a condition Ready would say it; for the log alone.
+        recheck: seconds until the next sync, or None.
+        finalized: the finalizer can be removed; only ever true in finalize.
+        ready: the object's state as a Ready condition, only for the log.
     """
 
     children: tuple[Manifest, ...] = ()
@@ -103,7 +103,7 @@ def parse(body: bytes) -> Request:
     """Read a request body.
 
     Raises:
-        BadRequest: it is no JSON, or has not the shape of a Metacontroller request.
+        BadRequest: it is not JSON, or not a Metacontroller request.
     """
     try:
         document = json.loads(body)
@@ -142,44 +142,44 @@ def _objects(document: Manifest, key: str) -> Objects:
 
 
 def render(
-    answer: Response | Decoration, *, kinds: frozenset[tuple[str, str]], finalizing: bool
+    response: Response | Decoration, *, kinds: frozenset[tuple[str, str]], finalizing: bool
 ) -> bytes:
-    """Write the answer, byte for byte the same for the same answer.
+    """Serialize a response deterministically.
 
     Args:
-        answer: what the hook answers.
+        response: from the hook.
         kinds: the (apiVersion, kind) pairs that the controller's manifest lists as children.
-        finalizing: what the request said.
+        finalizing: from the request.
 
     Raises:
-        BadReply: the answer would crash Metacontroller or delete what it must not.
+        BadReply: the response would crash Metacontroller, or delete a child by mistake.
     """
-    for problem in _problems(answer, kinds, finalizing=finalizing):
+    for problem in _problems(response, kinds, finalizing=finalizing):
         raise BadReply(problem)
     document: Manifest = {}
-    if answer.status is not None:
-        document["status"] = answer.status
-    if isinstance(answer, Response):
-        document["children"] = list(answer.children)
+    if response.status is not None:
+        document["status"] = response.status
+    if isinstance(response, Response):
+        document["children"] = list(response.children)
     else:
-        document["attachments"] = list(answer.children)
-        if answer.annotations:
-            document["annotations"] = dict(answer.annotations)
-    if answer.recheck is not None and answer.recheck > 0:
-        document["resyncAfterSeconds"] = answer.recheck
+        document["attachments"] = list(response.children)
+        if response.annotations:
+            document["annotations"] = dict(response.annotations)
+    if response.recheck is not None and response.recheck > 0:
+        document["resyncAfterSeconds"] = response.recheck
     if finalizing:
-        document["finalized"] = answer.finalized
+        document["finalized"] = response.finalized
     return json.dumps(document, sort_keys=True, separators=(",", ":")).encode()
 
 
 def _problems(
-    answer: Response | Decoration, kinds: frozenset[tuple[str, str]], *, finalizing: bool
+    response: Response | Decoration, kinds: frozenset[tuple[str, str]], *, finalizing: bool
 ) -> Iterator[str]:
-    if answer.finalized and not finalizing:
+    if response.finalized and not finalizing:
         yield "finalized outside of finalize"
-    yield from (f"status{path} is null" for path in manifests.nulls(answer.status or {}))
+    yield from (f"status{path} is null" for path in manifests.nulls(response.status or {}))
     seen: set[tuple[str, str, str]] = set()
-    for child in answer.children:
+    for child in response.children:
         kind = (str(child.get("apiVersion")), str(child.get("kind")))
         identity = (kind[1], manifests.namespace(child), manifests.name(child))
         label = "/".join(identity)
@@ -196,15 +196,20 @@ def _problems(
 
 
 def must_finalize(request: Request) -> bool:
-    """Say whether a finalize call really asks to take the parent's belongings apart.
+    """Return whether a finalize request is for a real deletion.
 
-    It does not for a live parent that merely stopped matching a labelSelector, nor when our
-    finalizer is gone already and another one holds the parent.
+    It is not if a live parent only stopped matching a labelSelector, or if this controller's
+    finalizer was already removed and another one keeps the parent.
     """
     meta = manifests.metadata(request.parent)
     controller = manifests.name(request.controller)
     finalizer = f"metacontroller.io/compositecontroller-{controller}"
     return bool(meta.get("deletionTimestamp")) and finalizer in (meta.get("finalizers") or ())
+
+
+def released(request: Request) -> Response:
+    """Return the response that removes the finalizer and changes nothing else."""
+    return Response(request.parent.get("status") or {}, unchanged_children(request), finalized=True)
 
 
 def unchanged_children(request: Request) -> tuple[Manifest, ...]:

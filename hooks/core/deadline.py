@@ -1,7 +1,7 @@
-"""One request's time, handed into every remote call.
+"""The deadline of a request, which every remote call receives.
 
-Metacontroller gives up on us after its webhook time-out while our thread goes on, so a call that
-cannot end in time must not begin.
+The thread keeps running after Metacontroller's webhook timeout, so a call that cannot finish in
+time must not start.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ CALL_FLOOR_SECONDS = 1.0
 
 
 class Deadline:
-    """The moment at which this request must have answered."""
+    """The time by which the response must be sent."""
 
     def __init__(
         self, seconds: float = REQUEST_SECONDS, *, clock: Callable[[], float] = time.monotonic
@@ -36,7 +36,7 @@ class Deadline:
         cap: float = CALL_SECONDS,
         floor: float = CALL_FLOOR_SECONDS,
     ) -> float:
-        """Return the time-out for a call that begins now, in seconds.
+        """Return the timeout for a call that begins now, in seconds.
 
         Raises:
             OutOfTime: less than `floor` seconds are left; the call must not begin.
@@ -44,6 +44,6 @@ class Deadline:
         left = self.left()
         if left < floor:
             raise OutOfTime(
-                system, "not called: the time for this sync was used up; the next sync tries again"
+                system, "not contacted: this sync ran out of time; the next sync tries again"
             )
         return min(cap, left)

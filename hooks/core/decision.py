@@ -1,36 +1,37 @@
-"""Decide what to do next: an ordered list of gates over one set of facts.
+"""Decide on the next action, with an ordered list of gates over one set of facts.
 
-A gate judges facts and nothing else. The first gate that is not met says what is wrong and, at
-most, one action. Deciding is pure; `reconcile` acts.
+A gate is a pure check. The first unmet gate reports the problem and requests at most one action,
+which `reconcile` performs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import wraps
 from typing import Generic, TypeVar
 
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, MAX_BACKOFF_TRANSIENT, RECONCILING
-from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Unavailable
+from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Remedy, Unavailable
 
 A = TypeVar("A")
 A_co = TypeVar("A_co", covariant=True)
 F = TypeVar("F")
+F_contra = TypeVar("F_contra", contravariant=True)
 
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """The gate is open."""
+    """The gate's requirement is met."""
 
 
 @dataclass(frozen=True, slots=True)
 class Act(Generic[A_co]):
-    """One write would bring this gate nearer.
+    """An action is needed to meet the gate.
 
     Attributes:
-        action: the write, as data without secrets.
-        reason: the condition reason, should the action fail; empty for the error's own.
-        message: what is not yet true.
+        action: data without secrets.
+        reason: the condition reason if the action fails; empty to use that of the error.
     """
 
     action: A_co
@@ -40,15 +41,12 @@ class Act(Generic[A_co]):
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """Nothing to do here now; it may heal by itself.
+    """No action is possible now, but the problem may resolve itself.
 
     Attributes:
-        reason: the condition reason.
-        message: what we wait for and what to do, for people.
-        inconclusive: nothing is known to have changed, mostly since the facts could not be read.
-        recheck: seconds after which to look again while this is young, or None for the usual
-            back-off.
-        overdue: the reason when it lasts; empty when it may last as long as it wants.
+        inconclusive: nothing is known to have changed, usually because a read failed.
+        recheck: the initial seconds until the next sync; None for the usual backoff.
+        overdue: the reason to report once the wait is overdue; empty if it never is.
     """
 
     reason: str
@@ -56,6 +54,7 @@ class Wait:
     inconclusive: bool = False
     recheck: float | None = None
     overdue: str = ""
+    remedy: Remedy | None = None
 
     @classmethod
     def on(cls, error: EffectError, *, reason: str | None = None, subject: str = "") -> Wait:
@@ -63,45 +62,52 @@ class Wait:
         text = f"{subject}: {error}" if subject else str(error)
         if isinstance(error, OutOfTime):
             return cls(RECONCILING, text, inconclusive=True)
-        return cls(reason or error.reason, text, inconclusive=True, recheck=error.retry_after)
+        reason, remedy = reason or error.reason, error.remedy
+        return cls(reason, text, inconclusive=True, recheck=error.retry_after, remedy=remedy)
 
 
 @dataclass(frozen=True, slots=True)
 class Stuck:
-    """Somebody must change something first."""
+    """The problem needs a manual fix."""
 
     reason: str
     message: str
+    remedy: Remedy | None = None
 
 
 Verdict = Met | Act[A] | Wait | Stuck
 
 
 @dataclass(frozen=True, slots=True)
-class Gate(Generic[F, A]):
-    """One thing that must be true.
+class Gate(Generic[F_contra, A]):
+    """One requirement of a resource.
 
     Attributes:
-        name: adjective or past tense, as a condition type would be.
-        judge: facts in, verdict out; pure.
-        phase: the phase that is reached when it is met; empty when it marks none.
-        reasons: the failures it can report.
+        name: an adjective or participle, like a condition type.
+        judge: a pure function from facts to a verdict.
+        phase: the phase that is reached when it is met, if any.
+        reasons: the failures that it can report.
     """
 
     name: str
-    judge: Callable[[F], Verdict[A]]
+    judge: Callable[[F_contra], Verdict[A]]
     phase: str = ""
     reasons: frozenset[str] = frozenset()
 
     @property
     def requirement(self) -> str:
-        """Return in a sentence what is true when it is met."""
+        """The first line of the check's docstring, which `hooks why` shows."""
         return (self.judge.__doc__ or "").partition("\n")[0]
+
+    def on(self, select: Callable[[F], F_contra]) -> Gate[F, A]:
+        """Return this gate for larger facts, from which `select` picks the part that it checks."""
+        check = wraps(self.judge)(lambda facts: self.judge(select(facts)))
+        return Gate(self.name, check, self.phase, self.reasons)
 
 
 @dataclass(frozen=True, slots=True)
 class Decision(Generic[A_co]):
-    """What the gates say together.
+    """The result of evaluating the gates.
 
     Attributes:
         phase: the phase of the last gate that was met; empty when none was.
@@ -116,14 +122,14 @@ class Decision(Generic[A_co]):
     reasons: frozenset[str] = frozenset()
 
     def told(self, tell: Callable[[str], str]) -> Decision[A_co]:
-        """Return the decision with its message in other words."""
+        """Return the decision with a rewritten message."""
         if isinstance(self.verdict, Met):
             return self
         return replace(self, verdict=replace(self.verdict, message=tell(self.verdict.message)))
 
     @property
     def action(self) -> A_co | None:
-        """Return the write that is wanted, if any."""
+        """The requested action, if any."""
         return self.verdict.action if isinstance(self.verdict, Act) else None
 
     @property
@@ -133,12 +139,12 @@ class Decision(Generic[A_co]):
 
     @property
     def cap(self) -> float:
-        """Return the longest time between two looks, in seconds."""
+        """The longest delay before the next sync, in seconds."""
         return MAX_BACKOFF_MANUAL if isinstance(self.verdict, Stuck) else MAX_BACKOFF_TRANSIENT
 
 
 def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
-    """Walk the gates and stop at the first that is not met."""
+    """Evaluate the gates in order, and stop at the first that is not met."""
     phase = ""
     for gate in gates:
         verdict = gate.judge(facts)
@@ -149,11 +155,11 @@ def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
 
 
 def failed(error: EffectError, act: Act[object]) -> Wait | Stuck:
-    """Return the verdict of a gate whose write has failed."""
+    """Return the verdict of a gate whose action failed."""
     text = f"{act.message}: {error}"
     if isinstance(error, OutOfTime):
         return Wait(RECONCILING, text)
-    # A peer that nobody reaches is told as that, whatever was asked of it.
+    # An unreachable system has the same reason for every action.
     reason = error.reason if isinstance(error, Unavailable) else act.reason or error.reason
     if isinstance(error, Misconfigured):
         return Stuck(reason, text)

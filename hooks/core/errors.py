@@ -1,35 +1,50 @@
-"""What can go wrong when we talk to something, as values with a closed set of classes.
+"""The errors of remote calls.
 
 EffectError
-├── Unavailable      nobody answers, or says "later": time-out, refused, sealed, 5xx, 429
-│   └── OutOfTime    we did not ask, since this call's time is spent
-├── Refused          the peer does not accept who we are: password, certificate
-├── Denied           the peer knows us and we may not: SQLSTATE 42501, HTTP 403
+├── Unavailable      timeout, connection refused, sealed vault, 5xx, 429
+│   └── OutOfTime    not attempted, because the request's deadline is too close
+├── Refused          authentication failed: password, certificate
+├── Denied           authorization failed: SQLSTATE 42501, HTTP 403
 ├── Misconfigured    the deployment is wrong: no such mount, KV v1, a pooler in between
-├── Blocked          the statement failed for a state of the peer that may change
-└── Taken            somebody was first: unique violation, check-and-set mismatch
+├── Blocked          the server's current state prevents the operation
+└── Taken            a concurrent write won: unique violation, check-and-set mismatch
 
-Adapters translate once, `gather` turns a failed read into a value, `reconcile` a failed write
-into a condition. The text of an EffectError is shown to users: it never holds a credential, an
-admin's name, an address that the user did not write, or a sentence of the peer.
+Clients translate errors once. `gather` turns a failed read into a value, and `reconcile` a failed
+write into a condition. Users see the text, so it never contains a credential, the admin's name, an
+address that the user did not write, or a raw server error.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from enum import Enum, auto
 from typing import TypeVar
 
 T = TypeVar("T")
 
 
+class Remedy(Enum):
+    """What a user should do next; `hooks why` turns it into commands."""
+
+    DESCRIBE = auto()
+    WATCH = auto()
+    EDIT = auto()
+    ADOPT = auto()
+    INSPECT_SERVER = auto()
+    INSPECT_CERTIFICATE = auto()
+    INSPECT_STORE = auto()
+    INSPECT_CHILD = auto()
+    REPLACE_CREDENTIALS = auto()
+
+
 class EffectError(Exception):
-    """A remote call that did not do what was asked.
+    """A failed remote call.
 
     Attributes:
-        system: who was asked, in the words of the user: "PostgreSQL", "OpenBao", "Kubernetes".
-        detail: what happened and what to do, safe to show.
-        code: the peer's stable code, when there is one: a SQLSTATE, an HTTP status.
-        retry_after: seconds the peer asked us to wait, or None.
+        system: "PostgreSQL", "OpenBao" or "Kubernetes", for example.
+        detail: the problem and its fix, safe to show.
+        code: a SQLSTATE or an HTTP status, if there is one.
+        retry_after: the delay in seconds that the server requested, if any.
     """
 
     reason = "DependencyUnavailable"
@@ -41,12 +56,14 @@ class EffectError(Exception):
         *,
         code: str | None = None,
         retry_after: float | None = None,
+        remedy: Remedy | None = None,
     ) -> None:
         super().__init__(system, detail)
         self.system = system
         self.detail = detail
         self.code = code
         self.retry_after = retry_after
+        self.remedy = remedy
 
     def __str__(self) -> str:
         suffix = f" ({self.code})" if self.code else ""
@@ -60,43 +77,43 @@ class EffectError(Exception):
 
 
 class Unavailable(EffectError):
-    """Nobody answered, or the answer was "later"."""
+    """The server did not respond, or is temporarily unavailable."""
 
 
 class OutOfTime(Unavailable):
-    """The call was not begun: too little of this request's time is left."""
+    """The call was not attempted, because the request's deadline is too close."""
 
 
 class Refused(EffectError):
-    """The peer does not accept who we are, or we do not accept who it is."""
+    """The client or the server failed authentication."""
 
     reason = "AuthenticationFailed"
 
 
 class Denied(EffectError):
-    """The peer knows us and forbids it."""
+    """The client is authenticated, but not authorized."""
 
     reason = "InsufficientPrivileges"
 
 
 class Misconfigured(EffectError):
-    """The deployment must be changed by its administrator; asking again does not help."""
+    """An administrator must change the deployment; a retry does not help."""
 
 
 class Blocked(EffectError):
-    """The peer's state forbids it now; the code says which state."""
+    """The server's current state, identified by the code, prevents the operation."""
 
     reason = "ProvisioningFailed"
 
 
 class Taken(EffectError):
-    """Somebody else was first. Read again before judging: it may have been us."""
+    """A concurrent write won. Read again: it may have come from another replica."""
 
     reason = "Conflict"
 
 
 def read_or_error(read: Callable[[], T]) -> T | EffectError:
-    """Return what a read gives, or its failure as a value."""
+    """Return the result of a read, or its error as a value."""
     try:
         return read()
     except EffectError as error:

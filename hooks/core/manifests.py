@@ -1,4 +1,4 @@
-"""Read Kubernetes objects that travel as JSON.
+"""Read Kubernetes objects from JSON.
 
 A manifest is untyped on purpose: it is what the API server sent. Everything past these accessors
 is a typed value.
@@ -39,13 +39,20 @@ def generation(manifest: Manifest) -> int:
 
 
 def deleting(manifest: Manifest) -> bool:
-    """Say whether deletion has begun."""
+    """Return whether deletion has begun."""
     return bool(metadata(manifest).get("deletionTimestamp"))
 
 
 def annotations(manifest: Manifest) -> Mapping[str, str]:
     """Return metadata.annotations."""
     return metadata(manifest).get("annotations") or {}
+
+
+def spec_text(manifest: Manifest, key: str) -> str | None:
+    """Return a non-empty string field of a spec that has not been validated."""
+    spec = manifest.get("spec")
+    value = spec.get(key) if isinstance(spec, dict) else None
+    return value if isinstance(value, str) and value else None
 
 
 def controller_uid(manifest: Manifest) -> str | None:
@@ -66,7 +73,7 @@ def condition(manifest: Manifest, type_: str) -> Manifest:
 
 
 def timestamp(text: object) -> datetime | None:
-    """Parse an RFC 3339 time as Kubernetes writes it; None when it is none."""
+    """Parse an RFC 3339 time as Kubernetes writes it; None if it is invalid."""
     if not isinstance(text, str):
         return None
     try:

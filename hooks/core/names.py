@@ -1,17 +1,15 @@
-"""The names that Kubernetes and PostgreSQL take."""
+"""The naming rules of Kubernetes and PostgreSQL."""
 
 from __future__ import annotations
 
 import re
 
 IDENTIFIER = re.compile(r"[a-z][a-z0-9_]{0,62}\Z")
-"""A PostgreSQL identifier as this API takes it: needs no folding, and is not cut off."""
-IDENTIFIER_RULE = (
-    "begin with a lower-case letter, then lower-case letters, digits and _, 63 characters at most"
-)
+"""A PostgreSQL identifier that is neither case-folded nor truncated."""
+IDENTIFIER_RULE = "use at most 63 lowercase letters, digits and underscores, starting with a letter"
 
 DNS_SUBDOMAIN = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\Z")
-"""The name of a Kubernetes object, up to its length."""
+"""The name of a Kubernetes object, without the length limit."""
 
 MAX_NAME = 253
 """Characters of a DNS subdomain."""

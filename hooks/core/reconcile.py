@@ -1,8 +1,8 @@
-"""Look, decide, write, and look again only at what the write can have changed.
+"""The reconcile loop: observe, decide, act.
 
-The first look takes no lock, so that an idle sync writes nothing and waits for nobody. Once a
-write is wanted the object's lock is taken and everything is read again: a write happens only
-under the lock and on facts read under it.
+The first observation takes no lock, so an idle sync writes nothing and never waits. If an action is
+needed, the object's lock is taken and everything is read again. Actions run only under the lock, on
+facts that were read under it.
 """
 
 from __future__ import annotations
@@ -22,12 +22,10 @@ F = TypeVar("F")
 
 @dataclass(frozen=True, slots=True)
 class ReconcileResult(Generic[F, A]):
-    """Where a reconciliation ended.
+    """The last facts and decision; the verdict is still an Act if time ran out.
 
     Attributes:
-        facts: what was last observed.
-        decision: what the gates say of it; its verdict may still be an Act when time ran out.
-        busy: another call holds the lock: nothing was written and nothing is known.
+        busy: another request holds the lock, so nothing was written and the facts are unreliable.
     """
 
     facts: F
@@ -37,18 +35,14 @@ class ReconcileResult(Generic[F, A]):
 
 @dataclass(frozen=True, slots=True)
 class Reconciliation(Generic[F, A]):
-    """The parts of a reconciliation.
+    """The steps of a reconciliation.
 
     Attributes:
-        gather: reads the world.
-        decide: judges what was read.
-        act: performs one write, raising EffectError. It returns the facts as they are after it;
-            None has everything read again.
-        lock: takes the object's lock until the call ends, and says whether it was free; raises
-            EffectError.
-        on_effect: told of each write and its outcome ("ok" or an error's class name).
-        look_again: reads, after the last write, what others may have changed meanwhile.
-        writes_expected: the lock is taken first, which saves a look.
+        act: performs an action and returns the updated facts, or None to have them gathered again.
+        lock: tries to take the object's lock until the request ends.
+        on_effect: receives each action and its outcome ("ok" or the class name of an error).
+        refresh: reads, after the last action, what others may have changed meanwhile.
+        writes_expected: take the lock first, which saves one observation.
     """
 
     gather: Callable[[], F]
@@ -56,14 +50,14 @@ class Reconciliation(Generic[F, A]):
     act: Callable[[A, F], F | None]
     lock: Callable[[], bool]
     on_effect: Callable[[A, str], None]
-    look_again: Callable[[F], F] = lambda facts: facts
+    refresh: Callable[[F], F] = lambda facts: facts
     writes_expected: bool = False
 
 
 def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
-    """Look, decide and write until nothing is wanted, a write fails, repeats, or time is spent."""
+    """Run the loop until no action is needed, one fails or repeats, or time runs out."""
     if parts.writes_expected:
-        with suppress(EffectError):  # the look below says what is wrong
+        with suppress(EffectError):  # the observation below reports the error
             return _under_lock(parts) if parts.lock() else _busy(parts, parts.gather())
     facts = parts.gather()
     decision = parts.decide(facts)
@@ -76,24 +70,24 @@ def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
 
 
 def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
-    """Judge nothing: the call that holds the lock was writing while these facts were read."""
-    held = Wait(RECONCILING, "another call is working on this object")
+    """Report no result: the lock's holder was writing while these facts were read."""
+    held = Wait(RECONCILING, "another request is reconciling this object")
     return ReconcileResult(facts, replace(parts.decide(facts), verdict=held), busy=True)
 
 
 def _under_lock(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     done: list[A] = []
     seen: F | None = None
-    looked_again = False
+    refreshed = False
     while True:
-        looked_again = looked_again or seen is None
+        refreshed = refreshed or seen is None
         facts = parts.gather() if seen is None else seen
         decision = parts.decide(facts)
         verdict = decision.verdict
         if not isinstance(verdict, Act):
-            if looked_again:
+            if refreshed:
                 return ReconcileResult(facts, decision)
-            seen, looked_again = parts.look_again(facts), True
+            seen, refreshed = parts.refresh(facts), True
             continue
         if verdict.action in done:  # it had no effect
             stuck = Stuck(verdict.reason, verdict.message)
@@ -103,10 +97,10 @@ def _under_lock(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
         except OutOfTime:
             return ReconcileResult(facts, decision)
         except Taken:
-            seen, outcome = None, "Taken"  # somebody was first: read again and judge who
+            seen, outcome = None, "Taken"  # lost a race: observe again
         except EffectError as error:
             parts.on_effect(verdict.action, type(error).__name__)
             return ReconcileResult(facts, replace(decision, verdict=failed(error, verdict)))
         parts.on_effect(verdict.action, outcome)
         done.append(verdict.action)
-        looked_again = False  # until everything, or what others may have changed, is read again
+        refreshed = False  # until everything, or what others may have changed, is read again

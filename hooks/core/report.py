@@ -1,7 +1,4 @@
-"""From a decision to a status: the Ready condition, the phase, and when to look again.
-
-For kinds that promise one condition, Ready, and show their progress as a phase.
-"""
+"""Turn a decision into a status, for kinds that have a Ready condition and a phase."""
 
 from __future__ import annotations
 
@@ -25,19 +22,12 @@ from hooks.core.manifests import Manifest, condition, generation
 
 
 def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -> Condition:
-    """Say in one Ready condition what the gates decided.
-
-    Args:
-        decision: of the last look.
-        before: the Ready condition as it was written last.
-        met: the message when every gate is met.
-        now: the time of this look.
-    """
+    """Return the Ready condition, given the previous one; `met` is the message for success."""
     match decision.verdict:
         case Met():
             return Condition(READY, "True", READY, met)
         case Wait(reason="Reconciling", inconclusive=True) if before:
-            # Nothing was learnt, so nothing is said anew.
+            # Nothing new was observed, so the condition stays.
             return replace(ready_from_status(before), conclusive=False)
         case Act(message=message):
             current = Condition(READY, "Unknown", RECONCILING, message)
@@ -60,7 +50,7 @@ def _overdue(before: Manifest, now: datetime) -> bool:
 
 
 def phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
-    """Return the phase; it falls only when something was seen to be missing."""
+    """Return the phase; it moves back only if something was found missing."""
     reached = decision.phase or phases[0]
     if decision.inconclusive and isinstance(previous, str) and previous in phases:
         return max(reached, previous, key=phases.index)
@@ -68,9 +58,9 @@ def phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str
 
 
 def recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
-    """Return the seconds until a Ready that is not True is looked at again.
+    """Return the seconds until the next sync of an object that is not Ready.
 
-    What is in flight is looked at often while that is new, and more and more seldom while it lasts.
+    Work in progress is checked often at first, and less often the longer it takes.
     """
     verdict, current = decision.verdict, condition({"status": status}, READY)
     soon = verdict.recheck if isinstance(verdict, Wait) else None
@@ -82,10 +72,10 @@ def recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
 
 
 def write(fields: Manifest, current: Condition, parent: Manifest, now: datetime) -> Manifest:
-    """Return the whole status: these fields over the previous ones, and the condition.
+    """Return the whole status: the previous one, updated with these fields and the condition.
 
-    Metacontroller adds observedGeneration to what it is answered. It is answered here already, so
-    that the status in the cluster is the one that we gave.
+    Metacontroller sets observedGeneration itself. Setting it here too keeps the stored status equal
+    to the response.
     """
     before = parent.get("status") or {}
     conditions = set_conditions(

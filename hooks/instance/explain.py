@@ -9,9 +9,10 @@ from hooks import standing
 from hooks.clients import INSTANCES, Services
 from hooks.clients.instances import InstanceSession, endpoint_of
 from hooks.core import manifests
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.instance import facts, gates
-from hooks.instance.gates import AUTHENTICATION_FAILED, INVALID_SPEC
+from hooks.instance.gates import INVALID_SPEC
 from hooks.instance.spec import Config, Spec, parse
 from hooks.standing import Kind, Standing
 
@@ -35,33 +36,22 @@ def look(found: Manifest, services: Services, config: Config) -> Standing:
 
 def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:
     """Yield the commands to type next."""
-    name, spec, reason = manifests.name(found), found["spec"], why.ready.reason
-    if reason == INVALID_SPEC or "point spec.endpoint" in why.ready.message:
+    name, spec, remedy = manifests.name(found), found["spec"], why.next_step()
+    if remedy is Remedy.EDIT:
         yield f"kubectl edit pginstance {name}"
     elif manifests.deleting(found):
         yield f"kubectl get pgtenant -A --field-selector spec.instanceRef={name}"
         yield f"kubectl get pglogin -A --field-selector status.instance={name}"
-    elif why.unmet_gate == "ServerAuthenticated" or _has_wrong_tls(why.ready.message):
+    elif remedy is Remedy.INSPECT_CERTIFICATE:
         endpoint = endpoint_of(found)
         where = endpoint.host if endpoint.follows_host else endpoint.hostaddr
         yield f"openssl s_client -starttls postgres -connect {where}:{endpoint.port} -showcerts"
-    elif _login_is_wrong(reason, why.ready.message):
+    elif remedy is Remedy.REPLACE_CREDENTIALS:
         login = spec["adminCredentialRef"]
         keys = (login.get("usernameKey") or "username", login.get("passwordKey") or "password")
         yield from standing.login_again(controller_namespace, login["name"], *keys)
     else:
         yield f"kubectl describe pginstance {name}"
-
-
-def _has_wrong_tls(message: str) -> bool:
-    """Say whether the login found it out, as it does where only the name is compared."""
-    return "certificate" in message or "TLS" in message
-
-
-def _login_is_wrong(reason: str, message: str) -> bool:
-    """Say whether another admin Secret helps; a role that pg_hba.conf keeps out has a good one."""
-    rejected = reason == AUTHENTICATION_FAILED and "pg_hba.conf" not in message
-    return rejected or "with the admin login is not there" in message
 
 
 KIND = Kind("PostgreSQLInstance", "pginstance", INSTANCES, next_steps, namespaced=False)

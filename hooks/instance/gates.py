@@ -5,11 +5,13 @@ PRESENT is the whole answer, in order. Ready does not depend on OpenBao or Exter
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from hooks.clients import CertificateNames, Login, RegistryInfo, ServerInfo
 from hooks.clients.postgres.errors import NotByPassword
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
-from hooks.core.errors import Denied, EffectError, Misconfigured, Refused
+from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Remedy
 from hooks.instance.facts import Facts
 from hooks.instance.writes import (
     Action,
@@ -45,7 +47,7 @@ def _reason(error: EffectError) -> str:
 
 
 def admin_secret_readable(facts: Facts) -> Verdict[Action]:
-    """The admin Secret is there and holds both values."""
+    """The admin Secret exists and has a username and a password."""
     if not isinstance(facts.login, EffectError):
         return Met()
     refused = isinstance(facts.login, Refused)
@@ -53,10 +55,11 @@ def admin_secret_readable(facts: Facts) -> Verdict[Action]:
 
 
 def server_authenticated(facts: Facts) -> Verdict[Action]:
-    """The server is who it should be; for verify-full by its DNS name and by its address."""
+    """The server's certificate is trusted, and with verify-full covers host and hostaddr."""
     certificate, endpoint = facts.certificate, facts.spec.endpoint
     if isinstance(certificate, EffectError):
-        return Wait.on(certificate, reason=_reason(certificate))
+        failed = Wait.on(certificate, reason=_reason(certificate))
+        return replace(failed, remedy=Remedy.INSPECT_CERTIFICATE)
     if endpoint.ssl_mode != "verify-full" or certificate is None:
         return Met()
     missing = _uncovered(certificate, endpoint.host, endpoint.hostaddr)
@@ -67,6 +70,7 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
             f"the server's certificate does not cover {' and '.join(missing)}:"
             f" {managed * certificate.covers_host}issue one with both host and hostaddr as subject"
             " alternative names, or correct spec.endpoint",
+            Remedy.INSPECT_CERTIFICATE,
         )
     return Met()
 
@@ -77,7 +81,7 @@ def _uncovered(certificate: CertificateNames, host: str, hostaddr: str) -> list[
 
 
 def logged_in(facts: Facts) -> Verdict[Action]:
-    """The admin's login works, on a primary of a version that we support."""
+    """The admin role can log in, and the server is a primary of a supported version."""
     server = facts.server
     if isinstance(server, Misconfigured):
         return Stuck(INVALID_SPEC, f"spec.endpoint: {server.detail}")
@@ -88,7 +92,7 @@ def logged_in(facts: Facts) -> Verdict[Action]:
             return _not_by_password(facts, server)
         return Wait.on(server, reason=_reason(server))
     if server is None:
-        return Wait(RECONCILING, "the server was not asked", inconclusive=True)
+        return Wait(RECONCILING, "the server was not contacted", inconclusive=True)
     return _suitable(server)
 
 
@@ -99,8 +103,8 @@ def _rejected(facts: Facts, error: EffectError) -> Wait:
         values = {"user name": facts.login.username, "password": facts.login.password}
         broken = " and the ".join(what for what, value in values.items() if value.endswith("\n"))
         if broken:
-            text += f": in the Secret a newline follows the {broken}; write it again"
-    return Wait(AUTHENTICATION_FAILED, text, inconclusive=True)
+            text += f": in the Secret a newline follows the {broken}; remove it"
+    return Wait(AUTHENTICATION_FAILED, text, inconclusive=True, remedy=Remedy.REPLACE_CREDENTIALS)
 
 
 def _not_by_password(facts: Facts, error: EffectError) -> Wait:
@@ -108,7 +112,7 @@ def _not_by_password(facts: Facts, error: EffectError) -> Wait:
     clear = "" if facts.spec.endpoint.ssl_mode == "verify-full" else ", or sslMode to verify-full"
     return Wait(
         AUTHENTICATION_FAILED,
-        f"{error}{clear}; on Amazon RDS it is so when a Tenant's role was given rds_iam, since the"
+        f"{error}{clear}; on Amazon RDS this happens when a Tenant's role has rds_iam, because the"
         " admin role is a member of it: run REVOKE rds_iam FROM <Tenant's role>",
         inconclusive=True,
     )
@@ -116,9 +120,8 @@ def _not_by_password(facts: Facts, error: EffectError) -> Wait:
 
 def _suitable(server: ServerInfo) -> Verdict[Action]:
     if server.standby:
-        return Wait(
-            DEPENDENCY_UNAVAILABLE, "the server is a standby: point spec.endpoint at the primary"
-        )
+        message = "the server is a standby: point spec.endpoint at the primary"
+        return Wait(DEPENDENCY_UNAVAILABLE, message, remedy=Remedy.EDIT)
     if server.read_only:
         return Wait(DEPENDENCY_UNAVAILABLE, "the server accepts no writes (read-only)")
     if server.version_num < OLDEST_VERSION:
@@ -129,7 +132,7 @@ def _suitable(server: ServerInfo) -> Verdict[Action]:
 
 
 def rights_sufficient(facts: Facts) -> Verdict[Action]:
-    """The admin role may do what Tenants need."""
+    """The admin role has the privileges to provision Tenants."""
     server = facts.server
     assert isinstance(server, ServerInfo)  # noqa: S101  behind the gate logged_in
     if server.superuser:
@@ -138,7 +141,7 @@ def rights_sufficient(facts: Facts) -> Verdict[Action]:
     if missing:
         return Stuck(
             INSUFFICIENT_PRIVILEGES,
-            f"the admin role lacks rights: run {'; '.join(missing)} as a superuser",
+            f"the admin role lacks privileges: run {'; '.join(missing)} as a superuser",
         )
     return Met()
 
@@ -170,7 +173,7 @@ def _grants(server: ServerInfo, database: str) -> list[str]:
 
 
 def registry_current(facts: Facts) -> Verdict[Action]:
-    """The registry is at a version that this code knows, and can be written."""
+    """The registry has a supported version, and is writable."""
     registry = facts.registry
     if isinstance(registry, EffectError):
         return Wait.on(registry, reason=DEPENDENCY_UNAVAILABLE, subject="the registry")
@@ -192,16 +195,16 @@ def registry_current(facts: Facts) -> Verdict[Action]:
 
 
 def registry_migrated(facts: Facts) -> Verdict[Action]:
-    """The registry's tables are of this version; Tenants are served by those before too."""
+    """The registry's tables are migrated; existing Tenants also work before that."""
     registry = facts.registry
     if isinstance(registry, RegistryInfo) and registry.outdated and not registry.migration:
         migrate = MigrateRegistry()
-        return Act(migrate, DEPENDENCY_UNAVAILABLE, "bringing the registry up to date")
+        return Act(migrate, DEPENDENCY_UNAVAILABLE, "migrating the registry")
     return Met()
 
 
 def swept(facts: Facts) -> Verdict[Action]:
-    """Rows of vanished Tenants are marked; a sweep that fails does not make the server unready."""
+    """Rows of deleted Tenants are marked as unmanaged; a failure does not affect Ready."""
     orphans = facts.orphans
     if orphans is None or isinstance(orphans, EffectError):
         return Met()

@@ -39,7 +39,7 @@ class InstanceHooks:
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
         self._on_effect = on_effect
-        self._adopt = ways_out.adopt_command(config.controller_namespace, "NAMESPACE")
+        self._adopt = ways_out.adopt_command(config.controller_namespace, "NAMESPACE") + " --apply"
 
     def customize(self, request: Request) -> list[Manifest]:  # noqa: ARG002  the hook's shape
         """Name nothing as related: Tenants change too often to wake an Instance each time."""
@@ -95,9 +95,7 @@ class InstanceHooks:
         request = live(request, INSTANCES, services.kubernetes)
         parent = request.parent
         if not contract.must_finalize(request):
-            return Response(
-                parent.get("status") or {}, contract.unchanged_children(request), finalized=True
-            )
+            return contract.released(request)
         name = manifests.name(parent)
         message = self._tenants_left(name, services) or _logins_left(name, services)
         if not message:
@@ -119,14 +117,14 @@ class InstanceHooks:
         staying = [_name(tenant) for tenant in tenants if not manifests.deleting(tenant)]
         if staying:
             return (
-                f"PostgreSQLTenants still name this Instance: {ways_out.few(staying)}. Delete them."
-                " Or, if the Instance is to stay, remove its finalizer, create it again, and run"
+                f"PostgreSQLTenants still use this Instance: {ways_out.few(staying)}. Delete them."
+                " To keep the Instance instead, remove its finalizer, recreate it, and run"
                 f" for each of their namespaces: {self._adopt} instance"
             )
         if tenants:
             return (
-                "PostgreSQLTenants that are being deleted still name this Instance:"
-                f" {ways_out.few(map(_name, tenants))}. Their status says what they wait for"
+                "PostgreSQLTenants that are being deleted still use this Instance:"
+                f" {ways_out.few(map(_name, tenants))}. See their status"
             )
         return ""
 

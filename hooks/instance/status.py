@@ -24,7 +24,7 @@ def present(
 ) -> Manifest:
     """Return the status of a live Instance; `adopt` is the command that hands databases over."""
     notes = _notes(facts, decision, adopt)
-    message = "; ".join(["the server is checked and its registry is usable", *notes])
+    message = "; ".join(["the server is reachable and its registry is usable", *notes])
     decision = ready_despite_sweep(decision)
     previous = (parent.get("status") or {}).get("phase")
     fields: Manifest = {"phase": report.phase(decision, previous, PHASES[1:])}
@@ -40,18 +40,18 @@ def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str
         yield decision.verdict.message
     if isinstance(facts.registry, RegistryInfo) and facts.registry.migration:
         yield (
-            "the registry is of an earlier release, and its tables are another role's: run"
+            "the registry needs a migration, and another role owns its tables: run"
             f" {facts.registry.migration} as a superuser"
         )
     if isinstance(facts.hand_over, str) and facts.hand_over:
         yield (
-            "the admin role may not administer roles of Tenants that another role made: run"
+            "the admin role may not administer roles of Tenants that another role created: run"
             f" {facts.hand_over} as that role or as a superuser"
         )
     if isinstance(facts.inherited, tuple) and facts.inherited:
         yield (
             f"databases of {ways_out.few(facts.inherited)} belong to another PostgreSQLInstance"
-            " of this name: if that was this one before it was created again, run for each of"
+            " of this name: if this Instance was recreated, run for each of"
             f" these namespaces: {adopt} instance"
         )
 

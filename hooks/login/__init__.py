@@ -1,1 +1,1 @@
-"""PostgreSQLLogin: one more login for a Tenant's database, read-only or read and write."""
+"""PostgreSQLLogin: an account with read-only or read-write privileges in a Tenant's database."""

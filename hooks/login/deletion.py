@@ -1,95 +1,80 @@
-"""When is a PostgreSQLLogin gone, and what is the next step towards it?
-
-Its role goes. The database, and what the login owns there, is never touched.
-"""
+"""Finalize a PostgreSQLLogin: drop its role, but never the database or objects that it owns."""
 
 from __future__ import annotations
 
-from hooks.account import deletion as account
-from hooks.account.deletion import FAILURES, FIRST, KNOWN, LAST, Remaining, known
+from operator import attrgetter
+
+from hooks.account import deletion
+from hooks.account.deletion import DISABLE, KNOWN, REASONS, REMOVE, Removal
 from hooks.account.facts import Instance
-from hooks.account.reasons import CONFLICT, INSTANCE_NOT_READY, PROVISIONING_FAILED
-from hooks.account.writes import Removal
+from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
 from hooks.clients import Credential, Row, Snapshot
-from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
+from hooks.core.decision import Act, Gate, Met, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.login.facts import LoginDeletion
 from hooks.login.writes import TakeRights
 
 
-def remains_known(remaining: Remaining) -> Verdict[Removal]:
-    """It is known what there is to delete, or that there is nothing."""
-    server, credential = remaining.server, remaining.credential
+def remains_known(facts: LoginDeletion) -> Verdict[Removal]:
+    """Everything that is left to delete could be read."""
+    server, credential = facts.account.server, facts.account.credential
     stored = isinstance(credential, Credential) and credential.login is not None
     nothing = isinstance(server, Snapshot) and server.row is None and server.role is None
-    # A server that knows its Tenant was restored from before this login. Any other proves nothing.
-    if nothing and stored and isinstance(remaining.owner, Row):
+    # If the server has the Tenant, it was restored from a backup that predates this login.
+    if nothing and stored and isinstance(facts.tenant_row, Row):
         return Met()
-    return known(remaining)
+    return deletion.known(facts.account, instance_missing=facts.account.manual_fix)
 
 
-def role_is_own(remaining: Remaining) -> Verdict[Removal]:
-    """The role is the one that was created for this login, on this PostgreSQLInstance."""
-    row, role, instance, owner = (
-        remaining.row,
-        remaining.role,
-        remaining.instance,
-        remaining.owner,
-    )
-    if row is None or role is None or row.role_oid is None:
+def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
+    """The role is the one that was created for this PostgreSQLLogin, on this Instance."""
+    left, row, role = facts.account, facts.account.row, facts.account.role
+    if row is None or role is None:
         return Met()
     if role.oid != row.role_oid:
-        return Stuck(
-            CONFLICT,
-            f"role {row.role!r} is not the one that was created for this login, and is not touched:"
-            f" if it comes from a dump, run {remaining.adopt_tenant} restored; if not, rename it",
+        return left.recovery.role_replaced.conflict(
+            f"role {row.role!r} is not the one that was created for this PostgreSQLLogin, and was"
+            " not dropped: rename it; or"
         )
-    moved = isinstance(instance, Instance) and row.instance_uid != instance.uid
-    if moved and isinstance(owner, Row) and owner.state == "managed":
-        return Stuck(
-            CONFLICT,
-            f"role {row.role!r} belongs to an earlier PostgreSQLInstance {row.instance_name}"
-            f" (another UID): if it is the same server, run {remaining.adopt_tenant} instance",
+    replaced = isinstance(left.instance, Instance) and row.instance_uid != left.instance.uid
+    if replaced and isinstance(facts.tenant_row, Row) and facts.tenant_row.state == "managed":
+        return left.recovery.instance_replaced.conflict(
+            f"role {row.role!r} belongs to a previous PostgreSQLInstance {row.instance_name}"
+            " (another UID):"
         )
     return Met()
 
 
-def rights_taken(remaining: Remaining) -> Verdict[Removal]:
-    """The owner of the database has taken back what the login was given there."""
-    row, role, owner = remaining.row, remaining.role, remaining.owner
-    if row is None or role is None or row.role_oid is None:
+def deletion_recorded(facts: LoginDeletion) -> Verdict[Removal]:
+    """The deletion is recorded in the status and the registry before anything is dropped."""
+    left, message = facts.account, "dropping the role; the database is retained"
+    return deletion.recorded(left, instance_replaced=left.manual_fix, message=message)
+
+
+def privileges_revoked(facts: LoginDeletion) -> Verdict[Removal]:
+    """The owner of the database has revoked the role's privileges."""
+    row, server, owner = facts.account.row, facts.account.server, facts.tenant_row
+    if row is None or facts.account.role is None:
         return Met()
-    for read in (owner, remaining.rights_in):
-        if isinstance(read, EffectError):
-            return Wait.on(read, reason=INSTANCE_NOT_READY)
-    # Rights elsewhere nobody has given for us: they are told when the role is dropped.
-    given = remaining.rights_in if isinstance(remaining.rights_in, frozenset) else frozenset()
-    # Of a Tenant that is gone the registry may have the OID from before a restore.
-    database = remaining.server.database if isinstance(remaining.server, Snapshot) else None
-    there = database is not None and database.oid in given
-    if owner is None or isinstance(owner, EffectError) or not there:
+    if isinstance(owner, EffectError):
+        return Wait.on(owner, reason=INSTANCE_NOT_READY)
+    if isinstance(facts.granted_in, EffectError):
+        return Wait.on(facts.granted_in, reason=INSTANCE_NOT_READY)
+    # The OID is from the catalog: a deleted Tenant's row can predate a restore. Privileges in other
+    # databases are reported when the role is dropped.
+    database = server.database if isinstance(server, Snapshot) else None
+    if owner is None or database is None or database.oid not in facts.granted_in:
         return Met()
-    return Act(
-        TakeRights(row.role, owner),
-        PROVISIONING_FAILED,
-        f"taking the rights of role {row.role!r} in database {row.database!r} back",
-    )
+    message = f"revoking the privileges of role {row.role!r} in database {row.database!r}"
+    return Act(TakeRights(row.role, owner), PROVISIONING_FAILED, message)
 
 
-_, *_FIRST = FIRST
-_OWN = Gate("RoleIsOwn", role_is_own, reasons=FAILURES)
-
-ABSENT: tuple[Gate[Remaining, Removal], ...] = (
-    Gate(KNOWN, remains_known, reasons=FAILURES),
-    _OWN,
-    *_FIRST,
-    Gate("RightsTaken", rights_taken, reasons=FAILURES),
-    *LAST,
+ABSENT: tuple[Gate[LoginDeletion, Removal], ...] = (
+    Gate(KNOWN, remains_known, reasons=REASONS),
+    Gate("RoleIsOwn", role_verified, reasons=REASONS),
+    Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
+    *(gate.on(attrgetter("account")) for gate in DISABLE),
+    Gate("RightsTaken", privileges_revoked, reasons=REASONS),
+    *(gate.on(attrgetter("account")) for gate in REMOVE),
 )
-
-HOLDS_CHILDREN = account.HOLDS_CHILDREN | {_OWN.name}
-"""Whose role it is, is asked before applications lose the Secret."""
-
-
-def evaluate_removal(remaining: Remaining) -> Decision[Removal]:
-    """Judge what a login still needs to be gone."""
-    return decide(ABSENT, remaining)
+KEEPS_CHILD = frozenset({KNOWN, "RoleIsOwn", "DeletionRecorded"})

@@ -1,71 +1,109 @@
-"""What is so, read live: first the Tenant, then what a Tenant's own sync reads too."""
+"""The observed state of a PostgreSQLLogin."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from hooks.account import deletion
-from hooks.account.deletion import Remaining
-from hooks.account.facts import Facts, Previous, look, named_instance, reachable
-from hooks.account.spec import Identity, Spec
+from hooks.account import facts as account
+from hooks.account.deletion import DeletionFacts
+from hooks.account.facts import Observed, Previous
+from hooks.account.session import AccountSession
+from hooks.account.spec import Config, Identity
 from hooks.clients import TENANTS, Credential, Row, Snapshot
-from hooks.clients.instances import InstanceSession
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
-from hooks.login.spec import within
+from hooks.login.spec import LOGIN, LoginSpec, child_name, recovery
 
 
-def gather(spec: Spec, previous: Previous, access: InstanceSession) -> Facts:
-    """Look at everything that a login's sync needs, in the order in which the gates ask."""
-    facts = Facts(spec=spec, previous=previous, now=access.services.now.timestamp())
-    tenant = read_or_error(lambda: _tenant(spec.identity, access))
+@dataclass(frozen=True, slots=True)
+class LoginFacts(Observed):
+    """An account, and the Tenant in whose database it has privileges."""
+
+    spec: LoginSpec
+    tenant: Manifest | EffectError | None
+    tenant_row: Row | EffectError | None = None
+
+    @property
+    def owner(self) -> Row:
+        """The Tenant's row, for gates after TenantReady."""
+        assert isinstance(self.tenant_row, Row)  # noqa: S101  guaranteed by the order of the gates
+        return self.tenant_row
+
+
+def gather(spec: LoginSpec, previous: Previous, session: AccountSession) -> LoginFacts:
+    """Observe everything that a sync needs."""
+    tenant = _read_tenant(spec.identity, spec.tenant, session)
     if not isinstance(tenant, dict) or manifests.deleting(tenant):
-        return replace(facts, owner=tenant if isinstance(tenant, EffectError) else None)
-    name = str(tenant["spec"]["instanceRef"])
-    instance = read_or_error(lambda: named_instance(name, access))
-    facts = replace(facts, spec=replace(spec, instance=name), instance=instance)
-    if not reachable(instance):
-        return facts
-    owner = read_or_error(lambda: access.admin().tenants.rows.row(manifests.uid(tenant)))
-    facts = replace(facts, owner=owner)
-    if not isinstance(owner, Row):
-        return facts
-    return look(replace(facts, spec=within(spec, owner)), access)
+        return LoginFacts(spec, tenant)
+    instance = account.read_instance(tenant["spec"]["instanceRef"], session)
+    if not account.is_reachable(instance):
+        return LoginFacts(spec, tenant, instance=instance)
+    row = read_or_error(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
+    if not isinstance(row, Row):
+        return LoginFacts(spec, tenant, row, instance=instance, observation=row)
+    found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
+    return LoginFacts(spec, tenant, row, instance=instance, observation=found)
 
 
-def gather_remaining(before: Remaining, access: InstanceSession) -> Remaining:
-    """Look at what is left, and at who can take the login's rights back."""
-    tenant = read_or_error(lambda: _tenant(before.identity, access))
+def refresh(facts: LoginFacts, session: AccountSession) -> LoginFacts:
+    """Observe again after the last action."""
+    observation = read_or_error(lambda: account.refresh(facts.account, session))
+    return replace(facts, observation=observation)
+
+
+@dataclass(frozen=True, slots=True)
+class LoginDeletion:
+    """What is left of a login; `granted_in` has the OIDs of databases with its privileges."""
+
+    account: DeletionFacts
+    tenant_row: Row | EffectError | None = None
+    granted_in: frozenset[int] | EffectError = frozenset()
+
+
+def gather_deletion(
+    parent: Manifest, tenant_name: str, config: Config, session: AccountSession
+) -> LoginDeletion:
+    """Observe what is left, and the Tenant whose role can revoke the privileges."""
+    identity = Identity.of(LOGIN, parent)
+    left = DeletionFacts(
+        identity,
+        Previous.of(parent),
+        recovery(identity, tenant_name, config),
+        config.kv_path(identity.namespace, tenant_name, identity.name),
+        instance_name=(parent.get("status") or {}).get("instance"),  # the Tenant may be deleted
+    )
+    tenant = _read_tenant(identity, tenant_name, session)
     if isinstance(tenant, EffectError):
-        return replace(before, instance=tenant)
+        return LoginDeletion(replace(left, instance=tenant))
     if tenant is not None:
-        before = replace(before, instance_name=str(tenant["spec"]["instanceRef"]))
-    remaining = deletion.gather(before, access)
-    row, role = remaining.row, remaining.role
+        left = replace(left, instance_name=tenant["spec"]["instanceRef"])
+    left = deletion.observe(left, session, lambda row: child_name(row.name))
+    row, role = left.row, left.role
     if row is None and tenant is not None:
-        owner = read_or_error(lambda: access.admin().tenants.rows.row(manifests.uid(tenant)))
-        return _without_row(replace(remaining, owner=owner), access)
+        owner = read_or_error(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
+        return LoginDeletion(_with_unregistered_role(left, session), owner)
     if row is None or role is None:
-        return remaining
+        return LoginDeletion(left)
+    owner = read_or_error(lambda: session.admin().tenants.rows.of_database(row.database))
+    granted_in = read_or_error(lambda: session.accounts().roles.rights_in(role.oid))
+    return LoginDeletion(left, owner, granted_in)
+
+
+def _with_unregistered_role(left: DeletionFacts, session: AccountSession) -> DeletionFacts:
+    """Look up the role by the username in the credential, for a login without a row."""
+    server = left.server
+    stored = left.credential.login if isinstance(left.credential, Credential) else None
+    if stored is None or not isinstance(server, Snapshot):
+        return left
+    role = read_or_error(lambda: session.accounts().roles.role(stored.username))
     return replace(
-        remaining,
-        owner=read_or_error(lambda: access.admin().tenants.rows.of_database(row.database)),
-        rights_in=read_or_error(lambda: access.admin().logins.roles.rights_in(role.oid)),
+        left, server=role if isinstance(role, EffectError) else replace(server, role=role)
     )
 
 
-def _without_row(remaining: Remaining, access: InstanceSession) -> Remaining:
-    """Look whether there is a role for the credential of a login that the registry has not."""
-    server, credential = remaining.server, remaining.credential
-    login = credential.login if isinstance(credential, Credential) else None
-    if login is None or not isinstance(server, Snapshot):
-        return remaining
-    role = read_or_error(lambda: access.admin().logins.roles.role(login.username))
-    if isinstance(role, EffectError):
-        return replace(remaining, server=role)
-    return replace(remaining, server=replace(server, role=role))
-
-
-def _tenant(identity: Identity, access: InstanceSession) -> Manifest | None:
-    return access.services.kubernetes.get(TENANTS, identity.tenant, identity.namespace)
+def _read_tenant(
+    login: Identity, name: str, session: AccountSession
+) -> Manifest | EffectError | None:
+    return read_or_error(lambda: session.services.kubernetes.get(TENANTS, name, login.namespace))

@@ -1,23 +1,14 @@
-"""When is a PostgreSQLLogin Ready, and what is the next write towards it?
-
-PRESENT, at the end, is the whole answer, in order. Each gate relies on those before it being met.
-"""
+"""The gates of a PostgreSQLLogin, listed in PRESENT. Each assumes the previous ones are met."""
 
 from __future__ import annotations
 
-from hooks.account.facts import Facts, intent
-from hooks.account.gates import (
-    FAILURES,
-    PROJECTION,
-    credential_stored,
-    instance_ready,
-    judged,
-    names_allowed,
-    role_ready,
-)
-from hooks.account.ownership import gone, object_stranger, registered
+from hooks.account import gates, role, secret
+from hooks.account.credential import credential_stored
+from hooks.account.facts import Provision
+from hooks.account.gates import account_of
 from hooks.account.reasons import (
     DEPENDENCY_UNAVAILABLE,
+    FAILURES,
     IMMUTABLE_FIELD,
     INSTANCE_NOT_READY,
     INVALID_SPEC,
@@ -25,130 +16,76 @@ from hooks.account.reasons import (
     TENANT_NOT_READY,
 )
 from hooks.account.spec import identifier_problems
-from hooks.account.writes import InsertRow, Provision
-from hooks.clients import Row
-from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait
+from hooks.core import manifests
+from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
-from hooks.login.writes import GiveRights, RemoveEarlier
+from hooks.login.facts import LoginFacts
+from hooks.login.ownership import predecessor_removed, registered
+from hooks.login.writes import GiveRights
 
 
-def tenant_found(facts: Facts) -> Verdict[Provision]:
-    """The Tenant is there, in the namespace of the login."""
-    if facts.spec.instance:
+def tenant_found(facts: LoginFacts) -> Verdict[Provision]:
+    """The Tenant exists in this namespace."""
+    if isinstance(facts.tenant, EffectError):
+        return Wait.on(facts.tenant, reason=DEPENDENCY_UNAVAILABLE)
+    if facts.tenant is not None and not manifests.deleting(facts.tenant):
         return Met()
-    if isinstance(facts.owner, EffectError):
-        return Wait.on(facts.owner, reason=DEPENDENCY_UNAVAILABLE)
-    name = facts.spec.identity.tenant
     return _not_ready(
-        f"PostgreSQLTenant {name} does not exist in this namespace, or is being deleted: create it,"
-        " or, if spec.tenantRef is wrong, delete this login and create it again"
+        f"PostgreSQLTenant {facts.spec.tenant} does not exist in this namespace, or is being"
+        " deleted: create it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong"
     )
 
 
-def tenant_ready(facts: Facts) -> Verdict[Provision]:
-    """The Tenant has its database, and its owner can log in there."""
-    owner, name = facts.owner, facts.spec.identity.tenant
-    if isinstance(owner, EffectError):
-        subject = f"PostgreSQLInstance {facts.spec.instance}"
-        return Wait.on(owner, reason=INSTANCE_NOT_READY, subject=subject)
-    database = facts.the_server.database if owner is not None else None
-    if owner is None or database is None or not owner.opened or owner.state != "managed":
-        return _not_ready(f"PostgreSQLTenant {name} has no database yet: see its status")
-    if (database.oid, database.owner_oid) != (owner.database_oid, owner.role_oid):
-        return _not_ready(f"the database of PostgreSQLTenant {name} is not its own: see its status")
+def instance_ready(facts: LoginFacts) -> Verdict[Provision]:
+    """The Tenant's PostgreSQLInstance is Ready, and its server responds."""
+    assert isinstance(facts.tenant, dict)  # noqa: S101  guaranteed by the order of the gates
+    return gates.instance_ready(facts.tenant["spec"]["instanceRef"], facts)
+
+
+def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
+    """The Tenant has its database, and the owner can log in to it."""
+    tenant = f"PostgreSQLTenant {facts.spec.tenant}"
+    database = None if facts.tenant_row is None else facts.account.server.database
+    if database is None or not facts.owner.opened or facts.owner.state != "managed":
+        return _not_ready(f"{tenant} has no database yet: see its status")
+    if (database.oid, database.owner_oid) != (facts.owner.database_oid, facts.owner.role_oid):
+        return _not_ready(f"the database of {tenant} is not the recorded one: see its status")
     return Met()
 
 
 def _not_ready(message: str) -> Wait:
-    return Wait(TENANT_NOT_READY, f"{message}. A Secret that is there stays", inconclusive=True)
+    return Wait(TENANT_NOT_READY, f"{message}. An existing Secret is kept", inconclusive=True)
 
 
-def name_allowed(facts: Facts) -> Verdict[Provision]:
-    """The role's name can be used, and neither Tenant nor administration has it."""
-    owner, role = facts.owner, facts.spec.role
-    if isinstance(owner, Row) and role == owner.role:
-        taken = f"spec.loginRole: {role!r} is the Tenant's own role: choose another name"
+def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
+    """The role name is valid, and is not that of the Tenant's role or the admin role."""
+    name = facts.account.spec.role
+    if name == facts.owner.role:
+        taken = f"spec.loginRole: {name!r} is the Tenant's own role: choose another name"
         return Stuck(INVALID_SPEC, taken)
     default = "the Tenant's role and metadata.name"
-    problems = identifier_problems("spec.loginRole", None, role, default=default)
-    found = next(iter(problems), None)
-    return names_allowed(facts) if found is None else Stuck(INVALID_SPEC, found)
+    problem = next(identifier_problems("spec.loginRole", name, default=default), None)
+    return role.name_allowed(facts.account) if problem is None else Stuck(INVALID_SPEC, problem)
 
 
-def earlier_removed(facts: Facts) -> Verdict[Provision]:
-    """Nothing is left of an earlier login of this name, whose deletion was cut short."""
-    identity, owner = facts.spec.identity, facts.owner
-    assert isinstance(owner, Row)  # noqa: S101  behind the gate tenant_ready
-    for row in facts.the_server.conflicts:
-        if (row.database, row.namespace, row.name) == (
-            owner.database,
-            identity.namespace,
-            identity.name,
-        ):
-            # Of two objects of one name, the one that is there is the later one.
-            return gone(facts) or Act(
-                RemoveEarlier(row, owner),
-                PROVISIONING_FAILED,
-                f"removing role {row.role!r} of an earlier login of this name",
-            )
-    return Met()
-
-
-def recorded(facts: Facts) -> Verdict[Provision]:
-    """The registry row is ours, and says what the spec says."""
-    server, credential = facts.the_server, facts.credential
-    if server.row is not None or server.role is not None or server.conflicts:
-        return registered(facts)
-    if isinstance(credential, EffectError):
-        return Wait.on(credential, reason=DEPENDENCY_UNAVAILABLE)
-    made_here = (
-        facts.previous.provisioned
-        if credential is None
-        else facts.spec.identity.owns(credential)
-        and credential.owner.get("instance") == facts.the_instance.name
-    )
-    if not made_here:
-        return registered(facts)
-    # The server was restored from before this login, which has no data: it is made again.
-    return (
-        object_stranger(facts)
-        or gone(facts)
-        or Act(
-            InsertRow(intent(facts.spec, facts.the_instance)),
-            PROVISIONING_FAILED,
-            "recording the names in the registry",
-        )
-    )
-
-
-def rights_given(facts: Facts) -> Verdict[Provision]:
-    """The login may do in the Tenant's database what the spec says, and nothing else."""
-    row, owner, wanted = facts.the_row, facts.owner, facts.spec.access
-    assert isinstance(owner, Row)  # noqa: S101  behind the gate tenant_ready
-    assert wanted is not None  # noqa: S101  a login
-    if row.opened and (row.access, row.rights_in) == (wanted, owner.database_oid):
+def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
+    """The role has the privileges of spec.access in the Tenant's database."""
+    row, wanted = facts.account.row, facts.spec.access
+    if row.opened and (row.access, row.rights_in) == (wanted, facts.owner.database_oid):
         return Met()
-    return Act(
-        GiveRights(row, wanted, owner),
-        PROVISIONING_FAILED,
-        f"giving role {row.role!r} its rights in database {row.database!r}",
-    )
+    message = f"granting role {row.role!r} its privileges in database {row.database!r}"
+    return Act(GiveRights(row, wanted, facts.owner), PROVISIONING_FAILED, message)
 
 
-PRESENT: tuple[Gate[Facts, Provision], ...] = (
+PRESENT: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("TenantFound", tenant_found, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("InstanceReady", instance_ready, "Pending", frozenset({INSTANCE_NOT_READY})),
     Gate("TenantReady", tenant_ready, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("NamesAllowed", name_allowed, "Pending", frozenset({INVALID_SPEC})),
-    Gate("EarlierRemoved", earlier_removed, "Pending", FAILURES),
-    Gate("Registered", recorded, "Planned", FAILURES | {IMMUTABLE_FIELD}),
-    Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES),
-    Gate("RoleReady", role_ready, "RoleCreated", FAILURES),
-    Gate("RightsGiven", rights_given, "RightsGiven", FAILURES),
-    *PROJECTION,
+    Gate("EarlierRemoved", predecessor_removed, "Pending", FAILURES),
+    Gate("Registered", registered, "Planned", FAILURES | {IMMUTABLE_FIELD}).on(account_of),
+    Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES).on(account_of),
+    Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(account_of),
+    Gate("RightsGiven", privileges_granted, "RightsGiven", FAILURES),
+    *(gate.on(account_of) for gate in secret.GATES),
 )
-
-
-def evaluate(facts: Facts) -> Decision[Provision]:
-    """Judge what a live login needs; on an Instance that is being deleted nothing is written."""
-    return judged(PRESENT, facts)

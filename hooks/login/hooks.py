@@ -1,77 +1,84 @@
-"""The three hooks of a PostgreSQLLogin."""
+"""The hooks of a PostgreSQLLogin."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Callable
+from functools import partial
 
-from hooks.account import deletion
-from hooks.account.deletion import Remaining
-from hooks.account.facts import Facts, Previous
-from hooks.account.hooks import AccountHooks
-from hooks.account.spec import Identity, Spec
-from hooks.account.writes import Provision, Removal
-from hooks.clients.instances import InstanceSession
-from hooks.core import manifests
-from hooks.core.contract import Request
-from hooks.core.decision import Decision
+from hooks import standing
+from hooks.account import external_secret
+from hooks.account.facts import Previous
+from hooks.account.lifecycle import Finalizer, Provisioner
+from hooks.account.reasons import INVALID_SPEC
+from hooks.account.session import connect
+from hooks.account.spec import Config
+from hooks.clients import LOGINS, TENANTS, Services
+from hooks.clients.parents import live
+from hooks.core import contract, manifests
+from hooks.core.contract import Request, Response
+from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
-from hooks.login import facts
-from hooks.login.deletion import ABSENT, HOLDS_CHILDREN, evaluate_removal
+from hooks.login import facts, status
+from hooks.login.deletion import ABSENT, KEEPS_CHILD
 from hooks.login.explain import KIND
-from hooks.login.gates import PRESENT, evaluate
-from hooks.login.spec import PHASES, adopt_tenant, identity_of, parse
+from hooks.login.gates import PRESENT
+from hooks.login.spec import LOGIN, parse
+from hooks.standing import Standing
 
 
-class LoginHooks(AccountHooks):
+class LoginHooks:
     """PostgreSQLLogin at `/login/sync`, `/login/finalize` and `/login/customize`."""
 
     resource = "login"
+    children = external_secret.KINDS
+    decorates = False
     kind = KIND
-    table = "logins"
-    phases = PHASES
-    gates_present = PRESENT
-    gates_absent = ABSENT
-    holds_children = HOLDS_CHILDREN
+
+    def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
+        self._config = config
+        self._provisioner = Provisioner(PRESENT, facts.refresh, status.fields, on_effect)
+        self._finalizer = Finalizer(ABSENT, partial(decide, ABSENT), KEEPS_CHILD, on_effect)
 
     def customize(self, request: Request) -> list[Manifest]:
-        """Name the Tenant as related, so that its changes wake the login."""
-        return [
-            {
-                "apiVersion": "database.ddupan.top/v1alpha1",
-                "resource": "postgresqltenants",
-                "namespace": manifests.namespace(request.parent),
-                "names": [identity_of(request.parent).tenant],
-            }
-        ]
+        """Watch the Tenant, so that its changes trigger a sync."""
+        tenant = manifests.spec_text(request.parent, "tenantRef")
+        namespace = manifests.namespace(request.parent)
+        rule = {"apiVersion": "database.ddupan.top/v1alpha1", "resource": TENANTS.plural}
+        return [{**rule, "namespace": namespace, "names": [tenant]}] if tenant else []
 
-    def parse(self, parent: Manifest) -> Spec | list[str]:
-        """Read the spec, or everything that is wrong with it."""
-        return parse(parent, self._config)
+    def sync(self, request: Request, services: Services) -> Response:
+        """Reconcile a login."""
+        request = live(request, LOGINS, services.kubernetes)
+        parent, spec = request.parent, parse(request.parent, self._config)
+        if isinstance(spec, list):
+            return self._provisioner.reject(request, spec, services.now)
+        with connect(LOGIN, self._config, services) as session:
+            gather = partial(facts.gather, spec, Previous.of(parent), session)
+            return self._provisioner.sync(request, session, gather, lock=_lock(parent, spec.tenant))
 
-    def begin(self, parent: Manifest) -> Remaining:
-        """Return what a login that is being deleted says itself."""
-        # The Tenant, which names the Instance, may be gone.
-        instance = str((parent.get("status") or {}).get("instance") or "")
-        identity = identity_of(parent)
-        before = deletion.begin(parent, identity, self._config, instance=instance)
-        return replace(before, adopt_tenant=adopt_tenant(identity, self._config))
+    def finalize(self, request: Request, services: Services) -> Response:
+        """Drop the role. A login without a tenantRef, which is immutable, never had one."""
+        request = live(request, LOGINS, services.kubernetes)
+        parent, tenant = request.parent, manifests.spec_text(request.parent, "tenantRef")
+        if tenant is None or not contract.must_finalize(request):
+            return contract.released(request)
+        with connect(LOGIN, self._config, services) as session:
+            gather = partial(facts.gather_deletion, parent, tenant, self._config, session)
+            return self._finalizer.finalize(request, session, gather, lock=_lock(parent, tenant))
 
-    def lock(self, identity: Identity) -> str:
-        """Return one key for all logins of a Tenant: their rights are in the same catalog rows."""
-        return f"logins of {identity.namespace}/{identity.tenant}"
+    def explain(self, found: Manifest, services: Services) -> Standing:
+        """Diagnose a login without changing anything."""
+        spec, tenant = parse(found, self._config), manifests.spec_text(found, "tenantRef")
+        with connect(LOGIN, self._config, services) as session:
+            if tenant and manifests.deleting(found):
+                left = facts.gather_deletion(found, tenant, self._config, session)
+                return self._finalizer.explain(left, found, services)
+            if isinstance(spec, list):
+                return standing.invalid(INVALID_SPEC, spec)
+            observed = facts.gather(spec, Previous.of(found), session)
+            return self._provisioner.explain(observed, found, services)
 
-    def gather(self, spec: Spec, previous: Previous, access: InstanceSession) -> Facts:
-        """Look at everything that a sync needs."""
-        return facts.gather(spec, previous, access)
 
-    def gather_remaining(self, before: Remaining, access: InstanceSession) -> Remaining:
-        """Look at everything that is left."""
-        return facts.gather_remaining(before, access)
-
-    def evaluate(self, seen: Facts) -> Decision[Provision]:
-        """Judge what a live login needs."""
-        return evaluate(seen)
-
-    def evaluate_removal(self, left: Remaining) -> Decision[Removal]:
-        """Judge what a login still needs to be gone."""
-        return evaluate_removal(left)
+def _lock(login: Manifest, tenant: str) -> str:
+    """Return one key for all logins of a Tenant, because their grants share catalog rows."""
+    return f"logins of {manifests.namespace(login)}/{tenant}"

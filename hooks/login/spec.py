@@ -1,40 +1,64 @@
-"""What a PostgreSQLLogin asks for, or everything wrong with it.
-
-Instance, database and the default of the role's name follow from the Tenant, once that was read.
-"""
+"""Parse and validate a PostgreSQLLogin."""
 
 from __future__ import annotations
 
 import re
-from dataclasses import replace
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field, ValidationError
 
 from hooks.account.spec import (
+    AccountKind,
+    AccountSpec,
     Config,
     CredentialModel,
+    Fix,
     Identity,
     Model,
-    Spec,
+    Recovery,
     identifier_problems,
-    keeper_problems,
     problems_of,
     reference_problems,
+    reserved_role_problems,
 )
-from hooks.clients import LoginAccess, Row
+from hooks.clients import LOGINS, LoginAccess, Row
+from hooks.core import ways_out
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 
-PHASES = (
-    "Pending",
-    "Planned",
-    "CredentialCreated",
-    "RoleCreated",
-    "RightsGiven",
-    "ExternalSecretCreated",
-    "CredentialProjected",
-    "Ready",
+LOGIN = AccountKind(
+    LOGINS, "PostgreSQLLogin", "role", "database.ddupan.top/login", lambda admin: admin.logins
 )
+
+RECREATE = Fix("delete and recreate this PostgreSQLLogin, which loses no data", Remedy.EDIT)
+
+
+@dataclass(frozen=True, slots=True)
+class LoginSpec:
+    """A valid PostgreSQLLogin; `role` is None for the default, which depends on the Tenant."""
+
+    identity: Identity
+    tenant: str
+    access: LoginAccess
+    role: str | None
+    secret_name: str
+    config: Config
+
+    def account(self, tenant_row: Row) -> AccountSpec:
+        """Return the account in the Tenant's database."""
+        identity = self.identity
+        return AccountSpec(
+            identity=identity,
+            instance=tenant_row.instance_name,
+            database=tenant_row.database,
+            role=self.role or f"{tenant_row.role}_{re.sub('[^a-z0-9]', '_', identity.name)}",
+            secret_name=self.secret_name,
+            external_secret_name=child_name(identity.name),
+            kv_path=self.config.kv_path(identity.namespace, self.tenant, identity.name),
+            recovery=recovery(identity, self.tenant, self.config),
+            config=self.config,
+        )
 
 
 class _Login(Model):
@@ -44,64 +68,34 @@ class _Login(Model):
     credential: CredentialModel = CredentialModel()
 
 
-def identity_of(parent: Manifest) -> Identity:
-    """Return which login it is; the name of its Tenant is "-" when the spec names none."""
-    spec = parent.get("spec")
-    tenant = spec.get("tenantRef") if isinstance(spec, dict) else None
-    return Identity.of(parent, tenant=tenant if isinstance(tenant, str) and tenant else "-")
-
-
-def adopt_tenant(identity: Identity, config: Config) -> str:
-    """Return the command by which an administrator vouches for the Tenant; a word follows."""
-    return replace(identity, name=identity.tenant, tenant="").adopt(config)
-
-
-def parse(parent: Manifest, config: Config) -> Spec | list[str]:
-    """Read a login.
-
-    Returns:
-        The spec, without what follows from the Tenant, or every problem as "path: what is wrong".
-    """
+def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
+    """Return the spec, or every problem as "path: problem and fix"."""
     try:
         model = _Login.model_validate(parent.get("spec") or {})
     except ValidationError as error:
         return problems_of(error)
-    identity = identity_of(parent)
-    name = identity.external_secret_name("")
-    given, role = model.credential.secret_name, model.login_role
-    spec = Spec(
-        identity=identity,
-        instance="",
-        database="",
-        role=role or "",
-        extensions=frozenset(),
-        secret_name=name if given is None else given,
-        external_secret_name=name,
-        kv_path=identity.kv_path(config),
-        mount=config.mount,
-        store_kind=config.store_kind,
-        store_name=config.store_name,
-        adopt=identity.adopt(config),
-        access=model.access,
-        adopt_tenant=adopt_tenant(identity, config),
-    )
+    identity, role = Identity.of(LOGIN, parent), model.login_role
+    child, given = child_name(identity.name), model.credential.secret_name
+    secret = child if given is None else given
     problems = [
         *reference_problems("spec.tenantRef", model.tenant_ref),
-        *reference_problems("metadata.name", name),
-        *reference_problems("spec.credential.secretName", spec.secret_name),
+        *reference_problems("metadata.name", child),
+        *reference_problems("spec.credential.secretName", secret),
     ]
     if role is not None:
-        problems += identifier_problems("spec.loginRole", role, role)
-        problems += keeper_problems(role, config)
-    return problems or spec
+        problems += identifier_problems("spec.loginRole", role)
+        problems += reserved_role_problems(role, config)
+    return problems or LoginSpec(identity, model.tenant_ref, model.access, role, secret, config)
 
 
-def within(spec: Spec, owner: Row) -> Spec:
-    """Return the spec with what follows from the Tenant's row."""
-    name = re.sub("[^a-z0-9]", "_", spec.identity.name)
-    return replace(
-        spec,
-        instance=owner.instance_name,
-        database=owner.database,
-        role=spec.role or f"{owner.role}_{name}",
-    )
+def child_name(login: str) -> str:
+    """Return the name of the ExternalSecret, which is also the default name of the Secret."""
+    return f"{login}-login"
+
+
+def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:
+    """Return the advice for a login: it is adopted with its Tenant, or else recreated."""
+    adopt = ways_out.adopt_command(config.controller_namespace, identity.namespace, tenant)
+    instance = Fix(f"if it is the same server, run {adopt} --apply instance", Remedy.ADOPT)
+    role = Fix(f"if it was restored from a dump, run {adopt} --apply restored", Remedy.ADOPT)
+    return Recovery(instance, role, data_lost=RECREATE, credential_lost=RECREATE, row_lost=RECREATE)

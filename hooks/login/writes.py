@@ -9,9 +9,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import Facts
+from hooks.account.facts import AccountFacts
+from hooks.account.session import AccountSession
 from hooks.clients import Login, LoginAccess, Role, Row
-from hooks.clients.instances import InstanceSession, endpoint_of
+from hooks.clients.instances import endpoint_of
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.rights import Owner
 from hooks.core.errors import EffectError, OutOfTime, Unavailable
@@ -29,9 +30,9 @@ class GiveRights:
     access: LoginAccess
     owner: Row
 
-    def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        admin, row = access.admin(), self.row
-        with _as_owner(self.owner, row.role, access) as owner:
+    def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
+        admin, row = session.admin(), self.row
+        with _as_owner(self.owner, row.role, session) as owner:
             if row.access is not None:
                 admin.logins.rows.record_access(row.uid, None, database=None)
             if not row.opened:
@@ -49,12 +50,12 @@ class TakeRights:
     role: str
     owner: Row
 
-    def __call__(self, access: InstanceSession) -> None:
+    def __call__(self, session: AccountSession) -> None:
         instead = (
             f"have a superuser look at what {self.role!r} owns in database"
             f' {self.owner.database!r}, and run DROP OWNED BY "{self.role}" there'
         )
-        with _as_owner(self.owner, self.role, access, instead=instead) as owner:
+        with _as_owner(self.owner, self.role, session, instead=instead) as owner:
             owner.take()
 
 
@@ -65,14 +66,14 @@ class RemoveEarlier:
     row: Row
     owner: Row
 
-    def __call__(self, _facts: Facts, access: InstanceSession) -> None:
-        admin, credentials, row = access.admin(), access.services.credentials, self.row
+    def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
+        admin, credentials, row = session.admin(), session.services.credentials, self.row
         if row.state != "deleting":
             admin.logins.rows.mark(row.uid, state="deleting", was=frozenset({"planned", "managed"}))
         role = admin.logins.roles.role(row.role)
         if role is not None and role.oid == row.role_oid:
             admin.logins.roles.forbid_login(row.role)
-            TakeRights(row.role, self.owner)(access)
+            TakeRights(row.role, self.owner)(session)
             admin.logins.roles.drop_role(row.role, oid=role.oid)
         credential = credentials.read(row.kv_path)
         if credential is not None and credential.owner.get("tenant-uid") == row.uid:
@@ -82,17 +83,17 @@ class RemoveEarlier:
 
 @contextmanager
 def _as_owner(
-    row: Row, login: str, access: InstanceSession, *, instead: str = ""
+    row: Row, login: str, session: AccountSession, *, instead: str = ""
 ) -> Iterator[Owner]:
     """Log in to the database with the Tenant's own role, a member of the login.
 
     Args:
         row: the Tenant's.
         login: the login's role.
-        access: to the server.
+        session: to the server.
         instead: what somebody can do where the Tenant's role cannot log in.
     """
-    credential = access.services.credentials.read(row.kv_path)
+    credential = session.services.credentials.read(row.kv_path)
     stored = credential.login if credential is not None else None
     ours = credential is not None and credential.owner.get("tenant-uid") == row.uid
     if stored is None or not ours or stored.username != row.role:
@@ -101,22 +102,22 @@ def _as_owner(
             f"the password of the Tenant's own role is not at {row.kv_path}: "
             + (instead or f"see PostgreSQLTenant {row.name}"),
         )
-    admin = access.admin()
+    admin = session.admin()
     admin.logins.roles.administer_role(login)
     admin.logins.roles.grant_to_owner(login)
-    endpoint = replace(endpoint_of(access.manifest or {}), database=row.database)
+    endpoint = replace(endpoint_of(session.manifest or {}), database=row.database)
     owner = Login(stored.username, stored.password, row.uid.encode())
     with ExitStack() as stack:
         try:
             with admin.telling_how_to_make_room(row.role, row.database):
-                session = stack.enter_context(
-                    access.services.postgres.owner(endpoint, owner, login)
+                opened = stack.enter_context(
+                    session.services.postgres.owner(endpoint, owner, login)
                 )
         except OutOfTime:
             raise
         except EffectError as error:
             raise _owner_shut_out(error, row, admin.logins.roles.role(row.role), instead) from error
-        yield session
+        yield opened
 
 
 def _owner_shut_out(error: EffectError, row: Row, role: Role | None, instead: str) -> EffectError:

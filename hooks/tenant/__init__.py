@@ -1,1 +1,1 @@
-"""PostgreSQLTenant: a database, an owner login, extensions, a credential and its projection."""
+"""PostgreSQLTenant: an account whose role owns a database."""

@@ -8,22 +8,25 @@ for each step. With `--apply` it takes the steps that are named; the next sync d
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from typing import Literal, get_args
 
-from hooks.account import facts, writes
-from hooks.account.facts import Facts, Instance, Previous, intent
-from hooks.account.ownership import retained_elsewhere
-from hooks.account.spec import Config, Spec
+from hooks.account.credential import generate
+from hooks.account.facts import AccountFacts, Instance, intent
+from hooks.account.gates import evaluate
+from hooks.account.session import connect
+from hooks.account.spec import AccountSpec, Config
 from hooks.clients import INSTANCES, LOGINS, TENANTS, Credential, Row, Services, Snapshot
 from hooks.clients.instances import InstanceSession
 from hooks.core import manifests
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
 from hooks.core.manifests import Manifest
-from hooks.tenant.gates import evaluate
-from hooks.tenant.spec import parse
+from hooks.tenant import facts, status
+from hooks.tenant.facts import TenantFacts
+from hooks.tenant.gates import PRESENT
+from hooks.tenant.ownership import has_credential_of_another_instance, retained_row
+from hooks.tenant.spec import TENANT, parse
 
 Word = Literal["retained", "moved", "restored", "instance", "credential", "lost"]
 WORDS: tuple[Word, ...] = get_args(Word)
@@ -60,40 +63,43 @@ class Plan:
         return any(step.word in words for step in self.steps)
 
 
-def plan(seen: Facts, living: frozenset[str]) -> Plan:
+def plan(tenant: TenantFacts, living: frozenset[str]) -> Plan:
     """Decide; pure.
 
     Args:
-        seen: what a sync sees.
+        tenant: what a sync sees.
         living: the UIDs of all PostgreSQLInstances that are there.
     """
-    instance, server = seen.instance, seen.server
-    for read in (instance, server, seen.credential):
+    seen = tenant.observation
+    credential = seen.credential if isinstance(seen, AccountFacts) else None
+    for read in (tenant.instance, seen, credential):
         if isinstance(read, EffectError):
             return Plan((str(read),))
-    if not isinstance(instance, Instance) or not isinstance(server, Snapshot) or instance.deleting:
-        return Plan((f"PostgreSQLInstance {seen.spec.instance} is not Ready: see its status",))
-    before = server.row or _earlier(seen.spec, server) or retained_elsewhere(seen)
+    if not isinstance(seen, AccountFacts) or seen.instance.deleting:
+        name = tenant.spec.account.instance
+        return Plan((f"PostgreSQLInstance {name} is not Ready: see its status",))
+    instance, server = seen.instance, seen.server
+    before = server.row or _earlier(seen.spec, server) or retained_row(seen)
     row, steps = _row(seen, instance, server, before)
     problems = tuple(_problems(seen, server, before, living))
-    verdict = None if problems or steps else evaluate(seen).verdict
+    verdict = None if problems or steps else evaluate(PRESENT, tenant).verdict
     if isinstance(verdict, Stuck):  # nothing to adopt is no answer while something is wrong
         problems = (verdict.message,)
     return Plan(problems) if problems else Plan((), steps, row, before)
 
 
-def _earlier(spec: Spec, server: Snapshot) -> Row | None:
+def _earlier(spec: AccountSpec, server: Snapshot) -> Row | None:
     """Return the row of an earlier Tenant of this name, which is gone for certain."""
     name = spec.identity.namespace, spec.identity.name
     return next((row for row in server.conflicts if (row.namespace, row.name) == name), None)
 
 
 def _row(
-    seen: Facts, instance: Instance, server: Snapshot, before: Row | None
+    seen: AccountFacts, instance: Instance, server: Snapshot, before: Row | None
 ) -> tuple[Row, tuple[Step, ...]]:
     wanted, role, database = intent(seen.spec, instance), server.role, server.database
     recorded = before or wanted
-    name, moved = recorded.database, _moved(seen.spec, recorded)
+    name, moved = recorded.database, not seen.spec.identity.has_name_of(recorded)
     if database is None and _made_before(seen, before):
         row = wanted if moved else replace(wanted, kv_path=recorded.kv_path)
         return row, (Step("lost", f"database {name!r} is gone and is made anew, empty"),)
@@ -112,7 +118,7 @@ def _row(
         steps.append(Step("moved", says))
     elif recorded.uid != wanted.uid:
         steps.append(Step("retained", f"database {name!r} of an earlier Tenant becomes this one's"))
-    if recorded.instance_uid != instance.uid or _of_another_instance(seen, instance):
+    if recorded.instance_uid != instance.uid or has_credential_of_another_instance(seen):
         steps.append(Step("instance", f"it belongs to the new PostgreSQLInstance {instance.name}"))
     if role is not None and database is not None:
         row = replace(row, role_oid=role.oid, database_oid=database.oid, opened=True)
@@ -133,34 +139,19 @@ def _left_behind(server: Snapshot) -> str:
     )
 
 
-def _moved(spec: Spec, recorded: Row) -> bool:
-    """Say whether the row is of a Tenant of another name or namespace."""
-    return (recorded.namespace, recorded.name) != (spec.identity.namespace, spec.identity.name)
-
-
-def _of_another_instance(seen: Facts, instance: Instance) -> bool:
-    """Say whether the marks of this Tenant's credential name another Instance."""
-    credential = seen.credential
-    return (
-        isinstance(credential, Credential)
-        and seen.spec.identity.owns(credential)
-        and credential.owner.get("instance-uid") != instance.uid
-    )
-
-
-def _made_before(seen: Facts, before: Row | None) -> bool:
+def _made_before(seen: AccountFacts, before: Row | None) -> bool:
     """Say whether there once was a database, by the registry or by the status."""
     recorded = before is not None and before.role_oid is not None
     return recorded or seen.previous.provisioned
 
 
-def _password(seen: Facts, row: Row) -> str | None:
+def _password(seen: AccountFacts, row: Row) -> str | None:
     login = seen.credential.login if isinstance(seen.credential, Credential) else None
     return login.password if login is not None and login.username == row.role else None
 
 
 def _problems(
-    seen: Facts, server: Snapshot, before: Row | None, living: frozenset[str]
+    seen: AccountFacts, server: Snapshot, before: Row | None, living: frozenset[str]
 ) -> Iterator[str]:
     if before is not None:
         yield from _changed(seen, before, living)
@@ -182,7 +173,7 @@ def _problems(
         )
 
 
-def _changed(seen: Facts, before: Row, living: frozenset[str]) -> Iterator[str]:
+def _changed(seen: AccountFacts, before: Row, living: frozenset[str]) -> Iterator[str]:
     spec = seen.spec
     for path, then, now in (
         ("spec.database", before.database, spec.database),
@@ -193,11 +184,11 @@ def _changed(seen: Facts, before: Row, living: frozenset[str]) -> Iterator[str]:
             yield f"{path} was {then!r}: set it back first"
     if before.state == "deleting":
         yield "its deletion has begun: let it end, or take its row out of the registry"
-    if before.instance_uid != seen.the_instance.uid and before.instance_uid in living:
+    if before.instance_uid != seen.instance.uid and before.instance_uid in living:
         yield "the PostgreSQLInstance that the registry names is still there"
 
 
-def _renamed(spec: Spec, server: Snapshot) -> list[str]:
+def _renamed(spec: AccountSpec, server: Snapshot) -> list[str]:
     """Name what has another name, while nothing else has its own."""
     return [
         f"the recorded {kind} is still there, as {now!r}: run"
@@ -210,7 +201,7 @@ def _renamed(spec: Spec, server: Snapshot) -> list[str]:
     ]
 
 
-def _catalog_problems(spec: Spec, server: Snapshot, before: Row | None) -> Iterator[str]:
+def _catalog_problems(spec: AccountSpec, server: Snapshot, before: Row | None) -> Iterator[str]:
     role, database = server.role, server.database
     if role is None or database is None:
         if role is not None and before is not None and role.oid == before.role_oid:
@@ -241,30 +232,31 @@ def adopt(
     if parent is None:
         return _logins_alone(services, config, target, accepted)
     spec = parse(parent, config)
-    if not isinstance(spec, Spec):
+    if isinstance(spec, list):
         return Plan(tuple(spec))
-    with ExitStack() as stack:
-        access = InstanceSession(services, config.controller_namespace, stack)
-        access.instance(spec.instance)
-        if not access.admin().try_lock(spec.identity.uid):
+    with connect(TENANT, config, services) as session:
+        session.instance(spec.account.instance)
+        if not session.admin().try_lock(spec.account.identity.uid):
             raise Unavailable("PostgreSQL", "a sync of this Tenant is running: try again")
-        seen = facts.gather(spec, Previous.of(parent), access)
+        seen = facts.gather(spec, status.previous(parent), session)
         living = {manifests.uid(each) for each in services.kubernetes.list(INSTANCES)}
-        decided = _with_logins(plan(seen, frozenset(living)), (spec.database, namespace), access)
+        decided = _with_logins(
+            plan(seen, frozenset(living)), (spec.account.database, namespace), session
+        )
         if decided.steps and {step.word for step in decided.steps} <= accepted:
-            _write(decided, seen, access)
+            _write(decided, seen.account, session)
         return decided
 
 
-def _with_logins(decided: Plan, place: tuple[str, str], access: InstanceSession) -> Plan:
+def _with_logins(decided: Plan, place: tuple[str, str], session: InstanceSession) -> Plan:
     """Return the plan with the roles of its PostgreSQLLogins that came with the database.
 
     Args:
         decided: the plan for the Tenant.
         place: the database, and the namespace whose logins are meant.
-        access: to the server.
+        session: to the server.
     """
-    roles = () if decided.problems else access.admin().logins.rows.restored_logins(*place)
+    roles = () if decided.problems else session.admin().logins.rows.restored_logins(*place)
     if not roles:
         return decided
     says = (
@@ -280,14 +272,13 @@ def _logins_alone(
     """Do the same for the PostgreSQLLogins of a Tenant that is gone: they can be deleted then."""
     namespace, tenant = target
     for login in _logins(services, namespace):
-        status = login.get("status") or {}
-        if login["spec"].get("tenantRef") == tenant and status.get("database"):
-            with ExitStack() as stack:
-                access = InstanceSession(services, config.controller_namespace, stack)
-                access.instance(str(status.get("instance")))
-                decided = _with_logins(Plan(()), (str(status["database"]), namespace), access)
+        reported = login.get("status") or {}
+        if login["spec"].get("tenantRef") == tenant and reported.get("database"):
+            with connect(TENANT, config, services) as session:
+                session.instance(str(reported.get("instance")))
+                decided = _with_logins(Plan(()), (str(reported["database"]), namespace), session)
                 if decided.logins and "restored" in accepted:
-                    access.admin().logins.rows.adopt_logins(decided.logins)
+                    session.admin().logins.rows.adopt_logins(decided.logins)
                 return decided
     raise Misconfigured("Kubernetes", f"PostgreSQLTenant {namespace}/{tenant} is not there")
 
@@ -301,27 +292,27 @@ def _logins(services: Services, namespace: str) -> Iterable[Manifest]:
         return ()
 
 
-def _write(decided: Plan, seen: Facts, access: InstanceSession) -> None:
+def _write(decided: Plan, seen: AccountFacts, session: InstanceSession) -> None:
     """Write OpenBao first: a row that changed hands must find its credential."""
     row, former = decided.row, decided.former
     assert row is not None  # noqa: S101  there are steps
-    store, credential = access.services.credentials, seen.credential
+    store, credential = session.services.credentials, seen.credential
     owner = seen.spec.identity.owner(row.instance_name, row.instance_uid)
     if isinstance(credential, Credential) and dict(credential.owner) != owner:
         store.reassign(row.kv_path, owner, was=credential.owner.get("tenant-uid", ""))
     if decided.takes("credential", "moved"):
         found = credential or store.reserve(row.kv_path, owner)
         assert isinstance(found, Credential)  # noqa: S101  a failed read is a problem, not a step
-        store.store(row.kv_path, writes.new_login(row.role), after=found.version)
+        store.store(row.kv_path, generate(row.role), after=found.version)
     if former is not None and former.kv_path != row.kv_path:
         old = store.read(former.kv_path)
         if old is not None and old.owner.get("tenant-uid") == former.uid:
             store.destroy(former.kv_path)
-    role = seen.the_server.role
+    role = seen.server.role
     if decided.takes("lost") and role is not None:
         # Who is a member of it could enter the new database while it is prepared.
-        access.admin().tenants.roles.drop_role(row.role, oid=role.oid)
+        session.admin().tenants.roles.drop_role(row.role, oid=role.oid)
     if decided.logins:
-        access.admin().logins.rows.adopt_logins(decided.logins)
-    access.admin().logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
-    access.admin().tenants.rows.adopt(row, former=former.uid if former else "")
+        session.admin().logins.rows.adopt_logins(decided.logins)
+    session.admin().logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
+    session.admin().tenants.rows.adopt(row, former=former.uid if former else "")

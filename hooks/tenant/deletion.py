@@ -1,49 +1,130 @@
-"""When is a Tenant with policy Delete gone, and what is the next step towards it?"""
+"""Finalize a PostgreSQLTenant: retain its database, or drop it."""
 
 from __future__ import annotations
 
-from hooks.account.deletion import FAILURES, FIRST, LAST, Remaining, ours_by_oid
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from hooks.account import deletion
+from hooks.account.deletion import DELETING, DISABLE, KNOWN, REASONS, REMOVE, DeletionFacts, Removal
 from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
-from hooks.account.writes import Removal
+from hooks.account.session import AccountSession
+from hooks.account.spec import Config, Identity
 from hooks.clients import Snapshot
+from hooks.core import manifests
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, decide
-from hooks.tenant.writes import DropDatabase
+from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
+from hooks.tenant import status
+from hooks.tenant.spec import TENANT, child_name, recovery
 
 
-def database_gone(remaining: Remaining) -> Verdict[Removal]:
-    """The database is dropped; one that was created but not yet recorded, too."""
-    row = remaining.row
-    database = remaining.server.database if isinstance(remaining.server, Snapshot) else None
+def gather(parent: Manifest, config: Config, session: AccountSession) -> DeletionFacts:
+    """Observe what is left of a Tenant."""
+    identity, instance = Identity.of(TENANT, parent), manifests.spec_text(parent, "instanceRef")
+    path = config.kv_path(identity.namespace, identity.name)
+    facts = DeletionFacts(
+        identity, status.previous(parent), recovery(identity, config), path, instance
+    )
+    return deletion.observe(facts, session, lambda row: child_name(row.instance_name, row.name))
+
+
+def remains_known(facts: DeletionFacts) -> Verdict[Removal]:
+    """Everything that is left to delete could be read."""
+    fix = facts.recovery.instance_replaced
+    text = "set spec.deletionPolicy to Retain to keep the database; or recreate the Instance and,"
+    return deletion.known(facts, instance_missing=replace(fix, text=f"{text} {fix.text}"))
+
+
+def deletion_recorded(facts: DeletionFacts) -> Verdict[Removal]:
+    """The deletion is recorded in the status and the registry before anything is dropped."""
+    fix = facts.recovery.instance_replaced
+    return deletion.recorded(facts, instance_replaced=fix, message="deleting: the policy is Delete")
+
+
+def database_dropped(facts: DeletionFacts) -> Verdict[Removal]:
+    """The database is dropped, even if its OID was not recorded yet."""
+    row = facts.row
+    database = facts.server.database if isinstance(facts.server, Snapshot) else None
     if row is None or database is None:
         return Met()
-    if row.database_oid is None and database.owner_oid != row.role_oid:
+    name, owned = row.database, database.owner_oid == row.role_oid
+    if row.database_oid is None and not owned:
         return Met()
-    name, recorded = row.database, database.oid if row.database_oid is None else row.database_oid
-    foreign = ours_by_oid(remaining, "database", name, database.oid, recorded)
-    if foreign is None and database.owner_oid != row.role_oid:
+    if row.database_oid not in (None, database.oid):
+        return deletion.oid_mismatch(facts, f"database {name!r}")
+    if not owned:
         return Stuck(
             CONFLICT,
             f"database {name!r} has another owner, and is not dropped: to keep it, run"
-            f' ALTER DATABASE "{name}" RENAME TO "{name}_kept"; if nobody needs it, run'
+            f' ALTER DATABASE "{name}" RENAME TO "{name}_kept"; if it is not needed, run'
             f' DROP DATABASE "{name}"',
         )
-    return foreign or Act(
-        DropDatabase(name, database.oid),
-        PROVISIONING_FAILED,
-        f"dropping database {row.database!r}",
-    )
+    return Act(DropDatabase(name, database.oid), PROVISIONING_FAILED, f"dropping database {name!r}")
 
 
-ABSENT: tuple[Gate[Remaining, Removal], ...] = (
-    *FIRST,
-    Gate("DatabaseGone", database_gone, reasons=FAILURES),
-    *LAST,
+ABSENT: tuple[Gate[DeletionFacts, Removal], ...] = (
+    Gate(KNOWN, remains_known, reasons=REASONS),
+    Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
+    *DISABLE,
+    Gate("DatabaseGone", database_dropped, reasons=REASONS),
+    *REMOVE,
 )
+KEEPS_CHILD = frozenset({KNOWN, "DeletionRecorded"})
 
 
-def evaluate_removal(remaining: Remaining) -> Decision[Removal]:
-    """Judge what a Tenant with policy Delete still needs to be gone."""
-    row = remaining.row
-    if row is not None and row.state == "unmanaged":
-        return Decision("", "", Met())  # an earlier call was told to retain the database
-    return decide(ABSENT, remaining)
+def evaluate_removal(facts: DeletionFacts) -> Decision[Removal]:
+    """Decide on the next step for a Tenant with the policy Delete."""
+    if facts.row is not None and facts.row.state == "unmanaged":
+        return Decision("", "", Met())  # a previous request already retained the database
+    return decide(ABSENT, facts)
+
+
+def wants_retain(parent: Manifest) -> bool:
+    """Return whether the policy is Retain, and the status records no deletion in progress."""
+    policy = manifests.spec_text(parent, "deletionPolicy")
+    return policy != "Delete" and status.previous(parent).phase != DELETING
+
+
+def retain(
+    parent: Manifest, session: AccountSession, on_effect: Callable[[object, str], None]
+) -> bool:
+    """Mark the row as unmanaged. Returns False if it records a deletion in progress.
+
+    An unreachable server does not hold up the Tenant: the Instance's sweep marks the row later.
+    """
+    action = MarkUnmanaged(manifests.uid(parent))
+    try:
+        if instance := manifests.spec_text(parent, "instanceRef"):
+            session.instance(instance)
+        locked = session.admin().try_lock(action.uid)
+        row = session.accounts().rows.row(action.uid)
+        if row is not None and row.state == "deleting":
+            return False
+        if row is not None and row.state != "unmanaged" and locked:
+            action(session)
+            on_effect(action, "ok")
+    except EffectError as error:
+        on_effect(action, type(error).__name__)
+    return True
+
+
+@dataclass(frozen=True, slots=True)
+class MarkUnmanaged:
+    """Record that the Tenant was deleted and its database retained."""
+
+    uid: str
+
+    def __call__(self, session: AccountSession) -> None:
+        session.admin().tenants.rows.retain(self.uid)
+
+
+@dataclass(frozen=True, slots=True)
+class DropDatabase:
+    """Drop the database if it has this OID."""
+
+    database: str
+    oid: int
+
+    def __call__(self, session: AccountSession) -> None:
+        session.admin().databases.drop_database(self.database, oid=self.oid)

@@ -1,34 +1,25 @@
-"""What to type next for a PostgreSQLTenant that is not Ready."""
+"""The commands that `hooks why` suggests for a PostgreSQLTenant."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hooks.account import explain
-from hooks.account.ownership import NAME_TAKEN
-from hooks.account.projection import OBSERVED
-from hooks.account.reasons import CONFLICT
-from hooks.account.spec import Identity
+from hooks.account.explain import commands
 from hooks.clients import TENANTS
 from hooks.core import manifests, ways_out
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
-from hooks.standing import Kind, Standing, kubectl
-from hooks.tenant.spec import instance_of
+from hooks.standing import Kind, Standing
+from hooks.tenant.spec import child_name
 
 
 def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:
-    """Yield the commands to type next."""
-    # Of one that is being deleted most can be decided by the statements of the message alone.
-    adoptable = not manifests.deleting(found) or " adopt " in why.ready.message
-    if why.ready.reason == CONFLICT and why.unmet_gate != OBSERVED and adoptable:
-        if why.ready.message.endswith(NAME_TAKEN):  # by a Tenant that has not left it
-            yield f"{kubectl(found)} edit pgtenant {manifests.name(found)}"
-            return
-        target = f"{manifests.namespace(found)}/{manifests.name(found)}"
-        yield f"{ways_out.PROGRAM.format(controller_namespace)} adopt {target}"
-        return
-    external = Identity.of(found).external_secret_name(instance_of(found))
-    yield from explain.next_steps(found, why, "pgtenant", external)
+    """Yield the commands to run next."""
+    name = manifests.name(found)
+    adopt = ways_out.adopt_command(controller_namespace, manifests.namespace(found), name)
+    child = child_name(found["spec"]["instanceRef"], name)
+    remedy = why.next_step(conflict=Remedy.DESCRIBE if manifests.deleting(found) else Remedy.ADOPT)
+    yield from commands(found, remedy, short="pgtenant", child=child, adopt=adopt)
 
 
 KIND = Kind("PostgreSQLTenant", "pgtenant", TENANTS, next_steps)

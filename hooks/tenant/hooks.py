@@ -1,103 +1,91 @@
-"""The three hooks of a PostgreSQLTenant."""
+"""The hooks of a PostgreSQLTenant."""
 
 from __future__ import annotations
 
-from hooks.account import deletion
-from hooks.account.deletion import Remaining
-from hooks.account.facts import Facts, Instance, Previous
-from hooks.account.hooks import AccountHooks
-from hooks.account.spec import Identity, Spec
-from hooks.account.writes import Provision, Removal
-from hooks.clients.instances import InstanceSession
-from hooks.core.contract import Request
-from hooks.core.decision import Decision
-from hooks.core.errors import EffectError, read_or_error
+from collections.abc import Callable
+from functools import partial
+
+from hooks import standing
+from hooks.account import external_secret
+from hooks.account.facts import Instance, Previous
+from hooks.account.lifecycle import Finalizer, Provisioner
+from hooks.account.reasons import INVALID_SPEC
+from hooks.account.session import AccountSession, connect
+from hooks.account.spec import Config
+from hooks.clients import INSTANCES, TENANTS, Services
+from hooks.clients.parents import live
+from hooks.core import contract, manifests
+from hooks.core.contract import Request, Response
+from hooks.core.errors import read_or_error
 from hooks.core.manifests import Manifest
-from hooks.tenant.deletion import ABSENT, evaluate_removal
+from hooks.standing import Standing
+from hooks.tenant import deletion, facts, status
+from hooks.tenant.deletion import ABSENT, KEEPS_CHILD, evaluate_removal
 from hooks.tenant.explain import KIND
-from hooks.tenant.gates import PRESENT, evaluate
-from hooks.tenant.spec import PHASES, instance_of, parse
-from hooks.tenant.writes import MarkUnmanaged
+from hooks.tenant.gates import PRESENT
+from hooks.tenant.spec import TENANT, TenantSpec, parse
 
 
-class TenantHooks(AccountHooks):
+class TenantHooks:
     """PostgreSQLTenant at `/tenant/sync`, `/tenant/finalize` and `/tenant/customize`."""
 
     resource = "tenant"
+    children = external_secret.KINDS
+    decorates = False
     kind = KIND
-    table = "tenants"
-    phases = PHASES
-    gates_present = PRESENT
-    gates_absent = ABSENT
+
+    def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
+        self._config = config
+        self._provisioner = Provisioner(PRESENT, facts.refresh, status.fields, on_effect)
+        self._finalizer = Finalizer(ABSENT, evaluate_removal, KEEPS_CHILD, on_effect)
 
     def customize(self, request: Request) -> list[Manifest]:
-        """Name the Instance as related, so that its changes wake the Tenant."""
-        instance = instance_of(request.parent)
-        if not instance:
-            return []
-        return [
-            {
-                "apiVersion": "database.ddupan.top/v1alpha1",
-                "resource": "postgresqlinstances",
-                "names": [instance],
-            }
-        ]
+        """Watch the Instance, so that its changes trigger a sync."""
+        instance = manifests.spec_text(request.parent, "instanceRef")
+        rule = {"apiVersion": "database.ddupan.top/v1alpha1", "resource": INSTANCES.plural}
+        return [{**rule, "names": [instance]}] if instance else []
 
-    def parse(self, parent: Manifest) -> Spec | list[str]:
-        """Read the spec, or everything that is wrong with it."""
-        return parse(parent, self._config)
+    def sync(self, request: Request, services: Services) -> Response:
+        """Reconcile a Tenant."""
+        request = live(request, TENANTS, services.kubernetes)
+        spec, previous = parse(request.parent, self._config), status.previous(request.parent)
+        if isinstance(spec, list):
+            return self._provisioner.reject(request, spec, services.now)
+        with connect(TENANT, self._config, services) as session:
+            gather = partial(facts.gather, spec, previous, session)
+            new, uid = _is_provisioning(spec, previous, session), spec.account.identity.uid
+            return self._provisioner.sync(request, session, gather, lock=uid, writes_expected=new)
 
-    def begin(self, parent: Manifest) -> Remaining:
-        """Return what a Tenant that is being deleted says itself."""
-        identity = Identity.of(parent)
-        return deletion.begin(parent, identity, self._config, instance=instance_of(parent))
+    def finalize(self, request: Request, services: Services) -> Response:
+        """Apply the deletion policy. A deletion that has begun continues if the policy changes."""
+        request = live(request, TENANTS, services.kubernetes)
+        parent, on_effect = request.parent, self._finalizer.on_effect
+        if not contract.must_finalize(request):
+            return contract.released(request)
+        with connect(TENANT, self._config, services) as session:
+            if deletion.wants_retain(parent) and deletion.retain(parent, session, on_effect):
+                return Response(parent.get("status") or {}, finalized=True)
+            gather = partial(deletion.gather, parent, self._config, session)
+            return self._finalizer.finalize(request, session, gather, lock=manifests.uid(parent))
 
-    def lock(self, identity: Identity) -> str:
-        """Return the Tenant's UID."""
-        return identity.uid
-
-    def evaluate(self, seen: Facts) -> Decision[Provision]:
-        """Judge what a live Tenant needs."""
-        return evaluate(seen)
-
-    def evaluate_removal(self, left: Remaining) -> Decision[Removal]:
-        """Judge what a Tenant with policy Delete still needs to be gone."""
-        return evaluate_removal(left)
-
-    def writes_expected(self, spec: Spec, previous: Previous, access: InstanceSession) -> bool:
-        """Return whether there is no database yet, and an Instance to make it on."""
-        if previous.phase not in ("", *PHASES[:4]):
-            return False
-        instance = read_or_error(lambda: access.instance_ahead(spec.instance))
-        return isinstance(instance, dict) and Instance.of(instance).usable
-
-    def retains(self, parent: Manifest) -> bool:
-        """Return whether the policy leaves everything there."""
-        return not _delete(parent)
-
-    def retained(self, parent: Manifest, before: Remaining, access: InstanceSession) -> bool:
-        """Retain: let go at once. Delete stays Delete once it was written down."""
-        return not _delete(parent) and not before.recorded and self._retain(before, access)
-
-    def _retain(self, before: Remaining, access: InstanceSession) -> bool:
-        """Mark the row unmanaged, if the server can be reached; False when Delete was decided."""
-        action = MarkUnmanaged(before.identity.uid)
-        try:
-            access.instance(before.instance_name)
-            locked = access.admin().try_lock(before.identity.uid)
-            row = access.admin().tenants.rows.row(before.identity.uid)
-            if row is not None and row.state == "deleting":
-                return False
-            if row is None or row.state == "unmanaged" or not locked:
-                return True
-            action(access)
-        except EffectError as error:
-            self._on_effect(action, type(error).__name__)
-            return True
-        self._on_effect(action, "ok")
-        return True
+    def explain(self, found: Manifest, services: Services) -> Standing:
+        """Diagnose a Tenant without changing anything."""
+        with connect(TENANT, self._config, services) as session:
+            if manifests.deleting(found):
+                if deletion.wants_retain(found):
+                    return KIND.by_status(found)
+                left = deletion.gather(found, self._config, session)
+                return self._finalizer.explain(left, found, services)
+            spec = parse(found, self._config)
+            if isinstance(spec, list):
+                return standing.invalid(INVALID_SPEC, spec)
+            observed = facts.gather(spec, status.previous(found), session)
+            return self._provisioner.explain(observed, found, services)
 
 
-def _delete(parent: Manifest) -> bool:
-    spec = parent.get("spec")
-    return isinstance(spec, dict) and spec.get("deletionPolicy") == "Delete"
+def _is_provisioning(spec: TenantSpec, previous: Previous, session: AccountSession) -> bool:
+    """Return whether the database has yet to be created, and the Instance is ready for it."""
+    if previous.phase not in ("", "Pending", "Planned", "CredentialCreated", "RoleCreated"):
+        return False
+    instance = read_or_error(lambda: session.instance_ahead(spec.account.instance))
+    return isinstance(instance, dict) and Instance.of(instance).usable

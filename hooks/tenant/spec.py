@@ -1,42 +1,50 @@
-"""What a PostgreSQLTenant asks for, with every default computed, or everything wrong with it."""
+"""Parse and validate a PostgreSQLTenant."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import partial
 from typing import Annotated, Literal
 
 from pydantic import Field, ValidationError
 
 from hooks.account.spec import (
+    AccountKind,
+    AccountSpec,
     Config,
     CredentialModel,
+    Fix,
     Identity,
     Model,
-    Spec,
+    Recovery,
     identifier_problems,
-    keeper_problems,
     problems_of,
     reference_problems,
+    reserved_role_problems,
 )
+from hooks.clients import TENANTS
+from hooks.core import ways_out
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
+
+TENANT = AccountKind(
+    TENANTS, "Tenant", "database", "database.ddupan.top/tenant", lambda admin: admin.tenants
+)
 
 EXTENSION = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\Z")
 
 MAX_INSTANCE_AND_NAME = 241
-"""instanceRef and metadata.name together; with "-" and "-postgresql" they name an object."""
+"""The combined length of instanceRef and metadata.name that fits the ExternalSecret's name."""
 
 
-PHASES = (
-    "Pending",
-    "Planned",
-    "CredentialCreated",
-    "RoleCreated",
-    "DatabaseCreated",
-    "ExternalSecretCreated",
-    "CredentialProjected",
-    "Ready",
-)
+@dataclass(frozen=True, slots=True)
+class TenantSpec:
+    """A valid Tenant, with all defaults applied."""
+
+    account: AccountSpec
+    extensions: frozenset[str]
 
 
 class _Tenant(Model):
@@ -48,51 +56,37 @@ class _Tenant(Model):
     deletion_policy: Literal["Retain", "Delete"] = "Retain"
 
 
-def parse(parent: Manifest, config: Config) -> Spec | list[str]:
-    """Read a Tenant.
-
-    Returns:
-        The spec, or every problem as "path: what is wrong and what to do".
-    """
+def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
+    """Return the spec, or every problem as "path: problem and fix"."""
     try:
         model = _Tenant.model_validate(parent.get("spec") or {})
     except ValidationError as error:
         return problems_of(error)
-    identity = Identity.of(parent)
-    derived = identity.external_secret_name(model.instance_ref)
-    spec = Spec(
+    identity, secret_name = Identity.of(TENANT, parent), model.credential.secret_name
+    child = child_name(model.instance_ref, identity.name)
+    account = AccountSpec(
         identity=identity,
         instance=model.instance_ref,
-        database=model.database if model.database is not None else identity.name,
-        role=model.login_role if model.login_role is not None else identity.name,
-        extensions=frozenset(model.extensions),
-        secret_name=derived
-        if model.credential.secret_name is None
-        else model.credential.secret_name,
-        external_secret_name=derived,
-        kv_path=identity.kv_path(config),
-        mount=config.mount,
-        store_kind=config.store_kind,
-        store_name=config.store_name,
-        adopt=identity.adopt(config),
+        database=identity.name if model.database is None else model.database,
+        role=identity.name if model.login_role is None else model.login_role,
+        secret_name=child if secret_name is None else secret_name,
+        external_secret_name=child,
+        kv_path=config.kv_path(identity.namespace, identity.name),
+        recovery=recovery(identity, config),
+        config=config,
     )
-    problems = [
-        *_name_problems(spec, model),
-        *_reference_problems(spec),
-        *keeper_problems(spec.role, config),
-    ]
-    return problems or spec
+    return list(_problems(account, model)) or TenantSpec(account, frozenset(model.extensions))
 
 
-def _name_problems(spec: Spec, model: _Tenant) -> Iterator[str]:
-    yield from identifier_problems("spec.database", model.database, spec.database)
-    yield from identifier_problems("spec.loginRole", model.login_role, spec.role)
-    for extension in sorted(spec.extensions):
+def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:
+    for path, given in (("spec.database", model.database), ("spec.loginRole", model.login_role)):
+        if given is None:
+            yield from identifier_problems(path, spec.identity.name, default="metadata.name")
+        else:
+            yield from identifier_problems(path, given)
+    for extension in sorted(set(model.extensions)):
         if not EXTENSION.match(extension) or "--" in extension:
-            yield f"spec.extensions: {extension!r} is no extension name"
-
-
-def _reference_problems(spec: Spec) -> Iterator[str]:
+            yield f"spec.extensions: {extension!r} is not a valid extension name"
     yield from reference_problems("spec.instanceRef", spec.instance)
     yield from reference_problems("spec.credential.secretName", spec.secret_name)
     length = len(spec.instance) + len(spec.identity.name)
@@ -101,10 +95,28 @@ def _reference_problems(spec: Spec) -> Iterator[str]:
             f"spec.instanceRef: with metadata.name it has {length} characters,"
             f" {MAX_INSTANCE_AND_NAME} are allowed"
         )
+    yield from reserved_role_problems(spec.role, spec.config)
 
 
-def instance_of(parent: Manifest) -> str:
-    """Return the Instance that a Tenant names, empty when its spec names none."""
-    spec = parent.get("spec")
-    named = spec.get("instanceRef") if isinstance(spec, dict) else None
-    return named if isinstance(named, str) else ""
+def child_name(instance: str, tenant: str) -> str:
+    """Return the name of the ExternalSecret, which is also the default name of the Secret."""
+    return f"{instance}-{tenant}-postgresql"
+
+
+def adoption(identity: Identity, config: Config, step: str, condition: str) -> Fix:
+    """Advise an adoption step, if a condition holds."""
+    command = ways_out.adopt_command(config.controller_namespace, identity.namespace, identity.name)
+    return Fix(f"{condition}, run {command} --apply {step}", Remedy.ADOPT)
+
+
+def recovery(identity: Identity, config: Config) -> Recovery:
+    """Return the advice for a Tenant: it holds data, so an administrator has to adopt it."""
+    step = partial(adoption, identity, config)
+    command = ways_out.adopt_command(config.controller_namespace, identity.namespace, identity.name)
+    return Recovery(
+        instance_replaced=step("instance", "if it is the same server"),
+        role_replaced=step("restored", "if it was restored from a dump"),
+        data_lost=step("lost", "to start over with an empty database"),
+        credential_lost=step("credential", "to generate a new one"),
+        row_lost=Fix(f"list the adoption steps with {command}", Remedy.ADOPT),
+    )

@@ -184,10 +184,10 @@ class _Judge:
     def _calm(self, parents: Mapping[Item, Manifest]) -> Answers:
         with self._life(parents, "normal run") as life:
             life.settle()
-            life.look_again()
+            life.refresh()
             rest = life.answers("sync")
             threading.Event().wait(self.scene.pause)
-            life.look_again()
+            life.refresh()
             for item, later in life.answers("sync").items():
                 if item in rest and (found := difference(rest[item], later)):
                     self._add(found.problem, item, f"with nothing new, {found.text}")

@@ -139,7 +139,7 @@ class Life:
                 return
         raise self._hot_loop()
 
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         """Have every parent synced once more, with nothing new."""
         self.runner.resync()
         self.settle()

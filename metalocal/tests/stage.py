@@ -82,7 +82,7 @@ class Stage(ABC):
         """Wait until nothing happens any more; without `calls` there may have been none."""
 
     @abstractmethod
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         """Have all parents synced once more."""
 
     @abstractmethod
@@ -245,7 +245,7 @@ class RunnerStage(Stage):
             with suppress(RunnerCrashed):
                 self._runner.settle(within=3)
 
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         self.runner.resync()
 
     def has_crashed(self) -> bool:

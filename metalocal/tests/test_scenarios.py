@@ -71,7 +71,7 @@ def test_an_empty_answer_deletes_all_children_and_the_status(stage: Stage, answe
     stage.composite()
     stage.settle()
     stage.answers("sync", answer)
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     status = stage.get(THING)["status"]
     assert (stage.names(PART), status.keys()) == ([], {"observedGeneration"})
@@ -95,7 +95,7 @@ def test_a_changed_child_is_updated_by_its_method(
     stage.settle()
     before = stage.get(CONFIG_MAP, "c")
     stage.answers("sync", {"children": [config_map(v="2")]})
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     after = stage.get(CONFIG_MAP, "c")
     same = manifests.uid(after) == manifests.uid(before)
@@ -110,7 +110,7 @@ def test_a_field_that_is_dropped_goes_and_a_foreign_one_stays(stage: Stage) -> N
     stage.settle()
     stage.change(PART, "p", spec={"ours": 1, "old": 1, "theirs": 1})
     stage.answers("sync", {"children": [part(spec={"ours": 1})]})
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     assert stage.get(PART, "p")["spec"] == {"ours": 1, "theirs": 1}
 
@@ -125,7 +125,7 @@ def test_what_others_add_to_a_list_stays(stage: Stage) -> None:
     stage.settle()
     stage.change(PART, "p", spec={"items": [ours, old, theirs]})
     stage.answers("sync", {"children": [part(spec={"items": [ours | {"size": 2}]})]})
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     assert stage.get(PART, "p")["spec"] == {"items": [ours | {"size": 2}, theirs]}
 
@@ -239,7 +239,7 @@ def test_an_answer_that_cannot_be_used_changes_nothing_but_is_an_event(
     stage.settle()
     before = stage.get(THING)["status"], stage.get(PART, "p")
     stage.answers("sync", answer)
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     assert (stage.get(THING)["status"], stage.get(PART, "p")) == before
     assert len(stage.errors()) == 1

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 import pytest
 
 from hooks.commands import why
 from hooks.core.conditions import READY, Condition
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.ingestion import reasons
 from hooks.initsql import gates
 from hooks.initsql.explain import ENABLED as LABELS
 from hooks.standing import Kind, Standing, Step, judged
-from hooks.tenant.gates import PRESENT, evaluate
-from tests.builders import EARLIER, NOW, instance, login, merged, tenant
-from tests.builders import READY as MADE
+from hooks.tenant.gates import PRESENT
+from tests.builders import EARLIER, NOW, evaluate, facts, instance, login, merged, tenant
 from tests.docs.test_runbook import constants, given_by_the_code
 from tests.ingestion.test_parsing import parent as ingestion
 from tests.initsql.builders import cluster
@@ -27,9 +26,11 @@ LOGIN = ingestion(auth={"secretRef": {"name": "login"}})
 RESTORE = """patch druidin load --type=merge -p '{"spec":{"drift":"Restore"}}'"""
 
 
-def steps(kind: Kind, found: Manifest, reason: str, held: str, message: str = "") -> Iterator[str]:
-    """Return the commands for a reason, while one gate holds."""
-    ready = Condition(READY, "False", reason, message)
+def steps(kind: Kind, found: Manifest, reason: str, held: str | Remedy) -> Iterator[str]:
+    """Return the commands for a reason, given the unmet gate or the remedy of its verdict."""
+    ready = Condition(READY, "False", reason, "")
+    if isinstance(held, Remedy):
+        return kind.next_steps(found, Standing(ready, remedy=held), HOME)
     return kind.next_steps(found, Standing(ready, (Step(held, "", "holds"),)), HOME)
 
 
@@ -39,7 +40,7 @@ def steps(kind: Kind, found: Manifest, reason: str, held: str, message: str = ""
         (why.TENANT, tenant(), "ImmutableField", "", "-n team-a edit pgtenant orders"),
         (why.TENANT, tenant(), "InstanceNotReady", "", "get pginstance -o wide"),
         (why.TENANT, tenant(), "CredentialProjectionFailed", "", "-n team-a get secretstore"),
-        (why.TENANT, tenant(), "Reconciling", "CredentialProjected", "-n team-a get secretstore"),
+        (why.TENANT, tenant(), "Reconciling", Remedy.INSPECT_STORE, "-n team-a get secretstore"),
         (
             why.TENANT,
             tenant(),
@@ -57,7 +58,7 @@ def steps(kind: Kind, found: Manifest, reason: str, held: str, message: str = ""
             why.INSTANCE,
             instance(),
             "AuthenticationFailed",
-            "LoggedIn",
+            Remedy.REPLACE_CREDENTIALS,
             "-n database-hooks create secret generic shared-admin \\",
         ),
         (why.INGESTION, LOGIN, "Unauthorized", "", "-n team-a create secret generic login \\"),
@@ -117,7 +118,7 @@ def test_a_reason_has_a_next_step(
 def test_a_failure_that_was_mended_shows_what_the_next_sync_does_and_how_to_have_it_now() -> None:
     failed = {"type": READY, "status": "False", "reason": "Conflict", "message": "it was retained"}
     found = tenant(status={"conditions": [failed]})
-    seen = replace(MADE, external_secret=None, secret=None)
+    seen = facts(external_secret=None, secret=None)
     shown = why.text(
         why.TENANT, found, judged(PRESENT, evaluate(seen), found, NOW), controller_namespace=HOME
     )
@@ -136,15 +137,14 @@ def test_an_instance_that_is_deleted_waits_for_its_tenants_and_logins() -> None:
 
 
 def test_a_server_that_is_not_trusted_is_asked_for_its_certificate() -> None:
-    commands = steps(why.INSTANCE, instance(), "AuthenticationFailed", "ServerAuthenticated")
+    commands = steps(why.INSTANCE, instance(), "AuthenticationFailed", Remedy.INSPECT_CERTIFICATE)
     where = "192.0.2.10:5432"
     assert list(commands) == [f"openssl s_client -starttls postgres -connect {where} -showcerts"]
 
 
 def test_a_server_that_is_followed_by_its_name_is_asked_by_its_name() -> None:
-    told = "PostgreSQL: the server's certificate is not for this host"
     found = instance(spec={"endpoint": {"host": "db.example.com", "hostaddr": "::"}})
-    commands = steps(why.INSTANCE, found, "AuthenticationFailed", "LoggedIn", told)
+    commands = steps(why.INSTANCE, found, "AuthenticationFailed", Remedy.INSPECT_CERTIFICATE)
     where = "db.example.com:5432"
     assert list(commands) == [f"openssl s_client -starttls postgres -connect {where} -showcerts"]
 
@@ -162,7 +162,7 @@ def test_a_login_is_written_anew_under_its_own_keys() -> None:
 def test_an_admins_login_is_written_anew_under_its_own_keys() -> None:
     login = {"name": "dba", "usernameKey": "user"}
     found = merged(instance(), {"spec": {"adminCredentialRef": login}})
-    _, second, _ = steps(why.INSTANCE, found, "AuthenticationFailed", "LoggedIn")
+    _, second, _ = steps(why.INSTANCE, found, "AuthenticationFailed", Remedy.REPLACE_CREDENTIALS)
     assert second == "  --from-file=user=username.txt --from-file=password=password.txt \\"
 
 

@@ -166,7 +166,7 @@ def instance_deleted_first(world: World) -> str:
         (
             store_without_rights,
             "CredentialProjected",
-            "SecretStore openbao is there and Ready, and may read postgresql/team-a/store",
+            "SecretStore openbao exists and is Ready, and may read postgresql/team-a/store",
             "kubectl -n team-a get secretstore",
         ),
         (

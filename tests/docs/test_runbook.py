@@ -205,10 +205,10 @@ def test_the_messages_that_the_runbook_quotes_are_messages_of_the_code() -> None
 
 def test_every_message_of_a_conflict_is_in_the_table() -> None:
     messages = [
-        literal(node.args[1])
+        literal(node.args[1] if ast.unparse(node.args[0]) == "CONFLICT" else node.args[0])
         for node in nodes()
-        if isinstance(node, ast.Call) and len(node.args) > 1
-        if isinstance(node.args[0], ast.Name) and node.args[0].id == "CONFLICT"
+        if isinstance(node, ast.Call) and node.args
+        if ast.unparse(node.args[0]) == "CONFLICT" or ast.unparse(node.func).endswith(".conflict")
     ]
     assert messages
     table = shown_conflicts()

@@ -84,7 +84,7 @@ def test_a_retained_database_goes_to_the_new_tenant_and_away_with_it(
     world.settle()
     world.project()
     world.make_tenant()
-    assert "was retained by an earlier Tenant of this name" in message(world)
+    assert "was retained by a previous Tenant of this name" in message(world)
     accept(manual, "retained")
     assert password(world) == before
     manual.follow(*commands("Remove what was retained"))

@@ -69,7 +69,7 @@ def test_a_good_server_is_ready() -> None:
     ("password", "told"),
     [
         ("x", ""),
-        ("x\n", ": in the Secret a newline follows the password; write it again"),
+        ("x\n", ": in the Secret a newline follows the password; remove it"),
     ],
 )
 def test_a_newline_behind_the_admin_password_is_named_when_the_login_is_refused(
@@ -194,7 +194,7 @@ def test_missing_rights_are_named_with_the_command_that_gives_them(
     decision = evaluate(facts(server=replace(SERVER, **changes)))
     assert decision.verdict == Stuck(
         "InsufficientPrivileges",
-        f"the admin role lacks rights: run {command} as a superuser",
+        f"the admin role lacks privileges: run {command} as a superuser",
     )
 
 

@@ -29,7 +29,7 @@ from tests.stored.restored import Stored
 from tests.tables import rows
 from tests.tenant.world import INSTANCES, TENANTS
 
-READY = ("Ready", "the server is checked and its registry is usable")
+READY = ("Ready", "the server is reachable and its registry is usable")
 
 
 @pytest.fixture
@@ -61,7 +61,7 @@ def test_the_secret_with_the_admins_login_is_waited_for(world: InstanceWorld) ->
     assert before == (
         "DependencyUnavailable",
         (
-            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin login is not there:"
+            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin credentials does not exist:"
             " create it"
         ),
     )
@@ -254,7 +254,7 @@ def test_who_does_not_get_the_lock_writes_nothing_and_asks_again(world: Instance
     with locked(world):
         answer = world.call()
         assert (answer.recheck, world.effects) == (2.0, [])
-        assert world.says() == ("Reconciling", "another call is working on this object")
+        assert world.says() == ("Reconciling", "another request is reconciling this object")
     assert (world.says(), world.effects) == (READY, [(CreateRegistry(), "ok")])
     add_row(world, "gone")
     swept(world, "1 hour")
@@ -315,7 +315,7 @@ def test_an_earlier_registry_is_migrated_once_no_session_holds_its_tables(
         assert world.says() == (
             "Ready",
             (
-                f"{READY[1]}; bringing the registry up to date: PostgreSQL: cannot change its"
+                f"{READY[1]}; migrating the registry: PostgreSQL: cannot change its"
                 " tables: another session holds a lock (55P03)"
             ),
         )
@@ -476,12 +476,12 @@ def test_nothing_is_marked_while_the_api_server_does_not_say_who_lives(
 
 
 STAYING = (
-    "PostgreSQLTenants still name this Instance: team-a/one, team-a/two. Delete them. Or, if the"
+    "PostgreSQLTenants still use this Instance: team-a/one, team-a/two. Delete them. Or, if the"
     " Instance is to stay, remove its finalizer, create it again, and run for each of their"
     f" namespaces: {ADOPT}"
 )
 LEAVING = (
-    "PostgreSQLTenants that are being deleted still name this Instance: team-a/two. Their status"
+    "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. Their status"
     " says what they wait for"
 )
 

@@ -69,7 +69,7 @@ CASES: dict[str, tuple[Step, Step]] = {
         lose_owners_password,
         restore_owners_password,
     ),
-    "delete this login and create it again": (drop_role, create_again),
+    "delete and recreate this PostgreSQLLogin": (drop_role, create_again),
     "the Tenant is on another one now": (another_instance, create_again),
     "choose another spec.loginRole": (same_role, other_role),
 }

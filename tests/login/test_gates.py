@@ -3,22 +3,36 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
-from hooks.account.facts import Facts, Previous
-from hooks.account.spec import Spec
+from hooks.account import gates
+from hooks.account.facts import AccountFacts, Previous
 from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
-from hooks.login.gates import PRESENT, evaluate
-from hooks.login.spec import PHASES, parse, within
+from hooks.login.facts import LoginFacts
+from hooks.login.gates import PRESENT
+from hooks.login.spec import LoginSpec, parse
 from hooks.login.writes import GiveRights, RemoveEarlier
-from tests.builders import CONFIG, CREDENTIAL, DATABASE, NOW, OWNER, ROLE, ROW, SEEN_INSTANCE, login
+from tests.builders import (
+    CONFIG,
+    CREDENTIAL,
+    DATABASE,
+    NOW,
+    OWNER,
+    ROLE,
+    ROW,
+    SEEN_INSTANCE,
+    login,
+    tenant,
+)
+from tests.manifests.manifests import schema
 from tests.tables import rows
 
 
-def spec(**changes: object) -> Spec:
+def spec(**changes: object) -> LoginSpec:
     parsed = parse(login(spec=changes), CONFIG)
-    assert isinstance(parsed, Spec), parsed
+    assert isinstance(parsed, LoginSpec), parsed
     return parsed
 
 
@@ -42,67 +56,69 @@ MARKS = OWNER | {"tenant-uid": "login-1", "tenant-name": "reader"}
 STORED = replace(
     CREDENTIAL, owner=MARKS, login=replace(CREDENTIAL.login or 1, username="orders_reader")
 )
-MADE = Facts(
-    spec=within(spec(), ROW),
-    previous=Previous("Ready", None, {}),
-    now=NOW.timestamp(),
-    instance=SEEN_INSTANCE,
-    server=Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin"),
-    credential=STORED,
-    owner=ROW,
-)
-"""A login that has its rights, and no ExternalSecret yet."""
+SERVER = Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin")
 EARLIER = replace(OWN, uid="login-0")
+evaluate = partial(gates.evaluate, PRESENT)
 
 
-def seen(row: Row | None = OWN, **changes: object) -> Facts:
-    server = replace(MADE.the_server, row=row)
-    return replace(MADE, **{"server": server, **changes})  # type: ignore[arg-type]  # mypy does not know the keys
+def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFacts:
+    """Return a login that has its privileges, and no ExternalSecret yet."""
+    facts = replace(LoginFacts(spec(), tenant(), ROW, instance=SEEN_INSTANCE), **changes)
+    account = AccountFacts(
+        spec=facts.spec.account(ROW),
+        previous=Previous("Ready", has_data=False, ready={}),
+        now=NOW.timestamp(),
+        instance=SEEN_INSTANCE,
+        server=server or replace(SERVER, row=row),
+        credential=STORED,
+        live=live,
+    )
+    return replace(facts, observation=account)
 
 
 @rows(
     ("facts", "gate", "reason"),
     {
-        "no Tenant": (seen(spec=spec(), owner=None), "TenantFound", "TenantNotReady"),
+        "no Tenant": (seen(tenant=None), "TenantFound", "TenantNotReady"),
         "a Tenant that cannot be read": (
-            seen(spec=spec(), owner=Unavailable("Kubernetes", "silent")),
+            seen(tenant=Unavailable("Kubernetes", "silent")),
             "TenantFound",
             "DependencyUnavailable",
         ),
         "no Instance": (seen(instance=None), "InstanceReady", "InstanceNotReady"),
-        "a Tenant without a row": (seen(owner=None), "TenantReady", "TenantNotReady"),
+        "a Tenant without a row": (seen(tenant_row=None), "TenantReady", "TenantNotReady"),
         "a Tenant without a database": (
-            seen(owner=replace(ROW, opened=False)),
+            seen(tenant_row=replace(ROW, opened=False)),
             "TenantReady",
             "TenantNotReady",
         ),
         "another database of this name": (
-            seen(owner=replace(ROW, database_oid=7)),
+            seen(tenant_row=replace(ROW, database_oid=7)),
             "TenantReady",
             "TenantNotReady",
         ),
         "a name that is too long": (
-            seen(spec=replace(MADE.spec, role="r" * 64)),
+            seen(spec=replace(spec(), role="r" * 64)),
             "NamesAllowed",
             "InvalidSpec",
         ),
         "the admin's name": (
-            seen(spec=replace(MADE.spec, role="database_admin")),
+            seen(spec=replace(spec(), role="database_admin")),
             "NamesAllowed",
             "InvalidSpec",
         ),
         "the Tenant's own role": (
-            seen(spec=replace(MADE.spec, role=ROW.role)),
+            seen(spec=replace(spec(), role=ROW.role)),
             "NamesAllowed",
             "InvalidSpec",
         ),
         "another role than before": (
-            seen(spec=replace(MADE.spec, role="other")),
+            seen(spec=replace(spec(), role="other")),
             "Registered",
             "ImmutableField",
         ),
         "a role that was dropped": (
-            seen(server=replace(MADE.the_server, role=None)),
+            seen(server=replace(SERVER, role=None)),
             "RoleReady",
             "Conflict",
         ),
@@ -110,7 +126,7 @@ def seen(row: Row | None = OWN, **changes: object) -> Facts:
     },
 )
 def test_a_login_stops_at_the_first_gate_that_is_not_met(
-    facts: Facts, gate: str, reason: str
+    facts: LoginFacts, gate: str, reason: str
 ) -> None:
     decision = evaluate(facts)
     assert (decision.gate, getattr(decision.verdict, "reason", "")) == (gate, reason)
@@ -127,15 +143,16 @@ def test_a_login_stops_at_the_first_gate_that_is_not_met(
     },
 )
 def test_rights_that_are_not_as_wanted_are_given(row: Row, wanted: str) -> None:
-    facts = seen(row, spec=within(spec(access=wanted), ROW))
+    facts = seen(row, spec=spec(access=wanted))
     assert evaluate(facts).action == GiveRights(row, facts.spec.access or "ReadOnly", ROW)
 
 
 def test_what_an_earlier_login_left_is_removed_only_for_one_that_is_there() -> None:
-    server = replace(MADE.the_server, row=None, conflicts=(EARLIER,))
+    server = replace(SERVER, row=None, conflicts=(EARLIER,))
     assert evaluate(seen(server=server, live=True)).action == RemoveEarlier(EARLIER, ROW)
     assert not isinstance(evaluate(seen(server=server, live=False)).verdict, Act)
 
 
 def test_the_phases_are_those_of_the_gates() -> None:
-    assert list(dict.fromkeys(gate.phase for gate in PRESENT)) == list(PHASES)
+    phases = schema("PostgreSQLLogin")["properties"]["status"]["properties"]["phase"]["enum"]
+    assert [*dict.fromkeys(gate.phase for gate in PRESENT), "Deleting"] == phases

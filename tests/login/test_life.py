@@ -68,7 +68,7 @@ def test_without_a_tenant_it_waits_and_then_goes_on(house: House) -> None:
     assert reason == "TenantNotReady"
     assert message.startswith(
         "PostgreSQLTenant missing does not exist in this namespace, or is being deleted: create it,"
-        " or, if spec.tenantRef is wrong, delete this login and create it again"
+        " or, if spec.tenantRef is wrong, delete and recreate this PostgreSQLLogin"
     )
     assert house.registered() == []
 

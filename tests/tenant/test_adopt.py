@@ -9,10 +9,11 @@ from typing import Any
 
 import pytest
 
-from hooks.account.facts import Facts
 from hooks.clients import Snapshot
 from hooks.tenant.adopt import WORDS, Plan, Word, adopt, plan
-from tests.builders import CREDENTIAL, DATABASE, FRESH, OWNER, READY, ROLE, ROW, SEEN_INSTANCE
+from hooks.tenant.facts import TenantFacts
+from tests import builders
+from tests.builders import CREDENTIAL, DATABASE, FRESH, OWNER, ROLE, ROW, SEEN_INSTANCE
 from tests.tables import rows
 from tests.tenant.fuse import Fuse, Killed
 from tests.tenant.scene import Scene
@@ -25,13 +26,13 @@ OF_BEFORE = replace(CREDENTIAL, owner=OWNER | {"tenant-uid": "tenant-0"})
 LOST = replace(CREDENTIAL, login=None, lost=True)
 
 
-def seen(row: object = ROW, **changes: Any) -> Facts:
-    server = {"row": row, "rivals": (), "role": ROLE, "database": DATABASE}
+def seen(row: object = ROW, **changes: Any) -> TenantFacts:
+    server = {"row": row, "conflicts": (), "role": ROLE, "database": DATABASE}
     server |= {key: changes.pop(key) for key in list(changes) if hasattr(Snapshot, key)}
-    return replace(READY, server=Snapshot(admin_role="admin", **server), **changes)  # type: ignore[arg-type]  # mypy does not know the keys
+    return builders.facts(server=Snapshot(admin_role="admin", **server), **changes)
 
 
-def words(facts: Facts) -> list[Word]:
+def words(facts: TenantFacts) -> list[Word]:
     decided = plan(facts, frozenset({"instance-1"}))
     assert decided.problems == ()
     return [step.word for step in decided.steps]
@@ -82,7 +83,7 @@ def words(facts: Facts) -> list[Word]:
         ),
     },
 )
-def test_each_step_has_a_word(facts: Facts, expected: list[Word]) -> None:
+def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
     assert words(facts) == expected
 
 
@@ -116,7 +117,7 @@ def test_each_step_has_a_word(facts: Facts, expected: list[Word]) -> None:
         ),
     },
 )
-def test_what_can_be_checked_is_no_matter_of_acceptance(facts: Facts, problem: str) -> None:
+def test_what_can_be_checked_is_no_matter_of_acceptance(facts: TenantFacts, problem: str) -> None:
     decided = plan(facts, frozenset({"instance-1"}))
     (told,) = decided.problems
     assert problem in told

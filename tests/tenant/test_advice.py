@@ -368,7 +368,7 @@ TO_READY = [
         edits(extensions=["pg_trgm"]),
     ),
     Case(
-        "takes no new Tenants of namespace",
+        "does not accept new Tenants from namespace",
         close_the_instance,
         lambda admin: admin.follow(commands("Restrict to namespaces", INSTANCE)[0]),
     ),
@@ -405,8 +405,8 @@ TO_READY = [
     Case("was renamed to", runs("ALTER ROLE {me} RENAME TO {aside}")),
     Case("was renamed to", runs("ALTER DATABASE {me} RENAME TO {aside}")),
     Case("has another owner", runs("ALTER DATABASE {me} OWNER TO postgres")),
-    Case("was dropped by somebody", runs("DROP DATABASE {me}")),
-    Case("was dropped by somebody", runs("DROP DATABASE {me}", "DROP ROLE {me}")),
+    Case("was dropped", runs("DROP DATABASE {me}")),
+    Case("was dropped", runs("DROP DATABASE {me}", "DROP ROLE {me}")),
     Case("is not the one that was created", restore),
     Case("is not the one that was created", swap),
     Case(
@@ -422,13 +422,13 @@ TO_READY = [
     Case("may not act as role", change_the_admin, hand_over),
     Case("58P01", lock_everybody_out, lambda admin: admin.reads_the_row("58P01")),
     # Whose it is
-    Case("was retained by an earlier Tenant of this name", retain),
-    Case("was retained by an earlier Tenant of this name, and dropped since", retain_and_drop),
-    Case("is registered for an earlier Tenant of this name", vanish, Administrator.accepts),
+    Case("was retained by a previous Tenant of this name", retain),
+    Case("was retained by a previous Tenant of this name, and dropped since", retain_and_drop),
+    Case("is registered for a previous Tenant of this name", vanish, Administrator.accepts),
     Case("is registered for", move),
-    Case("belongs to an earlier PostgreSQLInstance", make_the_instance_again),
+    Case("belongs to a previous PostgreSQLInstance", make_the_instance_again),
     Case(
-        "was made for another PostgreSQLInstance",
+        "was created for another PostgreSQLInstance",
         lambda world: mark_as_anothers(world, "instance-uid"),
     ),
     Case("has no row", lose_the_row, Administrator.accepts),
@@ -457,7 +457,7 @@ TO_READY = [
     Case("belongs to somebody else", mark_as_anothers, Administrator.marks),
     Case("belongs to somebody else", occupy_the_path, reads("Free a path")),
     Case(
-        "set the base path of the deployment back",
+        "restore the previous OPENBAO_BASE_PATH",
         lambda world: world.deploy("elsewhere"),
         lambda admin: admin.world.deploy(BASE),
     ),
@@ -677,14 +677,14 @@ TO_GONE = [
         edits(deletionPolicy="Retain"),
     ),
     Case("does not exist, so nothing can be dropped", Scene.remove_instance, create_the_instance),
-    Case("belongs to an earlier PostgreSQLInstance", make_the_instance_again),
+    Case("belongs to a previous PostgreSQLInstance", make_the_instance_again),
     Case("belongs to somebody else: nothing was deleted", mark_as_anothers, Administrator.marks),
     Case(
         "belongs to somebody else: nothing was deleted",
         mark_as_anothers,
         reads("Free a path"),
     ),
-    Case("has no row of it, so nothing proves", lose_the_row, reads("Free a path")),
+    Case("has no row for it, so nothing proves", lose_the_row, reads("Free a path")),
     Case("waiting for ExternalSecret", keep_the_external_secret, take_the_finalizer_away),
 ]
 

@@ -5,13 +5,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from hooks.account import writes as common
-from hooks.account.deletion import HOLDS_CHILDREN, Remaining
-from hooks.account.spec import Identity
+from hooks.account.deletion import (
+    DeleteRow,
+    DeletionFacts,
+    DestroyCredential,
+    DropRole,
+    ForbidLogin,
+    MarkDeleting,
+)
+from hooks.account.facts import Previous
 from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
-from hooks.tenant import writes as actions
-from hooks.tenant.deletion import ABSENT, evaluate_removal
+from hooks.tenant.deletion import ABSENT, KEEPS_CHILD, DropDatabase, evaluate_removal
 from tests.builders import (
     CREDENTIAL,
     DATABASE,
@@ -19,20 +24,19 @@ from tests.builders import (
     ROW,
     SEEN_INSTANCE,
     external_secret,
+    spec,
 )
 from tests.tables import outcome, rows
 
 DOWN = Unavailable("PostgreSQL", "timed out")
 DELETING = replace(ROW, state="deleting")
 
-EVERYTHING = Remaining(
-    identity=Identity(uid="tenant-1", namespace="team-a", name="orders"),
-    recorded=True,
-    provisioned=True,
-    pending=False,
+EVERYTHING = DeletionFacts(
+    identity=spec().account.identity,
+    previous=Previous("Deleting", has_data=True, ready={}),
+    recovery=spec().account.recovery,
     kv_path=ROW.kv_path,
     instance_name="shared",
-    adopt="hooks adopt team-a/orders --apply",
     credential=CREDENTIAL,
     instance=SEEN_INSTANCE,
     server=Snapshot(DELETING, role=ROLE, database=DATABASE),
@@ -43,17 +47,17 @@ EVERYTHING = Remaining(
 FOREIGN = replace(CREDENTIAL, owner={"tenant-uid": "other"})
 
 
-def left(**changes: Any) -> Remaining:
-    return replace(EVERYTHING, **changes)
+def left(*, phase="Deleting", has_data=True, **changes: Any) -> DeletionFacts:
+    return replace(EVERYTHING, previous=Previous(phase, has_data, {}), **changes)
 
 
-def held(**changes: Any) -> Remaining:
+def held(**changes: Any) -> DeletionFacts:
     server = EVERYTHING.server
     assert isinstance(server, Snapshot)
     return replace(EVERYTHING, server=replace(server, **changes))
 
 
-def removal(seen: Remaining) -> tuple[str, object]:
+def removal(seen: DeletionFacts) -> tuple[str, object]:
     """Return the gate and the reason or action; "Ready" is to be gone."""
     gate, _, decided = outcome(evaluate_removal(seen))
     return gate, decided
@@ -70,7 +74,7 @@ def test_the_gates_stand_in_the_order_of_the_contract() -> None:
         "CredentialGone",
         "RowGone",
     ]
-    assert {gate.name for gate in ABSENT[:2]} == HOLDS_CHILDREN
+    assert {gate.name for gate in ABSENT[:2]} == KEEPS_CHILD
 
 
 NOLOGIN = replace(ROLE, can_login=False)
@@ -79,21 +83,21 @@ NOLOGIN = replace(ROLE, can_login=False)
 @rows(
     ("seen", "expected"),
     {
-        "first-call": (left(recorded=False, server=Snapshot(ROW)), "Reconciling"),
-        "recorded-in-status-only": (held(row=ROW), common.MarkDeleting("tenant-1")),
+        "first-call": (left(phase="Planned", server=Snapshot(ROW)), "Reconciling"),
+        "recorded-in-status-only": (held(row=ROW), MarkDeleting("tenant-1")),
         "es-there": (left(external_secret=external_secret()), "Reconciling"),
-        "es-gone": (EVERYTHING, common.ForbidLogin("orders")),
-        "logins-forbidden": (held(role=NOLOGIN), actions.DropDatabase("orders", 20001)),
-        "database-gone": (held(role=NOLOGIN, database=None), common.DropRole("orders", 20000)),
-        "role-gone": (held(role=None, database=None), common.DestroyCredential(ROW.kv_path)),
+        "es-gone": (EVERYTHING, ForbidLogin("orders")),
+        "logins-forbidden": (held(role=NOLOGIN), DropDatabase("orders", 20001)),
+        "database-gone": (held(role=NOLOGIN, database=None), DropRole("orders", 20000)),
+        "role-gone": (held(role=None, database=None), DestroyCredential(ROW.kv_path)),
         "credential-gone": (
             left(server=Snapshot(DELETING), credential=None),
-            common.DeleteRow("tenant-1"),
+            DeleteRow("tenant-1"),
         ),
         "row-gone": (left(server=Snapshot(None), credential=None), "Ready"),
     },
 )
-def test_each_step_follows_the_one_before(seen: Remaining, expected: object) -> None:
+def test_each_step_follows_the_one_before(seen: DeletionFacts, expected: object) -> None:
     assert removal(seen)[1] == expected
 
 
@@ -118,12 +122,12 @@ def test_each_step_follows_the_one_before(seen: Remaining, expected: object) -> 
             "InstanceNotReady",
         ),
         "server-down-and-kv-says-that-something-was-made": (
-            left(recorded=False, provisioned=False, server=DOWN),
+            left(phase="Planned", has_data=False, server=DOWN),
             "RemainsKnown",
             "InstanceNotReady",
         ),
         "server-down-and-a-row-may-be-left": (
-            left(provisioned=False, server=DOWN, credential=None),
+            left(has_data=False, server=DOWN, credential=None),
             "RemainsKnown",
             "InstanceNotReady",
         ),
@@ -172,17 +176,17 @@ def test_each_step_follows_the_one_before(seen: Remaining, expected: object) -> 
         ),
     },
 )
-def test_nothing_is_destroyed_over_a_doubt(seen: Remaining, gate: str, expected: str) -> None:
+def test_nothing_is_destroyed_over_a_doubt(seen: DeletionFacts, gate: str, expected: str) -> None:
     assert removal(seen) == (gate, expected)
 
 
-NEVER_MADE = left(recorded=False, provisioned=False, pending=True, server=None, credential=None)
+NEVER_MADE = left(phase="Pending", has_data=False, server=None, credential=None)
 
 
 @rows(
     "seen",
     {
-        "no-instance": left(provisioned=False, instance=None, server=None, credential=None),
+        "no-instance": left(has_data=False, instance=None, server=None, credential=None),
         "no-instance-and-kv-down": replace(NEVER_MADE, instance=None, credential=DOWN),
         "server-never-reached": replace(NEVER_MADE, server=DOWN),
         "nothing-recorded": left(server=Snapshot(None), credential=None),
@@ -190,7 +194,7 @@ NEVER_MADE = left(recorded=False, provisioned=False, pending=True, server=None, 
         "retain-was-observed-first": held(row=replace(ROW, state="unmanaged")),
     },
 )
-def test_what_was_never_made_or_was_let_go_is_finalized_at_once(seen: Remaining) -> None:
+def test_what_was_never_made_or_was_let_go_is_finalized_at_once(seen: DeletionFacts) -> None:
     assert removal(seen) == ("", "Ready")
 
 
@@ -199,7 +203,7 @@ def test_what_was_never_made_or_was_let_go_is_finalized_at_once(seen: Remaining)
     {
         "created-but-not-recorded": (
             held(row=replace(DELETING, database_oid=None), role=NOLOGIN),
-            actions.DropDatabase("orders", 20001),
+            DropDatabase("orders", 20001),
         ),
         "somebody-elses-database-of-our-name": (
             held(
@@ -207,13 +211,13 @@ def test_what_was_never_made_or_was_let_go_is_finalized_at_once(seen: Remaining)
                 role=NOLOGIN,
                 database=replace(DATABASE, owner_oid=1),
             ),
-            common.DropRole("orders", 20000),
+            DropRole("orders", 20000),
         ),
         "somebody-elses-role-of-our-name": (
             held(row=replace(DELETING, database_oid=None, role_oid=None), database=None),
-            common.DestroyCredential(ROW.kv_path),
+            DestroyCredential(ROW.kv_path),
         ),
     },
 )
-def test_only_what_we_made_is_dropped(seen: Remaining, expected: object) -> None:
+def test_only_what_we_made_is_dropped(seen: DeletionFacts, expected: object) -> None:
     assert removal(seen)[1] == expected

@@ -7,13 +7,17 @@ from typing import Any
 
 import pytest
 
-from hooks.account import writes as common
-from hooks.account.facts import ALLOWED_NAMESPACES, Facts, Instance, Previous, intent
+from hooks.account.credential import ReserveCredential, StoreCredential
+from hooks.account.facts import ALLOWED_NAMESPACES, Instance, Previous, intent
+from hooks.account.registration import InsertRow, ReviveRow, RewriteRow
+from hooks.account.role import AdministerRole, CreateRole, SetPassword
 from hooks.clients import Available, Credential, Login, Presence, Row, Snapshot
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
-from hooks.tenant import writes as actions
-from hooks.tenant.gates import PRESENT, evaluate
+from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
+from hooks.tenant.extensions import CreateExtension, RecordExtensions
+from hooks.tenant.facts import TenantFacts
+from hooks.tenant.gates import PRESENT
 from tests.builders import (
     CREDENTIAL,
     DATABASE,
@@ -27,7 +31,9 @@ from tests.builders import (
     SECRET,
     SEEN_INSTANCE,
     SEEN_SERVER,
+    evaluate,
     external_secret,
+    facts,
     instance,
     spec,
 )
@@ -51,10 +57,6 @@ INTENT = replace(PLANNED, extensions=frozenset())
 MADE_ROLE = row(database_oid=None, opened=False)
 CLOSED = row(opened=False)
 """Nobody has ever been in the database."""
-
-
-def facts(base: Facts = READY, **changes: Any) -> Facts:
-    return replace(base, **changes)
 
 
 def test_a_ready_tenant_wants_nothing() -> None:
@@ -94,7 +96,7 @@ def test_the_gates_stand_in_the_order_of_the_contract() -> None:
         ),
     },
 )
-def test_without_a_ready_instance_nothing_is_judged(seen: Facts, expected: str) -> None:
+def test_without_a_ready_instance_nothing_is_judged(seen: TenantFacts, expected: str) -> None:
     assert outcome(evaluate(seen)) == ("InstanceReady", "", expected)
     verdict = evaluate(seen).verdict
     assert isinstance(verdict, Wait)
@@ -110,7 +112,7 @@ GOING = replace(SEEN_INSTANCE, deleting=True, usable=False)
         "works": (facts(instance=GOING), ("", "Ready", "Ready")),
         "new": (facts(FRESH, instance=GOING), ("Registered", "Pending", "InstanceNotReady")),
         "drifted": (
-            facts(instance=GOING, login=Refused("PostgreSQL", "refused", code="28P01")),
+            facts(instance=GOING, probe=Refused("PostgreSQL", "refused", code="28P01")),
             ("RoleReady", "CredentialCreated", "InstanceNotReady"),
         ),
         "broken-by-somebody": (
@@ -120,7 +122,7 @@ GOING = replace(SEEN_INSTANCE, deleting=True, usable=False)
     },
 )
 def test_on_an_instance_that_is_being_deleted_nothing_is_written_and_what_works_stays_ready(
-    seen: Facts, expected: tuple[str, str, object]
+    seen: TenantFacts, expected: tuple[str, str, object]
 ) -> None:
     assert outcome(evaluate(seen)) == expected
 
@@ -167,24 +169,24 @@ def test_a_tenant_that_is_there_stays_when_its_namespace_is_not_allowed_any_more
     },
 )
 def test_names_that_the_server_cannot_give_are_invalid_before_any_write(
-    seen: Facts, gate: str
+    seen: TenantFacts, gate: str
 ) -> None:
     assert outcome(evaluate(seen)) == (gate, "Pending", "InvalidSpec")
 
 
 def test_a_fresh_tenant_is_registered_first() -> None:
-    assert outcome(evaluate(FRESH)) == ("Registered", "Pending", common.InsertRow(INTENT))
-    assert intent(FRESH.spec, SEEN_INSTANCE) == INTENT
+    assert outcome(evaluate(FRESH)) == ("Registered", "Pending", InsertRow(INTENT))
+    assert intent(FRESH.spec.account, SEEN_INSTANCE) == INTENT
 
 
 @rows(
     ("changes", "expected"),
     {
         "status-says-credential": (
-            {"previous": Previous("CredentialCreated", None, {})},
+            {"previous": Previous("CredentialCreated", has_data=False, ready={})},
             "Conflict",
         ),
-        "status-says-oid": ({"previous": Previous("Pending", 20001, {})}, "Conflict"),
+        "status-says-oid": ({"previous": Previous("Pending", has_data=True, ready={})}, "Conflict"),
         "kv-unreadable": ({"credential": KV_DOWN}, "DependencyUnavailable"),
         "foreign-credential": (
             {"credential": replace(CREDENTIAL, owner={"tenant-uid": "other"})},
@@ -242,16 +244,16 @@ def test_nothing_is_registered_over_a_doubt(changes: dict[str, Any], expected: s
         "role": (ROW, spec(loginRole="other"), "ImmutableField"),
         "secret-name": (ROW, spec(credential={"secretName": "other"}), "ImmutableField"),
         "extension-removed": (row(extensions=frozenset({"pg_trgm"})), spec(), "ImmutableField"),
-        "marked-by-mistake": (row(state="unmanaged"), spec(), common.ReviveRow("tenant-1")),
+        "marked-by-mistake": (row(state="unmanaged"), spec(), ReviveRow("tenant-1")),
     },
 )
 def test_the_row_is_the_baseline(own: Row, wanted: object, expected: object) -> None:
-    seen = facts(spec=wanted, server=server(row=own), login=inside(*own.extensions))
+    seen = facts(spec=wanted, server=server(row=own), probe=inside(*own.extensions))
     assert outcome(evaluate(seen)) == ("Registered", "Pending", expected)
 
 
 def test_a_status_that_was_wiped_makes_no_field_mutable() -> None:
-    seen = facts(spec=spec(database="other"), previous=Previous("", None, {}))
+    seen = facts(spec=spec(database="other"), previous=Previous("", has_data=False, ready={}))
     assert outcome(evaluate(seen))[2] == "ImmutableField"
 
 
@@ -261,7 +263,7 @@ def test_names_may_change_while_nothing_was_made() -> None:
         spec=spec(database="other"),
         server=Snapshot(PLANNED, (), None, None, "database_admin"),
     )
-    assert outcome(evaluate(seen))[2] == common.RewriteRow(replace(INTENT, database="other"))
+    assert outcome(evaluate(seen))[2] == RewriteRow(replace(INTENT, database="other"))
 
 
 def test_an_unmanaged_row_of_a_gone_tenant_is_not_revived() -> None:
@@ -269,9 +271,9 @@ def test_an_unmanaged_row_of_a_gone_tenant_is_not_revived() -> None:
     assert outcome(evaluate(seen)) == ("Registered", "Pending", "Reconciling")
 
 
-RESERVE = common.ReserveCredential(ROW.kv_path, "shared", "instance-1")
-STORE = common.StoreCredential(ROW.kv_path, "orders", after=0)
-STORE_NEXT = common.StoreCredential(ROW.kv_path, "orders", after=1)
+RESERVE = ReserveCredential(ROW.kv_path, "shared", "instance-1")
+STORE = StoreCredential(ROW.kv_path, "orders", after=0)
+STORE_NEXT = StoreCredential(ROW.kv_path, "orders", after=1)
 RESERVED = Credential(version=0, owner=OWNER, login=None)
 
 
@@ -312,7 +314,7 @@ def test_a_ready_tenant_stays_ready_while_openbao_cannot_be_read() -> None:
 @rows(
     "changes",
     {
-        "login-fails": {"login": DOWN},
+        "login-fails": {"probe": DOWN},
         "no-secret": {"secret": None},
         "no-external-secret": {"external_secret": None, "secret": None},
     },
@@ -329,9 +331,9 @@ def test_a_missing_mount_is_no_passing_outage() -> None:
 
 
 @rows(
-    ("own", "role", "login", "expected"),
+    ("own", "role", "probe", "expected"),
     {
-        "none": (PLANNED, None, None, common.CreateRole("tenant-1", "orders")),
+        "none": (PLANNED, None, None, CreateRole("tenant-1", "orders")),
         "somebody-was-first": (PLANNED, ROLE, None, "Conflict"),
         "dropped-by-hand": (ROW, None, None, "Conflict"),
         "made-again-by-hand": (ROW, replace(ROLE, oid=1), None, "Conflict"),
@@ -349,13 +351,13 @@ def test_a_missing_mount_is_no_passing_outage() -> None:
             ROW,
             replace(ROLE, administered=False),
             None,
-            common.AdministerRole("orders"),
+            AdministerRole("orders"),
         ),
         "password-changed-by-hand": (
             ROW,
             ROLE,
             Refused("PostgreSQL", "the login was refused", code="28P01"),
-            common.SetPassword("orders"),
+            SetPassword("orders"),
         ),
         "kept-out-by-pg-hba-conf": (
             ROW,
@@ -366,14 +368,14 @@ def test_a_missing_mount_is_no_passing_outage() -> None:
     },
 )
 def test_the_role_is_ours_and_logs_in(
-    own: Row, role: object, login: object, expected: object
+    own: Row, role: object, probe: object, expected: object
 ) -> None:
-    seen = facts(server=server(row=own, role=role), login=login)
+    seen = facts(server=server(row=own, role=role), probe=probe)
     assert outcome(evaluate(seen)) == ("RoleReady", "CredentialCreated", expected)
 
 
-CREATE = actions.CreateDatabase("orders", "orders")
-SECURE = actions.SecureDatabase("tenant-1", "orders")
+CREATE = CreateDatabase("orders", "orders")
+SECURE = SecureDatabase("tenant-1", "orders")
 
 
 @rows(
@@ -416,43 +418,43 @@ def inside(*extensions: str) -> Presence:
 
 
 @rows(
-    ("own", "login", "available", "expected"),
+    ("own", "probe", "available", "expected"),
     {
         "by-its-owner": (
             ROW,
             inside(),
             (PG_TRGM,),
-            actions.CreateExtension("orders", ("pg_trgm",)),
+            CreateExtension("orders", ("pg_trgm",)),
         ),
         "never-by-the-admin": (ROW, inside(), (BY_ADMIN,), "ProvisioningFailed"),
         "by-the-admin-before-the-owner-logs-in": (
             CLOSED,
             None,
             (BY_ADMIN,),
-            actions.OpenDatabase("tenant-1", "orders", "orders", (BY_ADMIN,)),
+            OpenDatabase("tenant-1", "orders", "orders", (BY_ADMIN,)),
         ),
         "and-those-that-the-owner-may-install": (
             CLOSED,
             None,
             (PG_TRGM,),
-            actions.OpenDatabase("tenant-1", "orders", "orders", (PG_TRGM,)),
+            OpenDatabase("tenant-1", "orders", "orders", (PG_TRGM,)),
         ),
         "there-already": (
             ROW,
             inside("pg_trgm"),
             (PG_TRGM,),
-            actions.RecordExtensions("tenant-1", frozenset({"pg_trgm"})),
+            RecordExtensions("tenant-1", frozenset({"pg_trgm"})),
         ),
         "cannot-look-inside": (ROW, DOWN, (PG_TRGM,), "ProvisioningFailed"),
     },
 )
 def test_extensions_are_installed_and_recorded(
-    own: Row, login: object, available: object, expected: object
+    own: Row, probe: object, available: object, expected: object
 ) -> None:
     seen = facts(
         spec=spec(extensions=["pg_trgm"]),
         server=server(row=own, role=replace(ROLE, can_login=own.opened)),
-        login=login,
+        probe=probe,
         available=available,
     )
     assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", expected)
@@ -462,29 +464,29 @@ def test_an_owner_that_may_log_in_was_let_in_whatever_the_registry_says() -> Non
     seen = facts(
         spec=spec(extensions=["pg_trgm"]), server=server(row=CLOSED), available=(BY_ADMIN,)
     )
-    assert outcome(evaluate(seen))[2] == actions.RecordOpened("tenant-1", "orders")
+    assert outcome(evaluate(seen))[2] == RecordOpened("tenant-1", "orders")
 
 
 def test_an_extension_that_is_neither_there_nor_wanted_is_forgotten() -> None:
-    seen = facts(server=server(row=row(extensions=frozenset({"adminpack"}))), login=inside())
-    recorded = actions.RecordExtensions("tenant-1", frozenset())
+    seen = facts(server=server(row=row(extensions=frozenset({"adminpack"}))), probe=inside())
+    recorded = RecordExtensions("tenant-1", frozenset())
     assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", recorded)
 
 
 def test_a_password_is_set_before_anybody_can_look_for_an_extension() -> None:
     refused = Refused("PostgreSQL", "the password is wrong", code="28P01")
-    seen = facts(server=server(row=row(extensions=frozenset({"adminpack"}))), login=refused)
-    assert outcome(evaluate(seen))[2] == common.SetPassword("orders")
+    seen = facts(server=server(row=row(extensions=frozenset({"adminpack"}))), probe=refused)
+    assert outcome(evaluate(seen))[2] == SetPassword("orders")
 
 
 def test_an_extension_that_was_dropped_by_its_owner_is_installed_again() -> None:
     seen = facts(
         spec=spec(extensions=["pg_trgm"]),
         server=server(row=row(extensions=frozenset({"pg_trgm"}))),
-        login=inside(),
+        probe=inside(),
         available=(PG_TRGM,),
     )
-    assert outcome(evaluate(seen))[2] == actions.CreateExtension("orders", ("pg_trgm",))
+    assert outcome(evaluate(seen))[2] == CreateExtension("orders", ("pg_trgm",))
 
 
 @rows(
@@ -517,7 +519,9 @@ def ready_condition(**changes: object) -> dict[str, object]:
     }
 
 
-NOT_READY_BEFORE = Previous("ExternalSecretCreated", 20001, {"status": "False", "reason": "x"})
+NOT_READY_BEFORE = Previous(
+    "ExternalSecretCreated", has_data=True, ready={"status": "False", "reason": "x"}
+)
 
 
 @rows(
@@ -541,7 +545,7 @@ NOT_READY_BEFORE = Previous("ExternalSecretCreated", 20001, {"status": "False", 
             SECRET,
             "is not synced at its current generation",
         ),
-        "no-secret": (external_secret(), None, "is not there"),
+        "no-secret": (external_secret(), None, "does not exist"),
         "other-owner": (
             external_secret(),
             replace(SECRET, controller_uid="x"),
@@ -592,19 +596,21 @@ def test_external_secrets_has_a_minute(created: int, before: dict[str, str], exp
     moment = NOW.timestamp() + created
     at = NOW.fromtimestamp(moment, tz=NOW.tzinfo).strftime("%Y-%m-%dT%H:%M:%SZ")
     observed = external_secret(metadata={"creationTimestamp": at}, status={"conditions": []})
-    seen = facts(external_secret=observed, secret=None, previous=Previous("", None, before))
+    seen = facts(
+        external_secret=observed, secret=None, previous=Previous("", has_data=False, ready=before)
+    )
     assert outcome(evaluate(seen))[2] == expected
 
 
 @rows(
-    "login",
+    "probe",
     {
         "other-role": Presence("other", "orders", frozenset()),
         "other-database": Presence("orders", "other", frozenset()),
     },
 )
-def test_the_login_ends_where_it_should(login: Presence) -> None:
-    assert outcome(evaluate(facts(login=login))) == (
+def test_the_login_ends_where_it_should(probe: Presence) -> None:
+    assert outcome(evaluate(facts(probe=probe))) == (
         "LoginWorks",
         "CredentialProjected",
         "ProvisioningFailed",

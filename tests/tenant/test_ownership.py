@@ -191,7 +191,7 @@ NOT_OURS = (
 
 
 DROPPED = (
-    "database 'NAME' was dropped by somebody: restore it, or, if an empty one will do, run kubectl"
+    "database 'NAME' was dropped: restore it, or, if an empty one will do, run kubectl"
     " -n database-hooks exec deploy/database-hooks -- python -m hooks adopt team-a/NAME --apply"
     " lost"
 )

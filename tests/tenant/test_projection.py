@@ -11,8 +11,7 @@ import pytest
 from psycopg import OperationalError, connect
 from psycopg.conninfo import make_conninfo
 
-from hooks.account.projection import external_secret
-from hooks.account.spec import Spec
+from hooks.account.external_secret import render
 from hooks.authorities import MOST_KIB, Authorities
 from hooks.commands.onboard import reader_policy
 from hooks.core import manifests
@@ -89,7 +88,7 @@ def test_the_external_secret_is_spelled_with_every_default() -> None:
     at = "postgresql.example.internal:5432"
     quoted = '{{ .password | urlquery | replace "+" "%20" }}'
     escaped = r'{{ .password | replace "\\" "\\\\" | replace ":" "\\:" }}'
-    assert external_secret(spec(), ENDPOINT, CREDENTIAL, CONFIG, "openbao") == {
+    assert render(spec().account, ENDPOINT, CREDENTIAL, "openbao") == {
         "apiVersion": "external-secrets.io/v1",
         "kind": "ExternalSecret",
         "metadata": {
@@ -207,14 +206,13 @@ def test_a_mount_may_have_the_name_of_the_base_path(world: Scene, tmp_path: Path
     """External Secrets cuts the mount's name off a path that begins with it."""
     config = replace(CONFIG, mount="postgresql")
     world.openbao.run("secrets", "enable", "-path=postgresql", "kv-v2")
-    parsed = parse(tenant(), config)
-    assert isinstance(parsed, Spec)
+    parsed = parse(tenant(), config).account
     values = ("username=orders", "password=a-password")
     world.openbao.run("kv", "put", f"-mount={config.mount}", parsed.kv_path, *values)
     token = tmp_path / "token"
     token.write_text(world.openbao.token(reader_policy(config.mount, config.base_path)))
     store = KvStore(world.openbao.address, config.mount, token, world.openbao.ca_file)
-    world.cluster.create(external_secret(parsed, ENDPOINT, CREDENTIAL, config, "openbao"))
+    world.cluster.create(render(parsed, ENDPOINT, CREDENTIAL, "openbao"))
     Projector(world.cluster, store, lambda: world.now).reconcile_all()
     secret = world.get(SECRET, parsed.secret_name, NAMESPACE)
     assert secret["data"]["password"] == b64encode(b"a-password").decode()

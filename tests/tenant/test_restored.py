@@ -88,5 +88,5 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
         world.operator("CREATE ROLE ab")
         upgrade(world)
         there = manifests.condition(world.get(INSTANCES, "shared"), "Ready")
-        assert there["message"] == "the server is checked and its registry is usable"
+        assert there["message"] == "the server is reachable and its registry is usable"
         assert adopted(world, "b", "c", "a") == {"Ready"}

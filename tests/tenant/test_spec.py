@@ -6,15 +6,13 @@ from typing import Any
 
 import pytest
 
-from hooks.account.spec import Identity, Spec
+from hooks.account.spec import AccountSpec, Identity
 from hooks.core.manifests import Manifest
-from hooks.tenant.spec import parse
+from hooks.tenant.spec import TENANT, TenantSpec, parse, recovery
 from tests.builders import CONFIG, merged, tenant
 from tests.tables import rows
 
-RULE = (
-    "begin with a lower-case letter, then lower-case letters, digits and _, 63 characters at most"
-)
+RULE = "use at most 63 lowercase letters, digits and underscores, starting with a letter"
 
 
 def problems(manifest: Manifest) -> list[str]:
@@ -24,21 +22,19 @@ def problems(manifest: Manifest) -> list[str]:
 
 
 def test_omitted_names_are_derived() -> None:
-    assert parse(tenant(), CONFIG) == Spec(
-        identity=Identity(uid="tenant-1", namespace="team-a", name="orders"),
+    identity = Identity(TENANT, uid="tenant-1", namespace="team-a", name="orders")
+    account = AccountSpec(
+        identity=identity,
         instance="shared",
         database="orders",
         role="orders",
-        extensions=frozenset(),
         secret_name="shared-orders-postgresql",
         external_secret_name="shared-orders-postgresql",
         kv_path="postgresql/team-a/orders",
-        mount="secret",
-        store_kind="SecretStore",
-        store_name="openbao",
-        adopt="kubectl -n database-hooks exec deploy/database-hooks -- python -m hooks adopt"
-        " team-a/orders --apply",
+        recovery=recovery(identity, CONFIG),
+        config=CONFIG,
     )
+    assert parse(tenant(), CONFIG) == TenantSpec(account, extensions=frozenset())
 
 
 def test_given_names_are_taken_and_the_external_secret_keeps_its_own() -> None:
@@ -51,19 +47,24 @@ def test_given_names_are_taken_and_the_external_secret_keeps_its_own() -> None:
         }
     )
     parsed = parse(given, CONFIG)
-    assert isinstance(parsed, Spec)
-    assert (parsed.database, parsed.role, parsed.extensions, parsed.secret_name) == (
+    assert isinstance(parsed, TenantSpec)
+    assert (
+        parsed.account.database,
+        parsed.account.role,
+        parsed.extensions,
+        parsed.account.secret_name,
+    ) == (
         "orders_db",
         "orders_owner",
         frozenset({"uuid-ossp", "pg_trgm"}),
         "orders.database",
     )
-    assert parsed.external_secret_name == "shared-orders-postgresql"
+    assert parsed.account.external_secret_name == "shared-orders-postgresql"
 
 
 @pytest.mark.parametrize("name", ["a" * 63, "user", "a_1"])
 def test_names_that_postgresql_takes_when_quoted_are_valid(name: str) -> None:
-    assert isinstance(parse(tenant(spec={"database": name, "loginRole": name}), CONFIG), Spec)
+    assert isinstance(parse(tenant(spec={"database": name, "loginRole": name}), CONFIG), TenantSpec)
 
 
 @pytest.mark.parametrize("name", ["a" * 64, "my-app", "a\n", "ä"], ids=repr)
@@ -90,7 +91,7 @@ def test_reserved_names_are_refused(name: str) -> None:
 @pytest.mark.parametrize("name", ["a--b", "-a", "a;drop", "a" * 64], ids=repr)
 def test_names_that_no_extension_has_are_refused(name: str) -> None:
     assert problems(tenant(spec={"extensions": [name]})) == [
-        f"spec.extensions: {name!r} is no extension name"
+        f"spec.extensions: {name!r} is not a valid extension name"
     ]
 
 
@@ -121,7 +122,7 @@ def test_every_problem_is_named_with_its_path(changes: dict[str, Any], expected:
 
 def test_241_characters_of_names_are_allowed() -> None:
     longest = merged(tenant(), {"spec": {"instanceRef": "i" * 235}})
-    assert isinstance(parse(longest, CONFIG), Spec)
+    assert isinstance(parse(longest, CONFIG), TenantSpec)
 
 
 @pytest.mark.parametrize("spec", [None, "text"])

@@ -40,7 +40,7 @@ from hooks.clients.postgres.libpq import (
 )
 from hooks.clients.postgres.values import Available, Endpoint, Login, Presence
 from hooks.core.deadline import CALL_SECONDS, Deadline
-from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Unavailable
+from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Remedy, Unavailable
 
 CONNECT_FLOOR_SECONDS = 3.0
 
@@ -232,14 +232,22 @@ def _explain(
     if failure.timed_out:
         return Unavailable(SYSTEM, "no answer in time while logging in")
     if failure.method_refused or failure.no_channel_binding:
-        refused = NotByPassword(SYSTEM, NO_SCRAM), Refused(SYSTEM, NO_CHANNEL_BINDING)
+        refused = (
+            NotByPassword(SYSTEM, NO_SCRAM),
+            Refused(SYSTEM, NO_CHANNEL_BINDING, remedy=Remedy.INSPECT_CERTIFICATE),
+        )
         return refused[failure.no_channel_binding]
     if endpoint.ssl_mode != "disable" and not failure.encrypted:
         try:
             names = certificate.read(endpoint, deadline, ca_file=ca_file)
         except EffectError as error:
+            error.remedy = Remedy.INSPECT_CERTIFICATE
             return error
         if endpoint.ssl_mode == "verify-full" and not names.covers_host:
-            return Refused(SYSTEM, "the server's certificate is not for this host")
+            return Refused(
+                SYSTEM,
+                "the server's certificate is not for this host",
+                remedy=Remedy.INSPECT_CERTIFICATE,
+            )
     closed = "the server closed the connection during the login: see the server's log"
     return Unavailable(SYSTEM, closed if failure.encrypted else certificate.NO_CONNECTION)

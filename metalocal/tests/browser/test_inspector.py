@@ -62,7 +62,7 @@ def test_each_call_says_why_it_was_made_and_what_it_changed(
     first, second = texts(browser, "#list small")
     assert first == "since Metacontroller has started: created Part p, status"
     assert second.startswith("since Part p is new and it has another status: ")
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     browser.until("document.querySelectorAll('#list li').length == 3")
     browser.ask("document.querySelectorAll('#list li')[1].click()")
@@ -106,7 +106,7 @@ def test_what_a_hook_says_is_text_and_no_markup(
     browser: Chromium, stage: WatchedStage, page: HttpServer
 ) -> None:
     stage.answers("sync", {"status": {"phase": "<img src=x onerror=document.title='owned'>"}})
-    stage.look_again()
+    stage.refresh()
     stage.settle()
     browser.open(page.url)
     browser.until("document.querySelectorAll('#list li').length > 2")

@@ -205,7 +205,7 @@ def test_a_router_that_never_answers_costs_the_time_that_is_left(server: DruidSe
 
 def test_nothing_is_asked_without_time(server: DruidServer) -> None:
     expected = OutOfTime(
-        "Druid", "not called: the time for this sync was used up; the next sync tries again"
+        "Druid", "not contacted: this sync ran out of time; the next sync tries again"
     )
     assert failure(at(server.url, 0.5), QUESTIONS["submit"]) == expected
     assert server.seen == []

@@ -80,7 +80,7 @@ def test_an_api_server_may_say_how_long_to_wait(beside: Kubernetes, bare: HttpSe
 def test_nothing_is_asked_without_time(server: Server, tmp_path: Path) -> None:
     api = connect(server.kubeconfig(tmp_path / "kubeconfig"))
     expected = OutOfTime(
-        SYSTEM, "not called: the time for this sync was used up; the next sync tries again"
+        SYSTEM, "not contacted: this sync ran out of time; the next sync tries again"
     )
     assert failure(api.bind(Deadline(0.5))) == expected
 

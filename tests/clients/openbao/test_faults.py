@@ -115,7 +115,7 @@ def test_a_kv_v1_answer_to_a_write_is_not_success(
 def test_nothing_is_asked_without_time(openbao: OpenBao, path: str) -> None:
     error = failure(openbao.bind(Deadline(0.5)), path)
     assert error == OutOfTime(
-        SYSTEM, "not called: the time for this sync was used up; the next sync tries again"
+        SYSTEM, "not contacted: this sync ran out of time; the next sync tries again"
     )
 
 

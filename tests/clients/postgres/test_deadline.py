@@ -20,7 +20,7 @@ STATEMENT = Unavailable(
 )
 AT_WORK = OutOfTime("PostgreSQL", "the server is still working on it")
 NOT_ASKED = OutOfTime(
-    "PostgreSQL", "not called: the time for this sync was used up; the next sync tries again"
+    "PostgreSQL", "not contacted: this sync ran out of time; the next sync tries again"
 )
 
 

@@ -109,7 +109,7 @@ class LiveStage(Stage):
         runner = self._runner
         return runner is not None and runner.crash is None and not runner.idle(0)
 
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         for kind in (THING, ROOM, PLAIN):
             for parent in self.cluster.list(kind):
                 labels = manifests.metadata(parent).get("labels") or {}

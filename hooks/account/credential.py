@@ -1,0 +1,142 @@
+"""The credential of an account in OpenBao. Passwords are generated only here."""
+
+from __future__ import annotations
+
+import secrets
+import string
+from dataclasses import dataclass, replace
+
+from hooks.account.facts import AccountFacts, Provision, current_credentials
+from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE
+from hooks.account.secret import is_serving
+from hooks.account.session import AccountSession
+from hooks.clients import Credential, Login
+from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
+from hooks.core.errors import EffectError, Misconfigured, Taken
+
+PASSWORD_LENGTH = 32
+PASSWORD_ALPHABET = string.ascii_letters + string.digits
+"""Needs no escaping in URLs, password files or shells."""
+
+
+def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
+    """OpenBao holds the credential, and its metadata names this object."""
+    credential, row = facts.credential, facts.row
+    if isinstance(credential, EffectError):
+        serving = not isinstance(credential, Misconfigured) and is_serving(facts)
+        return Met() if serving else Wait.on(credential, reason=DEPENDENCY_UNAVAILABLE)
+    if credential is None:
+        if row.role_oid is not None:
+            return _lost(facts, "was not found")
+        reserve = ReserveCredential(row.kv_path, row.instance_name, row.instance_uid)
+        return Act(reserve, DEPENDENCY_UNAVAILABLE, "reserving the credential's path")
+    if facts.spec.identity.owns(credential):
+        return _content(facts, credential)
+    if row.role_oid is not None or not is_unused(facts, credential):
+        return foreign_credential(facts)
+    before = credential.owner["tenant-uid"]
+    take = TakeOverCredential(row.kv_path, row.instance_name, row.instance_uid, before)
+    return Act(take, DEPENDENCY_UNAVAILABLE, "taking over the credential")
+
+
+def _content(facts: AccountFacts, credential: Credential) -> Verdict[Provision]:
+    row = facts.row
+    if credential.login is not None and credential.login.username == row.role:
+        return Met()
+    if row.role_oid is None:  # no password is in use yet
+        store = StoreCredential(row.kv_path, row.role, credential.version)
+        return Act(store, DEPENDENCY_UNAVAILABLE, "storing the credential")
+    if credential.lost or credential.version == 0:
+        return _lost(facts, "was deleted or destroyed")
+    return Stuck(
+        CONFLICT,
+        f"the credential at {row.kv_path} was overwritten: it must hold username {row.role!r} and a"
+        " password; restore the previous version",
+    )
+
+
+def _lost(facts: AccountFacts, what: str) -> Stuck:
+    problem = f"the credential at {facts.row.kv_path} {what}: restore it in OpenBao; or"
+    return facts.spec.recovery.credential_lost.conflict(problem)
+
+
+def foreign_credential(facts: AccountFacts) -> Stuck:
+    """Report a credential that carries another UID, or none."""
+    noun = facts.spec.identity.kind.noun
+    return Stuck(
+        CONFLICT,
+        f"OpenBao path {facts.spec.kv_path} has another owner (its custom metadata does not name"
+        f" this {noun}): choose another {noun} name, or find out whose credential it is",
+    )
+
+
+def is_unused(facts: AccountFacts, credential: Credential) -> bool:
+    """Return whether the credential is of a deleted object of this name that never had a role.
+
+    The registry of the same Instance has no row for that object, so no server knows the password.
+    """
+    owner, identity = credential.owner, facts.spec.identity
+    return (
+        owner.get("tenant-uid") not in {None, identity.uid}
+        and owner.get("tenant-namespace") == identity.namespace
+        and owner.get("tenant-name") == identity.name
+        and owner.get("instance-uid") == facts.instance.uid
+        and all(row.uid != owner["tenant-uid"] for row in facts.server.conflicts)
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class TakeOverCredential:
+    """Take over the unused credential of a deleted object of this name."""
+
+    path: str
+    instance: str
+    instance_uid: str
+    old: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        owner = facts.spec.identity.owner(self.instance, self.instance_uid)
+        session.services.credentials.reassign(self.path, owner, was=self.old)
+        return replace(facts, credential=session.services.credentials.read(self.path))
+
+
+@dataclass(frozen=True, slots=True)
+class ReserveCredential:
+    """Write the ownership metadata, before there is a password."""
+
+    path: str
+    instance: str
+    instance_uid: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        owner = facts.spec.identity.owner(self.instance, self.instance_uid)
+        return replace(facts, credential=session.services.credentials.reserve(self.path, owner))
+
+
+@dataclass(frozen=True, slots=True)
+class StoreCredential:
+    """Generate the first password and store it."""
+
+    path: str
+    username: str
+    after: int
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        store = session.services.credentials
+        written = store.store(self.path, generate(self.username), after=self.after)
+        owner = facts.credential.owner if isinstance(facts.credential, Credential) else {}
+        return replace(facts, credential=replace(written, owner=owner))
+
+
+def generate(username: str) -> Login:
+    """Return credentials with a new password."""
+    letters = (secrets.choice(PASSWORD_ALPHABET) for _ in range(PASSWORD_LENGTH))
+    return Login(username, "".join(letters))
+
+
+def stored_credentials(facts: AccountFacts) -> Login:
+    """Return the credentials from OpenBao, the only source of passwords that are set on a role."""
+    found = current_credentials(facts) if isinstance(facts.credential, Credential) else None
+    if found is None:
+        raise Taken("OpenBao", "the credential no longer exists")
+    return found

@@ -1,0 +1,111 @@
+"""Render the ExternalSecret of an account, and the values that its Secret must have."""
+
+from __future__ import annotations
+
+from urllib.parse import quote
+
+from hooks.account.facts import FORCE_SYNC
+from hooks.account.spec import AccountSpec
+from hooks.clients import Credential, Endpoint, Login
+from hooks.core.manifests import Manifest
+
+API_VERSION = "external-secrets.io/v1"
+KIND = "ExternalSecret"
+KINDS = frozenset({(API_VERSION, KIND)})
+
+MANAGED_BY = "app.kubernetes.io/managed-by"
+
+# URL parsers disagree on what + means.
+_URL_ENCODED = '{{ .password | urlquery | replace "+" "%20" }}'
+_PGPASS_ESCAPED = r"""{{ .password | replace "\\" "\\\\" | replace ":" "\\:" }}"""
+
+
+def render(
+    spec: AccountSpec, endpoint: Endpoint, credential: Credential, store: str, before: object = None
+) -> Manifest:
+    """Return the desired ExternalSecret; `before` is the observed one, if any.
+
+    The credential's stamp is an annotation, so that a new version triggers a refresh.
+    """
+    identity, config = spec.identity, spec.config
+    observed = before if isinstance(before, dict) else {}
+    # A name can be longer than a label value.
+    labels = {MANAGED_BY: "database-hooks", identity.kind.label: identity.name[:63].rstrip("-.")}
+    data = _values(spec, endpoint, "{{ .username }}", _URL_ENCODED, _PGPASS_ESCAPED)
+    ca = config.authorities()
+    data |= {"password": "{{ .password }}"} | ({"ca.crt": ca} if ca else {})
+    return {
+        "apiVersion": API_VERSION,
+        "kind": KIND,
+        "metadata": {
+            "name": spec.external_secret_name,
+            "namespace": identity.namespace,
+            "labels": labels,
+            "annotations": {FORCE_SYNC: credential.stamp},
+        },
+        "spec": {
+            "refreshPolicy": "Periodic",
+            "refreshInterval": config.refresh_interval,
+            "secretStoreRef": {"kind": config.store_kind, "name": store},
+            "target": {
+                "name": spec.secret_name,
+                "creationPolicy": "Owner",
+                "deletionPolicy": "Retain",
+                "template": {
+                    "engineVersion": "v2",
+                    "mergePolicy": "Replace",
+                    "type": "Opaque",
+                    "metadata": {"labels": labels},
+                    "data": data,
+                },
+            },
+            "data": [_remote(key, spec, observed) for key in ("username", "password")],
+        },
+    }
+
+
+def expected_values(spec: AccountSpec, endpoint: Endpoint, credentials: Login) -> dict[str, str]:
+    """Return the connection details that the template yields for these credentials."""
+    encoded = quote(credentials.password, safe="")
+    escaped = credentials.password.replace("\\", "\\\\").replace(":", "\\:")
+    return _values(spec, endpoint, credentials.username, encoded, escaped)
+
+
+def _values(
+    spec: AccountSpec, endpoint: Endpoint, username: str, encoded: str, escaped: str
+) -> dict[str, str]:
+    """Return the connection details, given the password for a URL and for a password file."""
+    at = f"{endpoint.host}:{endpoint.port}"
+    where, query = f"{at}/{spec.database}?", f"sslmode={endpoint.ssl_mode}"
+    return {
+        "username": username,
+        "host": endpoint.host,
+        "port": str(endpoint.port),
+        "database": spec.database,
+        "sslmode": endpoint.ssl_mode,
+        "uri": f"postgresql://{username}:{encoded}@{where}{query}",
+        "jdbc-uri": f"jdbc:postgresql://{where}user={username}&password={encoded}&{query}",
+        "pgpass": f"{at}:{spec.database}:{username}:{escaped}",
+    }
+
+
+def _remote(key: str, spec: AccountSpec, before: Manifest) -> Manifest:
+    # Metacontroller replaces the whole list, so defaults that a newer External Secrets adds must be
+    # sent back. A version is not a default: it would pin an old password.
+    defaults = {
+        name: value
+        for item in (before.get("spec") or {}).get("data") or ()
+        if item.get("secretKey") == key
+        for name, value in (item.get("remoteRef") or {}).items()
+        if name != "version"
+    }
+    # External Secrets strips the mount's name from a path that starts with it.
+    ambiguous = spec.kv_path.startswith(f"{spec.config.mount}/")
+    reference = {
+        "key": f"/{spec.kv_path}" if ambiguous else spec.kv_path,
+        "property": key,
+        "conversionStrategy": "Default",
+        "decodingStrategy": "None",
+        "metadataPolicy": "None",
+    }
+    return {"secretKey": key, "remoteRef": defaults | reference}

@@ -1,0 +1,177 @@
+"""Run the gates of a kind that has an account, and build the response to Metacontroller."""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import partial
+from typing import Generic, TypeVar
+
+from hooks import standing
+from hooks.account import external_secret, secret, status
+from hooks.account.deletion import Removal
+from hooks.account.facts import Provision
+from hooks.account.gates import F, evaluate
+from hooks.account.reasons import INVALID_SPEC
+from hooks.account.session import AccountSession
+from hooks.account.spec import PENDING
+from hooks.clients import Credential, Services
+from hooks.core import contract, manifests, report
+from hooks.core.conditions import (
+    MAX_BACKOFF_MANUAL,
+    MAX_BACKOFF_TRANSIENT,
+    MIN_RECHECK,
+    READY,
+    backoff,
+)
+from hooks.core.contract import Request, Response
+from hooks.core.decision import Decision, Gate, Met, Stuck
+from hooks.core.manifests import Manifest
+from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
+from hooks.standing import Standing
+
+D = TypeVar("D")
+
+READY_RECHECK = 600
+READY_SPREAD = 120
+
+_CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
+"""If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
+
+
+@dataclass(frozen=True, slots=True)
+class Provisioner(Generic[F]):
+    """Reconciles the live objects of one kind.
+
+    Attributes:
+        refresh: observes again after the last action.
+        fields: returns the kind's status fields.
+        on_effect: receives each action and its outcome.
+    """
+
+    gates: Sequence[Gate[F, Provision]]
+    refresh: Callable[[F, AccountSession], F]
+    fields: Callable[[F], Manifest]
+    on_effect: Callable[[object, str], None]
+
+    @property
+    def phases(self) -> list[str]:
+        """The phases of the status, in order."""
+        return [gate.phase for gate in self.gates]
+
+    def reject(self, request: Request, problems: list[str], now: datetime) -> Response:
+        """Report an invalid spec, and change nothing else."""
+        decision = Decision[Provision](PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems)))
+        reported = status.present({}, decision, request.parent, self.phases, now)
+        return Response(reported, contract.unchanged_children(request), MAX_BACKOFF_MANUAL)
+
+    def sync(
+        self,
+        request: Request,
+        session: AccountSession,
+        gather: Callable[[], F],
+        *,
+        lock: str,
+        writes_expected: bool = False,
+    ) -> Response:
+        """Reconcile an object; actions run under the advisory lock with this key."""
+
+        def act(action: Provision, facts: F) -> F | None:
+            account = action(facts.account, session)
+            return None if account is None else replace(facts, observation=account)
+
+        result = reconcile(
+            Reconciliation(
+                gather=gather,
+                decide=partial(evaluate, self.gates),
+                act=act,
+                lock=lambda: session.admin().try_lock(lock),
+                on_effect=self.on_effect,
+                refresh=lambda facts: self.refresh(facts, session),
+                writes_expected=writes_expected,
+            )
+        )
+        parent, now = request.parent, session.services.now
+        if result.busy and manifests.condition(parent, READY):
+            return _busy(request, now)
+        decision = result.decision.told(session.services.credentials.named)
+        reported = status.present(self.fields(result.facts), decision, parent, self.phases, now)
+        children = _children(result) or contract.unchanged_children(request)
+        if not isinstance(decision.verdict, Met):
+            return Response(reported, children, report.recheck(decision, reported, now))
+        # The UID spreads the resyncs of Ready objects over time.
+        offset = zlib.crc32(manifests.uid(parent).encode()) % (2 * READY_SPREAD + 1) - READY_SPREAD
+        return Response(reported, children, float(READY_RECHECK + offset))
+
+    def explain(self, facts: F, found: Manifest, services: Services) -> Standing:
+        """Diagnose an object without changing anything."""
+        decision = evaluate(self.gates, facts).told(services.credentials.named)
+        return standing.judged(self.gates, decision, found, services.now)
+
+
+def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:
+    """Return the desired ExternalSecret, or None to keep the observed one."""
+    if result.busy or result.decision.gate not in _CHILD_GATES:
+        return None
+    facts = result.facts.account
+    credential, store, before = facts.credential, facts.store, facts.external_secret
+    if (
+        secret.name_conflict(facts)
+        or not isinstance(credential, Credential)
+        or not isinstance(store, str)
+    ):
+        return None
+    return (external_secret.render(facts.spec, facts.instance.endpoint, credential, store, before),)
+
+
+@dataclass(frozen=True, slots=True)
+class Finalizer(Generic[D]):
+    """Deletes the objects of one kind.
+
+    Attributes:
+        keeps_child: the names of the gates that must be met before the ExternalSecret is deleted.
+    """
+
+    gates: Sequence[Gate[D, Removal]]
+    evaluate: Callable[[D], Decision[Removal]]
+    keeps_child: frozenset[str]
+    on_effect: Callable[[object, str], None]
+
+    def finalize(
+        self, request: Request, session: AccountSession, gather: Callable[[], D], *, lock: str
+    ) -> Response:
+        """Take the next steps of a deletion, under the advisory lock with this key."""
+        parent, now = request.parent, session.services.now
+        result = reconcile(
+            Reconciliation(
+                gather=gather,
+                decide=self.evaluate,
+                act=lambda action, _facts: action(session),
+                lock=lambda: session.admin().try_lock(lock),
+                on_effect=self.on_effect,
+            )
+        )
+        if result.busy and manifests.condition(parent, READY):
+            return _busy(request, now)
+        decision = result.decision.told(session.services.credentials.named)
+        reported = status.deleting(decision, parent, now)
+        if isinstance(decision.verdict, Met):
+            return Response(reported, finalized=True)
+        keep = result.busy or decision.gate in self.keeps_child
+        children = contract.unchanged_children(request) if keep else ()
+        return Response(reported, children, report.recheck(decision, reported, now))
+
+    def explain(self, facts: D, found: Manifest, services: Services) -> Standing:
+        """Diagnose a deletion without changing anything."""
+        decision = self.evaluate(facts).told(services.credentials.named)
+        return standing.judged(self.gates, decision, found, services.now)
+
+
+def _busy(request: Request, now: datetime) -> Response:
+    """Change nothing while another request holds the object's lock."""
+    ready = manifests.condition(request.parent, READY)
+    later = backoff(ready, now=now, cap=MAX_BACKOFF_TRANSIENT)
+    recheck = MIN_RECHECK if ready.get("status") == "True" else later
+    return Response(request.parent["status"], contract.unchanged_children(request), recheck)

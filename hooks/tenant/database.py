@@ -1,0 +1,149 @@
+"""The database of a Tenant."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from hooks.account.facts import AccountFacts, Provision
+from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
+from hooks.account.session import AccountSession
+from hooks.clients import Available, Database, Row
+from hooks.core.decision import Act, Stuck, Verdict
+from hooks.tenant.extensions import extensions_installed
+from hooks.tenant.facts import TenantFacts
+
+_INVALID = -2
+"""The connection limit with which PostgreSQL marks a database after an interrupted DROP."""
+
+
+def database_ready(facts: TenantFacts) -> Verdict[Provision]:
+    """The database is the recorded one, is closed to PUBLIC, and has its extensions."""
+    account = facts.account
+    row, database = account.row, account.server.database
+    if database is None:
+        return _missing(account)
+    recorded, owned = database.oid == row.database_oid, database.owner_oid == row.role_oid
+    if recorded and not owned:
+        statement = f'ALTER DATABASE "{row.database}" OWNER TO "{row.role}"'
+        return Stuck(CONFLICT, f"database {row.database!r} has another owner: run {statement}")
+    if not owned or not (recorded or row.database_oid is None):
+        return account.spec.recovery.role_replaced.conflict(
+            f"database {row.database!r} is not the one that was created for this Tenant, or has"
+            " another owner:"
+        )
+    return _state(database, row) or _open(facts) or extensions_installed(facts)
+
+
+def _missing(facts: AccountFacts) -> Verdict[Provision]:
+    name, renamed = facts.row.database, facts.server.renamed_database
+    if facts.row.database_oid is None:
+        create = CreateDatabase(name, facts.row.role)
+        return Act(create, PROVISIONING_FAILED, f"creating database {name!r}")
+    if renamed is not None:
+        statement = f'ALTER DATABASE "{renamed}" RENAME TO "{name}"'
+        return Stuck(CONFLICT, f"database {name!r} was renamed to {renamed!r}: run {statement}")
+    return facts.spec.recovery.data_lost.conflict(f"database {name!r} was dropped: restore it; or")
+
+
+def _state(database: Database, row: Row) -> Verdict[Provision] | None:
+    name = row.database
+    if database.connection_limit == _INVALID:
+        problem = f"database {name!r} is invalid after an interrupted DROP DATABASE"
+        return Stuck(CONFLICT, f'{problem}: complete it with DROP DATABASE "{name}"')
+    closed = not row.opened and not database.allows_connections
+    if row.database_oid is None or closed or database.public_privileges or database.keepers_missing:
+        message = f"revoking the privileges of PUBLIC on database {name!r}"
+        return Act(SecureDatabase(row.uid, name), PROVISIONING_FAILED, message)
+    for found, what, change in (
+        (not database.allows_connections, "ALLOW_CONNECTIONS false", "ALLOW_CONNECTIONS true"),
+        (database.connection_limit == 0, "CONNECTION LIMIT 0", "CONNECTION LIMIT -1"),
+        (database.is_template, "IS_TEMPLATE true, so others may copy it", "IS_TEMPLATE false"),
+    ):
+        if found:
+            fix = f'run ALTER DATABASE "{name}" {change}'
+            return Stuck(PROVISIONING_FAILED, f"database {name!r} has {what}: {fix}")
+    return None
+
+
+def _open(facts: TenantFacts) -> Verdict[Provision] | None:
+    """Grant LOGIN last: once the owner can log in, the admin role must stay out of the database."""
+    row, role = facts.account.row, facts.account.server.role
+    if row.opened:
+        return None
+    if role is not None and role.can_login:  # granted by a release without the column `opened`
+        message = f"recording that role {row.role!r} may log in"
+        return Act(RecordOpened(row.uid, row.role), PROVISIONING_FAILED, message)
+    action = OpenDatabase(row.uid, row.role, row.database, facts.installable)
+    return Act(action, PROVISIONING_FAILED, f"preparing database {row.database!r} for its owner")
+
+
+@dataclass(frozen=True, slots=True)
+class CreateDatabase:
+    """Create the database."""
+
+    database: str
+    owner: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        database = session.admin().databases.create_database(self.database, owner=self.owner)
+        return replace(facts, server=replace(facts.server, database=database))
+
+
+@dataclass(frozen=True, slots=True)
+class SecureDatabase:
+    """Revoke the privileges of PUBLIC and record the OID."""
+
+    uid: str
+    database: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        session.admin().databases.secure_database(self.uid, self.database)
+        database = facts.server.database
+        assert database is not None  # noqa: S101  checked by the gate
+        secured = replace(
+            database,
+            allows_connections=database.allows_connections or not facts.row.opened,
+            public_privileges=frozenset(),
+            keepers_missing=frozenset(),
+        )
+        row = replace(facts.row, database_oid=database.oid)
+        return replace(facts, server=replace(facts.server, row=row, database=secured))
+
+
+@dataclass(frozen=True, slots=True)
+class OpenDatabase:
+    """Prepare the database and install the initial extensions, then let the owner log in.
+
+    The admin role can connect safely, because the database cannot contain a tenant's code yet. That
+    connection is skipped if the owner can do everything itself.
+    """
+
+    uid: str
+    role: str
+    database: str
+    extensions: tuple[Available, ...]
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        endpoint = replace(facts.instance.endpoint, database=self.database)
+        postgres = session.services.postgres
+        names: frozenset[str] = frozenset()
+        by_owner = all(each.by_owner and not each.requires for each in self.extensions)
+        if not (by_owner and postgres.is_fit(endpoint)):
+            postgres.prepare(endpoint, session.admin_login(), self.extensions, owner=self.role)
+            names = frozenset(each.name for each in self.extensions)
+        session.accounts().roles.open(self.uid, self.role, extensions=names)
+        row = replace(facts.row, opened=True, extensions=facts.row.extensions | names)
+        role = facts.server.role and replace(facts.server.role, can_login=True)
+        return replace(facts, server=replace(facts.server, row=row, role=role))
+
+
+@dataclass(frozen=True, slots=True)
+class RecordOpened:
+    """Record that the owner can already log in."""
+
+    uid: str
+    role: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        session.accounts().roles.open(self.uid, self.role)
+        return replace(facts, server=replace(facts.server, row=replace(facts.row, opened=True)))

@@ -1,0 +1,99 @@
+"""The extensions in a Tenant's database."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from hooks.account.credential import stored_credentials
+from hooks.account.facts import AccountFacts, Provision
+from hooks.account.reasons import INSTANCE_NOT_READY, INVALID_SPEC, PROVISIONING_FAILED
+from hooks.account.session import AccountSession
+from hooks.clients import Row
+from hooks.clients.postgres.errors import LimitReached
+from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
+from hooks.core.errors import EffectError
+from hooks.tenant.facts import TenantFacts
+
+
+def extensions_available(facts: TenantFacts) -> Verdict[Provision]:
+    """The server offers every extension in the spec."""
+    if isinstance(facts.available, EffectError):
+        return Wait.on(facts.available, reason=INSTANCE_NOT_READY)
+    offered = {extension.name for extension in facts.available} | facts.installed
+    missing = sorted(facts.spec.extensions - offered)
+    misspelt = ", ".join(
+        f"{name} is called {each.name}"
+        for name in missing
+        for each in facts.available
+        if each.resembles(name)
+    )
+    if misspelt:
+        return Stuck(INVALID_SPEC, f"spec.extensions: {misspelt} on this server: correct it")
+    if missing:
+        return Stuck(
+            INVALID_SPEC,
+            f"spec.extensions: {', '.join(missing)} cannot be installed on this server: remove it,"
+            " or have its package installed there",
+        )
+    return Met()
+
+
+def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
+    """Every extension in the spec is installed and recorded."""
+    wanted, row = facts.spec.extensions, facts.account.row
+    # The application may be using all connections of its limit.
+    probe = None if isinstance(facts.account.probe, LimitReached) else facts.account.probe
+    if probe is None and wanted <= row.extensions:
+        return Met()
+    if isinstance(probe, EffectError):
+        return Wait.on(probe, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
+    missing = sorted(wanted - (probe.extensions if probe else row.extensions))
+    if missing:
+        return _install(facts, row, missing)
+    if wanted != row.extensions:
+        record = RecordExtensions(row.uid, wanted)
+        return Act(record, PROVISIONING_FAILED, "recording the installed extensions")
+    return Met()
+
+
+def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provision]:
+    trusted = {each.name for each in facts.installable if each.by_owner}
+    if names := tuple(name for name in missing if name in trusted):
+        create = CreateExtension(row.database, names)
+        return Act(create, PROVISIONING_FAILED, f"installing extension {', '.join(names)}")
+    if isinstance(facts.account.probe, LimitReached):  # an administrator may have installed it
+        return Wait.on(facts.account.probe, reason=PROVISIONING_FAILED)
+    return Stuck(
+        PROVISIONING_FAILED,
+        f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
+        " database that its owner can log in to: remove it from spec.extensions, or have an"
+        f' administrator run CREATE EXTENSION "{missing[0]}" in {row.database!r}',
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class CreateExtension:
+    """Install extensions, logged in as the owner."""
+
+    database: str
+    extensions: tuple[str, ...]
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        endpoint = replace(facts.instance.endpoint, database=self.database)
+        postgres = session.services.postgres
+        with session.admin().telling_how_to_make_room(facts.row.role, self.database):
+            probe = postgres.create_extension(endpoint, stored_credentials(facts), *self.extensions)
+        return replace(facts, probe=probe)
+
+
+@dataclass(frozen=True, slots=True)
+class RecordExtensions:
+    """Record the installed extensions, which can then no longer be removed from the spec."""
+
+    uid: str
+    extensions: frozenset[str]
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        session.admin().tenants.rows.record_extensions(self.uid, self.extensions)
+        row = replace(facts.row, extensions=self.extensions)
+        return replace(facts, server=replace(facts.server, row=row))

@@ -1,0 +1,98 @@
+"""The ownership rules of a PostgreSQLTenant."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from hooks.account import credential, registration
+from hooks.account.facts import AccountFacts, Provision
+from hooks.account.reasons import CONFLICT, IMMUTABLE_FIELD
+from hooks.account.spec import AccountSpec
+from hooks.clients import Row
+from hooks.core.decision import Stuck, Verdict
+from hooks.core.errors import Remedy
+from hooks.tenant.facts import TenantFacts
+from hooks.tenant.spec import adoption
+
+
+def registered(facts: TenantFacts) -> Verdict[Provision]:
+    """The registry has a row for this Tenant, and it matches the spec."""
+    account = facts.account
+    before, conflict = registration.previous_instance(account), _conflict(account)
+    if before is not None:
+        problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
+        return Stuck(IMMUTABLE_FIELD, f"{problem}: set it back")
+    if facts.row is None:
+        return registration.register(account, conflict=conflict, unmanaged=_unmanaged(account))
+    changes = registration.changed_names(account, database_field="spec.database")
+    if removed := ", ".join(sorted(facts.installed - facts.spec.extensions)):
+        changes.append(
+            f"spec.extensions: {removed} is installed and cannot be removed; nothing was dropped:"
+            " list it again"
+        )
+    return registration.verify(account, conflict=conflict, changes=changes)
+
+
+def credential_stored(facts: TenantFacts) -> Verdict[Provision]:
+    """OpenBao holds the credential, and its metadata names this Tenant and its Instance."""
+    account = facts.account
+    if has_credential_of_another_instance(account):
+        return account.spec.recovery.instance_replaced.conflict(
+            f"the credential at {account.row.kv_path} was created for another PostgreSQLInstance"
+            " (another UID):"
+        )
+    return credential.credential_stored(account)
+
+
+def has_credential_of_another_instance(facts: AccountFacts) -> bool:
+    """Return whether the metadata of the Tenant's credential names a different Instance UID."""
+    stored, identity = facts.credential, facts.spec.identity
+    return identity.owns(stored) and stored.owner.get("instance-uid") != facts.instance.uid
+
+
+def retained_row(facts: AccountFacts) -> Row | None:
+    """Return the row of a deleted Tenant that retained this database and role."""
+    wanted, rows = ("unmanaged", facts.spec.database, facts.spec.role), facts.server.conflicts
+    return next((row for row in rows if (row.state, row.database, row.role) == wanted), None)
+
+
+def _conflict(facts: AccountFacts) -> Stuck | None:
+    """Report a row that claims one of the names. A Tenant of another namespace is not named."""
+    if not facts.server.conflicts:
+        return None
+    row, spec, dropped = facts.server.conflicts[0], facts.spec, facts.server.database is None
+    step = partial(adoption, spec.identity, spec.config)
+    problem = "was retained by a previous Tenant of this name"
+    if not spec.identity.has_name_of(row):
+        who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
+        problem = f"is registered for {who}"
+        if row != retained_row(facts):
+            message = f"{_claimed(spec, row)} {problem}: choose another name"
+            return Stuck(CONFLICT, message, Remedy.EDIT)
+        fix = step("lost" if dropped else "moved", "if this Tenant replaces it")
+    elif row.state == "unmanaged" and dropped:
+        problem, fix = f"{problem}, and dropped since", spec.recovery.data_lost
+    elif row.state == "unmanaged" and row.instance_uid == facts.instance.uid:
+        fix = step("retained", "if this Tenant may have the data")
+    else:
+        problem, fix = "is registered for a previous Tenant of this name", spec.recovery.row_lost
+    return fix.conflict(f"{_claimed(spec, row)} {problem}: choose another name; or")
+
+
+def _claimed(spec: AccountSpec, row: Row) -> str:
+    if row.role == spec.role and row.database != spec.database:
+        return f"role {row.role!r}"
+    if row.secret_name == spec.secret_name and row.database != spec.database:
+        return f"Secret {row.secret_name!r}"
+    return f"database {row.database!r}"
+
+
+def _unmanaged(facts: AccountFacts) -> Stuck | None:
+    if facts.server.database is None and facts.server.role is None:
+        return None
+    what = "role" if facts.server.database is None else "database"
+    return Stuck(
+        CONFLICT,
+        f"a {what} of this name exists on the server and was not created for this Tenant: choose"
+        f" another name, or have the {what} removed",
+    )

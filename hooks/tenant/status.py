@@ -1,0 +1,22 @@
+"""The status fields of a PostgreSQLTenant."""
+
+from __future__ import annotations
+
+from hooks.account.facts import Previous
+from hooks.account.status import names
+from hooks.core.manifests import Manifest
+from hooks.tenant.facts import TenantFacts
+
+
+def previous(parent: Manifest) -> Previous:
+    """Read the previous status."""
+    return Previous.of(parent, has_data="databaseOID" in (parent.get("status") or {}))
+
+
+def fields(facts: TenantFacts) -> Manifest:
+    """Return the names from the row. Without one, a provisioned Tenant keeps its previous names."""
+    row, spec = facts.row, facts.spec.account
+    if row is None:
+        return {} if facts.previous.has_data else names(spec, spec.config)
+    oid = {} if row.database_oid is None else {"databaseOID": row.database_oid}
+    return names(row, spec.config) | oid
