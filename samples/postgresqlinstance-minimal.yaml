@@ -1,15 +1,15 @@
-# The least that an Instance needs; everything else has a default.
-# The Secret must exist in the namespace of the controller:
+# A PostgreSQLInstance with only the required fields.
+# Create the admin Secret in the controller's namespace first:
 #   kubectl -n database-hooks create secret generic shared-postgresql-admin \
 #     --from-file=username=username.txt --from-file=password=password.txt
-# The files hold no newline at the end.
+# The files must not end with a newline.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLInstance
 metadata:
-  name: shared  # what Tenants write in spec.instanceRef; cluster-scoped, so no namespace
+  name: shared  # cluster-scoped; Tenants reference this name in spec.instanceRef
 spec:
   endpoint:
-    host: postgresql.example.internal  # in the DNS names of the server's certificate
-    hostaddr: 192.0.2.10               # in the IP addresses of the server's certificate
+    host: postgresql.example.internal  # must be a DNS SAN in the server certificate
+    hostaddr: 192.0.2.10               # must be an IP SAN in the server certificate
   adminCredentialRef:
-    name: shared-postgresql-admin      # keys username and password
+    name: shared-postgresql-admin      # must have the keys username and password

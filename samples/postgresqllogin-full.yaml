@@ -1,4 +1,4 @@
-# Every field of a login. It is in the namespace of its Tenant.
+# A PostgreSQLLogin with every field set. It must be in the same namespace as its Tenant.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLLogin
 metadata:
@@ -6,7 +6,7 @@ metadata:
   namespace: team-b
 spec:
   tenantRef: monthly-reports          # samples/postgresqltenant-full.yaml; immutable
-  access: ReadWrite                   # default: ReadOnly; may be changed at any time
-  loginRole: monthly_reports_worker   # default: <role of the Tenant>_<name>; immutable once in use
+  access: ReadWrite                   # default: ReadOnly; can be changed at any time
+  loginRole: monthly_reports_worker   # default: <Tenant's role>_<name>; immutable once in use
   credential:
     secretName: monthly-reports-worker  # default: <name>-login; immutable once in use

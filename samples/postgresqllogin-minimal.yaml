@@ -1,5 +1,5 @@
-# A login that reads the database of Tenant orders, for a dashboard, an analyst or a backup. Its role
-# is orders_reader, and the Secret with the credential is reader-login.
+# Read-only access to the database of the Tenant orders, for a dashboard, an analyst or a backup job.
+# Creates the role orders_reader and stores its credentials in the Secret reader-login.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLLogin
 metadata:

@@ -1,14 +1,15 @@
-# Every field of a Tenant. Namespace team-b must exist, with its SecretStore.
+# A PostgreSQLTenant with every field set.
+# The namespace must exist and have a SecretStore: see `hooks onboard team-b`.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLTenant
 metadata:
-  name: monthly-reports  # no PostgreSQL identifier, so database and loginRole are set below
+  name: monthly-reports  # contains a hyphen, so database and loginRole are required
   namespace: team-b
 spec:
   instanceRef: reporting              # samples/postgresqlinstance-full.yaml; immutable once in use
   database: monthly_reports           # default: metadata.name; immutable once in use
   loginRole: monthly_reports_owner    # default: metadata.name; immutable once in use
-  extensions: [pg_trgm, hstore]       # default: none; more may be added later
+  extensions: [pg_trgm, hstore]       # default: none; trusted extensions can be added later
   credential:
     secretName: monthly-reports-database  # default: <instanceRef>-<name>-postgresql; immutable
-  deletionPolicy: Delete              # default: Retain; Delete drops database, role and credential
+  deletionPolicy: Delete              # default: Retain; Delete destroys database, role and password

@@ -1,6 +1,6 @@
-# The least that a Tenant needs. Database and role are named after it (orders), the Secret with
-# the credential is shared-orders-postgresql, and deleting it keeps the database.
-# Namespace team-a must exist, with the SecretStore that the controller is configured to name.
+# A PostgreSQLTenant with only the required fields. Creates the database orders, the role orders and
+# the Secret shared-orders-postgresql. Deleting the Tenant keeps the database.
+# The namespace must exist and have a SecretStore: see `hooks onboard team-a`.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLTenant
 metadata:
