@@ -63,7 +63,9 @@ class Provisioner(Generic[F]):
 
     def reject(self, request: Request, problems: list[str], now: datetime) -> Response:
         """Report an invalid spec, and change nothing else."""
-        decision = Decision[Provision](PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems)))
+        decision: Decision[Provision] = Decision(
+            PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems))
+        )
         reported = status.present({}, decision, request.parent, self.phases, now)
         return Response(reported, contract.unchanged_children(request), MAX_BACKOFF_MANUAL)
 

@@ -49,7 +49,7 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
     name = row.database
     if database.connection_limit == _INVALID:
         problem = f"database {name!r} is invalid after an interrupted DROP DATABASE"
-        return Stuck(CONFLICT, f'{problem}: complete it with DROP DATABASE "{name}"')
+        return Stuck(CONFLICT, f'{problem}: to complete it, run DROP DATABASE "{name}"')
     closed = not row.opened and not database.allows_connections
     if row.database_oid is None or closed or database.public_privileges or database.keepers_missing:
         message = f"revoking the privileges of PUBLIC on database {name!r}"

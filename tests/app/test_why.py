@@ -142,7 +142,7 @@ def instance_deleted_first(world: World) -> str:
         (
             removed_extension,
             "Registered",
-            "spec.extensions: citext was installed and can only be added to",
+            "spec.extensions: citext is installed and cannot be removed",
             "kubectl -n team-a edit pgtenant removed",
         ),
         (
@@ -160,7 +160,7 @@ def instance_deleted_first(world: World) -> str:
         (
             missing_store,
             "CredentialProjected",
-            "has no status: check that External Secrets runs and that SecretStore openbao is there",
+            "has no status: check that External Secrets runs and that SecretStore openbao exists",
             "kubectl -n team-a get secretstore",
         ),
         (

@@ -200,7 +200,7 @@ def test_the_marks_of_a_credential_are_written_again(world: TenantWorld, manual:
         "bao kv metadata patch -mount=secret -remove-custom-metadata=tenant-uid"
         " postgresql/team-a/orders\n"
     )
-    assert "belongs to somebody else" in message(world)
+    assert "has another owner" in message(world)
     manual.places = {
         "TENANT_UID": manifests.uid(world.tenant()),
         "INSTANCE_UID": manifests.uid(world.get(INSTANCES, "shared")),

@@ -9,7 +9,7 @@ import pytest
 
 from hooks.clients import CertificateNames, Login, RegistryInfo, ServerInfo
 from hooks.core.decision import Stuck, Wait
-from hooks.core.errors import Blocked, Denied, Misconfigured, Refused, Unavailable
+from hooks.core.errors import Blocked, Denied, Misconfigured, Refused, Remedy, Unavailable
 from hooks.instance.facts import Facts
 from hooks.instance.gates import PRESENT, evaluate
 from hooks.instance.spec import Spec, parse
@@ -78,7 +78,10 @@ def test_a_newline_behind_the_admin_password_is_named_when_the_login_is_refused(
     refused = Refused("PostgreSQL", "the password is wrong", code="28P01")
     verdict = evaluate(facts(login=Login("admin", password), server=refused)).verdict
     assert verdict == Wait(
-        "AuthenticationFailed", f"spec.adminCredentialRef: {refused}{told}", inconclusive=True
+        "AuthenticationFailed",
+        f"spec.adminCredentialRef: {refused}{told}",
+        inconclusive=True,
+        remedy=Remedy.REPLACE_CREDENTIALS,
     )
 
 

@@ -61,8 +61,8 @@ def test_the_secret_with_the_admins_login_is_waited_for(world: InstanceWorld) ->
     assert before == (
         "DependencyUnavailable",
         (
-            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin credentials does not exist:"
-            " create it"
+            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin credentials does not"
+            " exist: create it"
         ),
     )
     assert world.says() == READY
@@ -423,8 +423,8 @@ def test_an_instance_that_was_created_again_names_the_command_that_hands_databas
     make_tenant(ready, "orders")
     add_row(ready, "orders", instance_uid=str(uuid.uuid4()))
     hint = (
-        "databases of team-a belong to another PostgreSQLInstance of this name: if that was this"
-        f" one before it was created again, run for each of these namespaces: {ADOPT}"
+        "databases of team-a belong to another PostgreSQLInstance of this name: if this Instance"
+        f" was recreated, run for each of these namespaces: {ADOPT}"
     )
     assert ready.says() == ("Ready", f"{READY[1]}; {hint}")
 
@@ -476,9 +476,9 @@ def test_nothing_is_marked_while_the_api_server_does_not_say_who_lives(
 
 
 STAYING = (
-    "PostgreSQLTenants still use this Instance: team-a/one, team-a/two. Delete them. Or, if the"
-    " Instance is to stay, remove its finalizer, create it again, and run for each of their"
-    f" namespaces: {ADOPT}"
+    "PostgreSQLTenants still use this Instance: team-a/one, team-a/two. Delete them. To keep the"
+    " Instance instead, remove its finalizer, recreate it, and run for each of their namespaces:"
+    f" {ADOPT}"
 )
 LEAVING = (
     "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. Their status"

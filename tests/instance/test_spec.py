@@ -64,8 +64,8 @@ def test_one_address_of_either_kind_is_valid(hostaddr: str) -> None:
         "database": (
             {"database": "Postgres"},
             (
-                "spec.endpoint.database: 'Postgres' cannot be used: begin with a lower-case letter,"
-                " then lower-case letters, digits and _, 63 characters at most"
+                "spec.endpoint.database: 'Postgres' cannot be used: use at most 63 lowercase"
+                " letters, digits and underscores, starting with a letter"
             ),
         ),
         "prefer": (

@@ -67,8 +67,8 @@ def test_without_a_tenant_it_waits_and_then_goes_on(house: House) -> None:
     reason, message = house.told("early")
     assert reason == "TenantNotReady"
     assert message.startswith(
-        "PostgreSQLTenant missing does not exist in this namespace, or is being deleted: create it,"
-        " or, if spec.tenantRef is wrong, delete and recreate this PostgreSQLLogin"
+        "PostgreSQLTenant missing does not exist in this namespace, or is being deleted: create"
+        " it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong"
     )
     assert house.registered() == []
 

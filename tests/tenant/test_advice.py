@@ -378,7 +378,7 @@ TO_READY = [
         lambda admin: admin.world.force(database=admin.world.name),
     ),
     Case(
-        "can only be added to",
+        "cannot be removed",
         lambda world: (
             edits(extensions=["pg_trgm"])(world),
             world.settle(),
@@ -445,7 +445,7 @@ TO_READY = [
     ),
     # The credential
     Case(
-        "is gone: restore it in OpenBao",
+        "was not found: restore it in OpenBao",
         lambda world: world.services().credentials.destroy(world.path),
     ),
     Case(
@@ -454,8 +454,8 @@ TO_READY = [
         reads("A credential that was lost", 1),
     ),
     Case("was overwritten", lambda world: world.put(a="b"), reads("A credential that was lost", 2)),
-    Case("belongs to somebody else", mark_as_anothers, Administrator.marks),
-    Case("belongs to somebody else", occupy_the_path, reads("Free a path")),
+    Case("has another owner", mark_as_anothers, Administrator.marks),
+    Case("has another owner", occupy_the_path, reads("Free a path")),
     Case(
         "restore the previous OPENBAO_BASE_PATH",
         lambda world: world.deploy("elsewhere"),
@@ -678,13 +678,15 @@ TO_GONE = [
     ),
     Case("does not exist, so nothing can be dropped", Scene.remove_instance, create_the_instance),
     Case("belongs to a previous PostgreSQLInstance", make_the_instance_again),
-    Case("belongs to somebody else: nothing was deleted", mark_as_anothers, Administrator.marks),
+    Case("has another owner: nothing was deleted", mark_as_anothers, Administrator.marks),
     Case(
-        "belongs to somebody else: nothing was deleted",
+        "has another owner: nothing was deleted",
         mark_as_anothers,
         reads("Free a path"),
     ),
-    Case("has no row for it, so nothing proves", lose_the_row, reads("Free a path")),
+    Case(
+        "has no row for it, so its database cannot be verified", lose_the_row, reads("Free a path")
+    ),
     Case("waiting for ExternalSecret", keep_the_external_secret, take_the_finalizer_away),
 ]
 
@@ -721,12 +723,6 @@ def test_a_database_that_was_given_away_is_kept_with_its_tables(
 
 UNTRIED = {"53100", "XX000"}
 """A full disk, and a server whose operating system was upgraded."""
-OF_PROVIDERS = {
-    "add it to the parameter",
-    "schema public belongs to",
-    "takes no hashed passwords",
-}
-"""These need a provider's server: see tests/managed, and for the last tests/clients/postgres."""
 
 
 def test_each_entry_of_the_runbook_is_tried() -> None:
@@ -737,4 +733,4 @@ def test_each_entry_of_the_runbook_is_tried() -> None:
         for words in re.findall(r"`([^`]+)`", says)
     }
     tried = {case.says for case in TO_READY + TO_GONE} | {"53300", *DOORS.values()} | OF_LOGINS
-    assert sorted(quoted - tried - UNTRIED - OF_PROVIDERS) == []
+    assert sorted(quoted - tried - UNTRIED) == []

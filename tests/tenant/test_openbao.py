@@ -199,7 +199,7 @@ def test_a_credential_of_a_backup_counts_when_an_administrator_says_so(
     world.postgres.sql(f"ALTER ROLE {world.name} PASSWORD 'of-the-lost-version'")
     world.sync()
     assert world.reason() == "DependencyUnavailable"
-    Manual(world, tmp_path).follow(world.ready()["message"].partition("and then run ")[2])
+    Manual(world, tmp_path).follow(world.ready()["message"].partition("backup, run ")[2])
     world.settle()
     assert world.reason() == "Ready"
 

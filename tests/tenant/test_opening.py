@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hooks.clients import Admin
+from hooks.clients.postgres.databases import Databases
 from hooks_demo.servers.postgres import Login
 from tests.builders import PG_TRGM
 from tests.tenant.fuse import Fuse
@@ -39,7 +39,7 @@ def test_an_extension_that_needs_others_is_installed_before_the_owner_comes(
     world.make_tenant(extensions=["pg_trgm"])
     # None that PostgreSQL ships is like this; postgis_tiger_geocoder is.
     found = [replace(PG_TRGM, requires=True)]
-    monkeypatch.setattr(Admin, "available", lambda *_: found)
+    monkeypatch.setattr(Databases, "available", lambda *_: found)
     fuse = Fuse()
     world.sync(wrap=fuse.services)
     assert fuse.writes[-2:] == ["prepare", "open"]

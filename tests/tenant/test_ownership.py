@@ -151,7 +151,10 @@ def test_a_call_does_not_go_on_when_its_server_is_moved_meanwhile(world: Scene, 
     move(world, "shared", "postgres")
     assert said == (
         "InstanceNotReady",
-        "PostgreSQLInstance shared: PostgreSQL: the Instance's endpoint changed during this call",
+        (
+            "PostgreSQLInstance shared: PostgreSQL: the Instance's endpoint changed during this"
+            " request"
+        ),
     )
     assert made == before
 
@@ -185,13 +188,13 @@ def test_an_instance_that_was_made_again_inherits_nothing(world: Scene) -> None:
 
 NOT_OURS = (
     "database 'NAME' is not the one that was created for this Tenant, or has another owner: if it"
-    " comes from a dump, run kubectl -n database-hooks exec deploy/database-hooks -- python -m"
-    " hooks adopt team-a/NAME --apply restored"
+    " was restored from a dump, run kubectl -n database-hooks exec deploy/database-hooks --"
+    " python -m hooks adopt team-a/NAME --apply restored"
 )
 
 
 DROPPED = (
-    "database 'NAME' was dropped: restore it, or, if an empty one will do, run kubectl"
+    "database 'NAME' was dropped: restore it; or to start over with an empty database, run kubectl"
     " -n database-hooks exec deploy/database-hooks -- python -m hooks adopt team-a/NAME --apply"
     " lost"
 )
