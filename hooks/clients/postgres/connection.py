@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import select
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Self
@@ -31,18 +31,14 @@ from hooks.clients.postgres.errors import (
     of_login,
     translating,
 )
-from hooks.clients.postgres.libpq import (
-    SEARCH_PATH,
-    HandshakeFailed,
-    conninfo,
-    poll,
-    shake_hands,
-)
+from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, poll, shake_hands
+from hooks.clients.postgres.session_settings import SEARCH_PATH
 from hooks.clients.postgres.values import Available, Endpoint, Login, Presence
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Remedy, Unavailable
 
 CONNECT_FLOOR_SECONDS = 3.0
+_CALLBACK_SECONDS = 1.0
 
 Values = Sequence[object] | Mapping[str, object]
 """What stands for the placeholders of a statement, in their order or by name."""
@@ -77,6 +73,8 @@ class Connection(psycopg.Connection[TupleRow]):
     standby: bool
     extensions: dict[str, Available]
     """What the server was seen to offer."""
+    while_waiting: Callable[[], None] | None = None
+    """Called every second while a response is outstanding."""
 
     @classmethod
     def open(
@@ -88,6 +86,7 @@ class Connection(psycopg.Connection[TupleRow]):
         seconds: float,
         ca_file: Path | None,
         require_auth: str,
+        server_version: int = 0,
     ) -> Self:
         """Log in within so many seconds, and make sure that nothing sits between us and the server.
 
@@ -96,7 +95,13 @@ class Connection(psycopg.Connection[TupleRow]):
         """
         if not login.username or not login.password:
             raise Refused(SYSTEM, "cannot log in: the user name or the password is empty")
-        target = conninfo(endpoint, login, ca_file=ca_file, require_auth=require_auth)
+        target = conninfo(
+            endpoint,
+            login,
+            ca_file=ca_file,
+            require_auth=require_auth,
+            server_version=server_version,
+        )
         spare = deadline.left() - seconds
         try:
             pgconn = shake_hands(target, left=lambda: deadline.left() - spare)
@@ -185,16 +190,20 @@ class Connection(psycopg.Connection[TupleRow]):
         try:
             wanted = next(gen)
             while True:
-                wanted = gen.send(self._ready(wanted, self.deadline.left() - spare))
+                wanted = gen.send(self._ready(wanted, spare))
         except StopIteration as finished:
             result: RV = finished.value
             return result
 
-    def _ready(self, wanted: Wait, seconds: float) -> Ready | int:
+    def _ready(self, wanted: Wait, spare: float) -> Ready | int:
         events = (select.POLLIN if wanted & Wait.R else 0) | (
             select.POLLOUT if wanted & Wait.W else 0
         )
-        found = poll(self.pgconn.socket, events, seconds)
+        while self.while_waiting and self.deadline.left() - spare > _CALLBACK_SECONDS:
+            if poll(self.pgconn.socket, events, _CALLBACK_SECONDS):
+                break
+            self.while_waiting()
+        found = poll(self.pgconn.socket, events, self.deadline.left() - spare)
         if not found:
             self.close()
             raise Unavailable(

@@ -27,6 +27,8 @@ SYSTEM = "PostgreSQL"
 NOT_LET_IN = "28000"
 """SQLSTATE invalid_authorization_specification: pg_hba.conf keeps the role out, or NOLOGIN does."""
 
+UNKNOWN_SETTING = "42704"
+
 Meaning = tuple[type[EffectError], str]
 
 LOST = "the connection was lost; its outcome is not known yet"
@@ -120,7 +122,10 @@ _LOGINS: Mapping[str, Meaning] = {
     "28P01": (Refused, "the user name or password is wrong, or the password has expired"),
     "3D000": (Misconfigured, "the database does not exist"),
     "42501": (Denied, "the role may not connect to the database"),
-    "42704": (Misconfigured, "the server does not know a setting that every PostgreSQL 13 has"),
+    UNKNOWN_SETTING: (
+        Misconfigured,
+        "the server does not know a setting that every PostgreSQL 13 has",
+    ),
     "53300": (Unavailable, "the server has no free connection"),
     "55000": (Blocked, "the database accepts no connections"),
     "57P03": (Unavailable, "the server is starting up or shutting down"),

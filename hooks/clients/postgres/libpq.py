@@ -25,28 +25,9 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.clients.postgres import scram
 from hooks.clients.postgres.errors import NOT_A_TEXT, SYSTEM
+from hooks.clients.postgres.session_settings import startup_options
 from hooks.clients.postgres.values import Endpoint, Login
 from hooks.core.errors import Misconfigured, Refused
-
-SEARCH_PATH = "pg_catalog,pg_temp"
-STATEMENT_MILLISECONDS = 4500
-LOCK_MILLISECONDS = 3000
-IDLE_MILLISECONDS = 15000
-
-# A tenant's database and role may carry settings of the tenant's choice; startup options win.
-_OPTIONS = " ".join(
-    f"-c {setting}"
-    for setting in (
-        f"search_path={SEARCH_PATH}",
-        "role=none",
-        "default_transaction_read_only=off",
-        f"statement_timeout={STATEMENT_MILLISECONDS}",
-        f"lock_timeout={LOCK_MILLISECONDS}",
-        f"idle_in_transaction_session_timeout={IDLE_MILLISECONDS}",
-        "plan_cache_mode=force_generic_plan",  # what is prepared is planned once
-        "jit=off",  # or with thousands of tenants it would be compiled at each run
-    )
-)
 
 # Below verify-ca a root certificate that happens to exist would be checked after all.
 _NO_FILE = "/dev/null/none"
@@ -86,7 +67,14 @@ class HandshakeFailed(Exception):
         self.timed_out = timed_out
 
 
-def conninfo(endpoint: Endpoint, login: Login, *, ca_file: Path | None, require_auth: str) -> bytes:
+def conninfo(
+    endpoint: Endpoint,
+    login: Login,
+    *,
+    ca_file: Path | None,
+    require_auth: str,
+    server_version: int,
+) -> bytes:
     """Return the connection string, with a value for every parameter that a variable could set."""
     if endpoint.verified and ca_file is None:
         raise Misconfigured(
@@ -109,7 +97,7 @@ def conninfo(endpoint: Endpoint, login: Login, *, ca_file: Path | None, require_
         "target_session_attrs": "any",
         "application_name": "database-hooks",
         "client_encoding": "UTF8",
-        "options": _OPTIONS,
+        "options": startup_options(server_version),
         "keepalives": "1",
         "keepalives_idle": "30",
         "keepalives_interval": "10",

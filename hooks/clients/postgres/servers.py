@@ -14,7 +14,7 @@ from psycopg import sql
 from hooks.clients.postgres import addresses, certificate, extensions
 from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.connection import Connection, closing_on_error
-from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, translating
+from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, UNKNOWN_SETTING, translating
 from hooks.clients.postgres.idle import IdleSessions
 from hooks.clients.postgres.rights import Owner
 from hooks.clients.postgres.values import (
@@ -26,7 +26,7 @@ from hooks.clients.postgres.values import (
 )
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Denied, Refused
+from hooks.core.errors import Denied, Misconfigured, Refused
 
 _SCRAM = "scram-sha-256"
 
@@ -55,6 +55,7 @@ class PostgresServers:
         self.schema = schema
         self.keepers = keepers
         self.idle = IdleSessions()
+        self.versions: dict[tuple[str, int], int] = {}  # last seen, by host and port
         self.fit = Recent()  # servers whose new databases need nothing before their owners come
 
     def bind(self, deadline: Deadline) -> Postgres:
@@ -154,6 +155,12 @@ class Postgres:
         return replace(endpoint, database="") in self._servers.fit
 
     def _open(self, endpoint: Endpoint, login: Login, *, require_auth: str) -> Connection:
+        """Connect with the startup options for the version that the server last reported.
+
+        An admin session precedes every session in a tenant's database, so it is known by then.
+        """
+        versions, key = self._servers.versions, (endpoint.host, endpoint.port)
+
         def opened(place: Endpoint, seconds: float) -> Connection:
             return Connection.open(
                 place,
@@ -162,9 +169,18 @@ class Postgres:
                 seconds=seconds,
                 ca_file=self._servers.ca_file,
                 require_auth=require_auth,
+                server_version=versions.get(key, 0),
             )
 
-        return addresses.connect(endpoint, self._deadline, opened)
+        try:
+            connection = addresses.connect(endpoint, self._deadline, opened)
+        except Misconfigured as error:
+            if error.code != UNKNOWN_SETTING:
+                raise
+            versions.pop(key, None)  # an older server has taken its place
+            connection = addresses.connect(endpoint, self._deadline, opened)
+        versions[key] = connection.pgconn.server_version
+        return connection
 
 
 def _admins(endpoint: Endpoint) -> str:

@@ -1,0 +1,38 @@
+"""The settings of the controller's sessions.
+
+An owner can attach settings to its role and its database. Startup options take precedence over
+both, so every setting that could end a session or change a statement's meaning is sent as one.
+"""
+
+from __future__ import annotations
+
+SEARCH_PATH = "pg_catalog,pg_temp"
+STATEMENT_MILLISECONDS = 4500
+LOCK_MILLISECONDS = 3000
+IDLE_MILLISECONDS = 15000
+
+_ALWAYS = (
+    f"search_path={SEARCH_PATH}",
+    "role=none",
+    "default_transaction_read_only=off",
+    r"default_transaction_isolation=read\ committed",
+    f"statement_timeout={STATEMENT_MILLISECONDS}",
+    f"lock_timeout={LOCK_MILLISECONDS}",
+    f"idle_in_transaction_session_timeout={IDLE_MILLISECONDS}",
+    "tcp_user_timeout=60000",
+    "exit_on_error=off",
+    "client_min_messages=warning",
+    "standard_conforming_strings=on",
+    "quote_all_identifiers=off",
+    "array_nulls=on",
+    "plan_cache_mode=force_generic_plan",  # plan prepared statements once
+    "jit=off",  # with thousands of tenants, queries would be compiled on every run
+)
+
+_SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
+
+
+def startup_options(server_version: int) -> str:
+    """Return libpq's `options`; a server rejects settings that are newer than it is."""
+    newer = [setting for since, setting in _SINCE.items() if server_version >= since]
+    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *newer))
