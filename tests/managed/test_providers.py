@@ -75,8 +75,8 @@ def test_an_extension_that_needs_the_providers_role_names_its_grant_and_paramete
     world.make_tenant(extensions=["pg_stat_statements"])
     message = (
         "preparing database 'NAME' for its owner: PostgreSQL: cannot install extension"
-        " pg_stat_statements: it is not trusted, or needs one that is not; an administrator can"
-        f" install it: %sadd it to the parameter {listed} (42501)"
+        " pg_stat_statements: it is not a trusted extension, or requires one that is not:"
+        f" %sadd it to the parameter {listed} (42501)"
     )
     assert world.after() == ("ProvisioningFailed", message % "")
     world.operator(f"ALTER ROLE {role} RENAME TO aside")

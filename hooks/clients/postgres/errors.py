@@ -80,10 +80,7 @@ _IN_THE_WAY: Meaning = (Blocked, "an object in the database has the name of one 
 EXTENSIONS: Mapping[str, Meaning] = {
     "0A000": (Blocked, "the server does not have it, or not in a usable form"),
     "3F000": (Blocked, "schema public does not exist in the database"),
-    "42501": (
-        Denied,
-        "it is not trusted, or needs one that is not; an administrator can install it",
-    ),
+    "42501": (Denied, "it is not a trusted extension, or requires one that is not"),
     "42710": _IN_THE_WAY,
     "42723": _IN_THE_WAY,
     "42P07": _IN_THE_WAY,

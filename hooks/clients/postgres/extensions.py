@@ -9,7 +9,7 @@ from psycopg import sql
 
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import EXTENSIONS, SYSTEM, translating
-from hooks.core.errors import EffectError
+from hooks.core.errors import Denied, EffectError
 
 _ATTEMPTS = 3
 
@@ -32,6 +32,11 @@ _MISSING = """
 """
 
 
+def manual_install(extension: str, database: str) -> str:
+    """Return the advice for an extension that only a superuser can install."""
+    return f'have a superuser run CREATE EXTENSION "{extension}" CASCADE in {database!r}'
+
+
 def create(connection: Connection, extension: str) -> None:
     """Run CREATE EXTENSION, again when a racer was first: then it exists, or the racer gave up."""
     # Without SCHEMA the pinned search_path would choose pg_catalog; an extension with a schema of
@@ -45,6 +50,8 @@ def create(connection: Connection, extension: str) -> None:
             return connection.run_to_the_end(statement.format(sql.Identifier(extension)))
     except EffectError as error:
         steps = _steps(connection) if error.code in _FOR_A_PROVIDER else []
+        if not steps and isinstance(error, Denied):
+            steps = [manual_install(extension, connection.presence.database)]
         if not steps:
             raise
         told = f"{error.detail}: {', and '.join(steps)}"

@@ -312,8 +312,9 @@ def test_an_untrusted_or_unknown_extension_is_named(world: World, admin: Admin, 
     make = world.bind().create_extension
     assert ended(lambda: make(inside(world, row), tenant(row), "pg_stat_statements")) == Denied(
         "PostgreSQL",
-        "cannot install extension pg_stat_statements: it is not trusted, or needs one that is"
-        " not; an administrator can install it",
+        "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
+        ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'
+        f" in {row.database!r}",
         code="42501",
     )
     assert ended(lambda: make(inside(world, row), tenant(row), "nonesuch")) == Blocked(

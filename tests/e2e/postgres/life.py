@@ -21,12 +21,6 @@ NOT_LET_IN = Refused(
 NO_CONNECT = Denied(
     "PostgreSQL", "cannot log in: the role may not connect to the database", code="42501"
 )
-UNTRUSTED = Denied(
-    "PostgreSQL",
-    "cannot install extension pg_stat_statements: it is not trusted, or needs one that is"
-    " not; an administrator can install it",
-    code="42501",
-)
 
 
 def make_role(world: World, kind: str, options: str = "") -> Login:
@@ -117,8 +111,12 @@ def use(world: World, row: Row) -> None:
     servers.create_extension(endpoint, login, "hstore")
     extensions = frozenset({"plpgsql", "hstore"})
     assert servers.log_in(endpoint, login) == Presence(row.role, row.database, extensions)
-    assert ended(lambda: servers.create_extension(endpoint, login, "pg_stat_statements")) == (
-        UNTRUSTED
+    assert ended(lambda: servers.create_extension(endpoint, login, "pg_stat_statements")) == Denied(
+        "PostgreSQL",
+        "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
+        ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'
+        f" in {row.database!r}",
+        code="42501",
     )
 
 
