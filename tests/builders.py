@@ -177,7 +177,6 @@ ROLE = Role(
     can_login=True,
     expired=False,
     connection_limit=-1,
-    elevated=False,
     administered=True,
 )
 

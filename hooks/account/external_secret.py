@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from copy import deepcopy
 from urllib.parse import quote
 
 from hooks.account.facts import FORCE_SYNC
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credential, Endpoint, Login
+from hooks.core import manifests
 from hooks.core.manifests import Manifest
 
 API_VERSION = "external-secrets.io/v1"
@@ -62,6 +65,24 @@ def render(
             "data": [_remote(key, spec, observed) for key in ("username", "password")],
         },
     }
+
+
+def following_role(child: Manifest, credential: Credential, *, is_accepted: bool) -> Manifest:
+    """Return an existing ExternalSecret, changed only to project the password that the role has.
+
+    Until the role accepts a new version of the credential, the previous version is pinned.
+    """
+    stamped = re.match(r"v(\d{1,18})\b", manifests.annotations(child).get(FORCE_SYNC, ""))
+    child = deepcopy(child)
+    references = [item.get("remoteRef", {}) for item in child.get("spec", {}).get("data", ())]
+    if is_accepted:
+        child["metadata"].setdefault("annotations", {})[FORCE_SYNC] = credential.stamp
+        for reference in references:
+            reference.pop("version", None)
+    elif stamped and int(stamped[1]) < credential.version:
+        for reference in references:
+            reference["version"] = stamped[1]
+    return child
 
 
 def expected_values(spec: AccountSpec, endpoint: Endpoint, credentials: Login) -> dict[str, str]:

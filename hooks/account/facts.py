@@ -120,6 +120,27 @@ class AccountFacts:
         assert self.server.row is not None  # noqa: S101  guaranteed by the order of the gates
         return self.server.row
 
+    @property
+    def has_verified_role(self) -> bool:
+        """Whether the role is the recorded one, in a managed row of this Instance."""
+        row, role = self.server.row, self.server.role
+        if row is None or role is None:
+            return False
+        return (row.state, row.instance_uid, row.role_oid) == (
+            "managed",
+            self.instance.uid,
+            role.oid,
+        )
+
+    @property
+    def verified_credential(self) -> Credential | None:
+        """The credential, if both it and the role that it names are verified as this object's."""
+        found = self.credential
+        if not (self.has_verified_role and self.spec.identity.owns(found) and found.login):
+            return None
+        is_recorded = (self.spec.kv_path, found.login.username) == (self.row.kv_path, self.row.role)
+        return found if is_recorded else None
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Observed:
@@ -250,7 +271,9 @@ def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectErr
     if credentials is None or not role.can_login or role.expired or not connectable:
         return None
     endpoint = replace(facts.instance.endpoint, database=row.database)
-    return read_or_error(lambda: session.services.postgres.log_in(endpoint, credentials))
+    return read_or_error(
+        lambda: session.kind.probe(session.services.postgres, endpoint, credentials)
+    )
 
 
 def current_credentials(facts: AccountFacts) -> Login | None:

@@ -3,31 +3,34 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from typing import Generic, TypeVar
 
 from hooks import standing
-from hooks.account import external_secret, secret, status
+from hooks.account import external_secret, role, secret, status
 from hooks.account.deletion import Removal
 from hooks.account.facts import Provision
 from hooks.account.gates import F, evaluate
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING
-from hooks.clients import Credential, Services
+from hooks.clients import Credential, Presence, Services
+from hooks.clients.postgres.errors import LimitReached
 from hooks.core import contract, manifests, report
 from hooks.core.conditions import (
     MAX_BACKOFF_MANUAL,
     MAX_BACKOFF_TRANSIENT,
     MIN_RECHECK,
     READY,
+    Condition,
     backoff,
 )
 from hooks.core.contract import Request, Response
-from hooks.core.decision import Decision, Gate, Met, Stuck
+from hooks.core.decision import Act, Decision, Gate, Met, Stuck
+from hooks.core.errors import EffectError, OutOfTime, Taken, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.standing import Standing
@@ -49,12 +52,17 @@ class Provisioner(Generic[F]):
         refresh: observes again after the last action.
         fields: returns the kind's status fields.
         on_effect: receives each action and its outcome.
+        urgent: yields actions that run even if a gate is unmet or another action fails. It cannot
+            rely on the gates, and must verify ownership itself.
+        conditions: returns the kind's conditions other than Ready.
     """
 
     gates: Sequence[Gate[F, Provision]]
     refresh: Callable[[F, AccountSession], F]
     fields: Callable[[F], Manifest]
     on_effect: Callable[[object, str], None]
+    urgent: Callable[[F], Iterable[Act[Provision]]] = role.password_change
+    conditions: Callable[[F], Sequence[Condition]] = lambda _facts: ()
 
     @property
     def phases(self) -> list[str]:
@@ -81,13 +89,19 @@ class Provisioner(Generic[F]):
         """Reconcile an object; actions run under the advisory lock with this key."""
 
         def act(action: Provision, facts: F) -> F | None:
-            account = action(facts.account, session)
+            try:
+                account = action(facts.account, session)
+            except (OutOfTime, Taken):
+                raise
+            except EffectError:
+                self._run_urgent(facts, session, failed=action)
+                raise
             return None if account is None else replace(facts, observation=account)
 
         result = reconcile(
             Reconciliation(
                 gather=gather,
-                decide=partial(evaluate, self.gates),
+                decide=self._decide,
                 act=act,
                 lock=lambda: session.admin().try_lock(lock),
                 on_effect=self.on_effect,
@@ -100,7 +114,8 @@ class Provisioner(Generic[F]):
             return _busy(request, now)
         decision = result.decision.told(session.services.credentials.named)
         reported = status.present(self.fields(result.facts), decision, parent, self.phases, now)
-        children = _children(result) or contract.unchanged_children(request)
+        reported["conditions"] += status.others(self.conditions(result.facts), parent, now)
+        children = _children(result) or _kept_children(result, request)
         if not isinstance(decision.verdict, Met):
             return Response(reported, children, report.recheck(decision, reported, now))
         # The UID spreads the resyncs of Ready objects over time.
@@ -111,6 +126,35 @@ class Provisioner(Generic[F]):
         """Diagnose an object without changing anything."""
         decision = evaluate(self.gates, facts).told(services.credentials.named)
         return standing.judged(self.gates, decision, found, services.now)
+
+    def _decide(self, facts: F) -> Decision[Provision]:
+        decision = evaluate(self.gates, facts)
+        if decision.action is not None:
+            return decision
+        return replace(decision, verdict=next(iter(self.urgent(facts)), decision.verdict))
+
+    def _run_urgent(self, facts: F, session: AccountSession, *, failed: Provision) -> None:
+        for action in (each.action for each in self.urgent(facts) if each.action != failed):
+            result = read_or_error(partial(action, facts.account, session))
+            has_failed = isinstance(result, EffectError)
+            self.on_effect(action, type(result).__name__ if has_failed else "ok")
+
+
+def _kept_children(result: ReconcileResult[F, Provision], request: Request) -> tuple[Manifest, ...]:
+    """Return the observed ExternalSecret, kept in step with the role's password."""
+    children = contract.unchanged_children(request)
+    if result.busy or result.facts.row is None:
+        return children
+    facts = result.facts.account
+    credential, accepted = (
+        facts.verified_credential,
+        isinstance(facts.probe, Presence | LimitReached),
+    )
+    if credential is None or not (accepted or role.is_password_rejected(facts)):
+        return children
+    return tuple(
+        external_secret.following_role(each, credential, is_accepted=accepted) for each in children
+    )
 
 
 def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:

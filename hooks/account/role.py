@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from hooks.account.credential import stored_credentials
-from hooks.account.facts import AccountFacts, Provision
+from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
-from hooks.clients import Role, Row
+from hooks.clients import Membership, Role, Row
+from hooks.core import ways_out
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused
 
 INVALID_PASSWORD = "28P01"  # noqa: S105  a SQLSTATE
 
-_NO_ATTRIBUTES = "NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION NOBYPASSRLS"
+_ADMIN_ATTRIBUTES = frozenset({"CREATEDB", "CREATEROLE"})
+"""The attributes that the admin role has, and can therefore remove."""
 
 
 def name_allowed(facts: AccountFacts) -> Verdict[Provision]:
@@ -47,26 +50,49 @@ def _missing(facts: AccountFacts) -> Verdict[Provision]:
 
 
 def _fault(role: Role, row: Row) -> Stuck | None:
-    reached = ", ".join(f'"{name}"' for name in sorted(role.reaches))
-    faults = (
-        (
-            role.elevated,
-            "has more rights than a tenant may have",
-            f"ALTER ROLE ... {_NO_ATTRIBUTES}",
-        ),
-        (bool(reached), f"is a member of {reached}", f'REVOKE {reached} FROM "{row.role}"'),
-        (not role.can_login and row.opened, "is set to NOLOGIN", "ALTER ROLE ... LOGIN"),
-        (role.expired, "has expired (VALID UNTIL)", "ALTER ROLE ... VALID UNTIL 'infinity'"),
-        (
-            role.connection_limit == 0,
-            "has CONNECTION LIMIT 0",
-            "ALTER ROLE ... CONNECTION LIMIT -1",
-        ),
-    )
-    for found, what, fix in faults:
-        if found:
-            return Stuck(PROVISIONING_FAILED, f"role {row.role!r} {what}: run {fix} if unwanted")
-    return None
+    alter = f'ALTER ROLE "{row.role}"'
+    if role.attributes:
+        names = sorted(role.attributes)
+        cause = f"has the disallowed attribute {' and '.join(names)}"
+        fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=role.attributes <= _ADMIN_ATTRIBUTES)
+    elif role.memberships:
+        cause, fix = describe_memberships(role.memberships, row.role)
+    elif not role.can_login and row.opened:
+        cause, fix = "is set to NOLOGIN", _run(f"{alter} LOGIN")
+    elif role.expired:
+        cause, fix = "has expired (VALID UNTIL)", _run(f"{alter} VALID UNTIL 'infinity'")
+    elif role.connection_limit == 0:
+        cause, fix = "has CONNECTION LIMIT 0", _run(f"{alter} CONNECTION LIMIT -1")
+    else:
+        return None
+    return Stuck(PROVISIONING_FAILED, f"role {row.role!r} {cause}: {fix}")
+
+
+def describe_memberships(memberships: frozenset[Membership], member: str) -> tuple[str, str]:
+    """Return the cause and the fix; grants that the admin role can revoke are reported first."""
+    revocable = {each for each in memberships if each.is_revocable}
+    shown = revocable or memberships
+    names = {
+        f'"{each.role}"' + ("" if each.is_direct else f' through "{each.through}"')
+        for each in shown
+    }
+    statements = "; ".join(sorted({each.revoke(member) for each in shown}))
+    return f"is a member of {ways_out.few(names)}", _run(statements, by_admin=bool(revocable))
+
+
+def _run(statement: str, *, by_admin: bool = True) -> str:
+    return f"{'as the admin role,' if by_admin else 'have a superuser'} run {statement}"
+
+
+def is_password_rejected(facts: AccountFacts) -> bool:
+    """Return whether the role has another password than the stored one."""
+    return isinstance(facts.probe, Refused) and facts.probe.code == INVALID_PASSWORD
+
+
+def password_change(facts: Observed) -> Iterator[Act[Provision]]:
+    """Yield a pending password change. It is urgent, because the Secret refreshes regardless."""
+    if facts.row and facts.account.verified_credential and is_password_rejected(facts.account):
+        yield _set_password(facts.row.role)
 
 
 def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
@@ -74,10 +100,14 @@ def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
         return Act(AdministerRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
     if not isinstance(facts.probe, Refused):
         return Met()
-    if facts.probe.code != INVALID_PASSWORD:  # a password does not help against pg_hba.conf
+    if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
         return Wait.on(facts.probe, reason=PROVISIONING_FAILED, subject=f"role {row.role!r}")
-    message = f"role {row.role!r} cannot log in with the stored password"
-    return Act(SetPassword(row.role), PROVISIONING_FAILED, message)
+    return _set_password(row.role)
+
+
+def _set_password(role: str) -> Act[Provision]:
+    message = f"role {role!r} cannot log in with the stored password"
+    return Act(SetPassword(role), PROVISIONING_FAILED, message)
 
 
 def not_administered(role: str) -> str:

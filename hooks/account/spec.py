@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 
 from hooks.account.reasons import CONFLICT
-from hooks.clients import Admin, Credential, Resource, Row
+from hooks.clients import Admin, Credential, Endpoint, Login, Postgres, Presence, Resource, Row
 from hooks.clients.postgres.admin import Accounts
 from hooks.clients.postgres.rows import Rows
 from hooks.core import manifests
@@ -62,6 +62,7 @@ class AccountKind:
         noun, asset: what messages call an object, and what is provisioned for it.
         label: the key of the label that names the object on its ExternalSecret and Secret.
         accounts: selects the kind's rows and roles in an admin session.
+        probe: logs in with the account's credentials, and reads what the kind needs.
     """
 
     resource: Resource
@@ -69,6 +70,9 @@ class AccountKind:
     asset: str
     label: str
     accounts: Callable[[Admin], Accounts[Rows]]
+    probe: Callable[[Postgres, Endpoint, Login], Presence] = lambda postgres, endpoint, stored: (
+        postgres.log_in(endpoint, stored)
+    )
 
 
 @dataclass(frozen=True, slots=True)

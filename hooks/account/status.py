@@ -15,7 +15,7 @@ from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
 from hooks.account.spec import AccountSpec, Config
 from hooks.clients import Row
 from hooks.core import manifests, report
-from hooks.core.conditions import READY, RECONCILING
+from hooks.core.conditions import READY, RECONCILING, Condition, set_conditions
 from hooks.core.decision import Decision, Met, Stuck, Wait
 from hooks.core.manifests import Manifest
 
@@ -37,6 +37,13 @@ def present(
         phase = previous.phase
     current = report.ready(decision, previous.ready, met=READY_MESSAGE, now=now)
     return report.write(fields | {"phase": phase}, current, parent, now)
+
+
+def others(current: Sequence[Condition], parent: Manifest, now: datetime) -> list[Manifest]:
+    """Return the conditions other than Ready; the previous ones if none was evaluated."""
+    before = (parent.get("status") or {}).get("conditions") or ()
+    updated = set_conditions(before, current, generation=manifests.generation(parent), now=now)
+    return updated or [each for each in before if each.get("type") != READY]
 
 
 def names(source: Row | AccountSpec, config: Config) -> Manifest:

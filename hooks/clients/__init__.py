@@ -23,6 +23,7 @@ from hooks.clients.kubernetes.values import (
 )
 from hooks.clients.openbao.store import Credential, CredentialStore
 from hooks.clients.postgres.admin import Admin
+from hooks.clients.postgres.privileges.model import LoginAccess, Privileges
 from hooks.clients.postgres.servers import Postgres
 from hooks.clients.postgres.values import (
     Available,
@@ -30,7 +31,7 @@ from hooks.clients.postgres.values import (
     Database,
     Endpoint,
     Login,
-    LoginAccess,
+    Membership,
     Presence,
     RegistryInfo,
     Role,
@@ -58,8 +59,10 @@ __all__ = [
     "Kubernetes",
     "Login",
     "LoginAccess",
+    "Membership",
     "Postgres",
     "Presence",
+    "Privileges",
     "RegistryInfo",
     "Resource",
     "Role",

@@ -22,7 +22,9 @@ F_contra = TypeVar("F_contra", contravariant=True)
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """The gate's requirement is met."""
+    """The gate's requirement is met; a note is appended to the message of a Ready object."""
+
+    note: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,13 +147,14 @@ class Decision(Generic[A_co]):
 
 def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
     """Evaluate the gates in order, and stop at the first that is not met."""
-    phase = ""
+    phase, notes = "", []
     for gate in gates:
         verdict = gate.judge(facts)
         if not isinstance(verdict, Met):
             return Decision(phase, gate.name, verdict, gate.reasons)
         phase = gate.phase or phase
-    return Decision(phase, "", Met())
+        notes.append(verdict.note)
+    return Decision(phase, "", Met("; ".join(filter(None, notes))))
 
 
 def failed(error: EffectError, act: Act[object]) -> Wait | Stuck:

@@ -24,8 +24,8 @@ from hooks.core.manifests import Manifest, condition, generation
 def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -> Condition:
     """Return the Ready condition, given the previous one; `met` is the message for success."""
     match decision.verdict:
-        case Met():
-            return Condition(READY, "True", READY, met)
+        case Met(note=note):
+            return Condition(READY, "True", READY, f"{met}; {note}" if note else met)
         case Wait(reason="Reconciling", inconclusive=True) if before:
             # Nothing new was observed, so the condition stays.
             return replace(ready_from_status(before), conclusive=False)

@@ -36,9 +36,10 @@ class MarkUnmanaged:
 
 @dataclass(frozen=True, slots=True)
 class RecordSweep:
-    """Record that all rows were looked at."""
+    """Correct the role memberships of earlier releases, and record the end of the sweep."""
 
     def __call__(self, admin: Admin) -> None:
+        admin.memberships.correct_legacy()
         admin.registry.record_sweep()
 
 

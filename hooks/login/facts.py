@@ -10,20 +10,31 @@ from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import Observed, Previous
 from hooks.account.session import AccountSession
 from hooks.account.spec import Config, Identity
-from hooks.clients import TENANTS, Credential, Row, Snapshot
+from hooks.clients import TENANTS, Credential, Membership, Presence, Privileges, Row, Snapshot
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
+from hooks.login import drift
+from hooks.login.owner import as_owner
 from hooks.login.spec import LOGIN, LoginSpec, child_name, recovery
 
 
 @dataclass(frozen=True, slots=True)
 class LoginFacts(Observed):
-    """An account, and the Tenant in whose database it has privileges."""
+    """An account, and the Tenant in whose database it has privileges.
+
+    Attributes:
+        privileges: what the catalog shows; read once the role is verified and can log in.
+        inherited: the memberships through which the Tenant's role inherits this one.
+        revision: of the registry row; read only while privileges are missing.
+    """
 
     spec: LoginSpec
     tenant: Manifest | EffectError | None
     tenant_row: Row | EffectError | None = None
+    privileges: Privileges | EffectError | None = None
+    inherited: frozenset[Membership] | EffectError = frozenset()
+    revision: str | None = None
 
     @property
     def owner(self) -> Row:
@@ -31,26 +42,67 @@ class LoginFacts(Observed):
         assert isinstance(self.tenant_row, Row)  # noqa: S101  guaranteed by the order of the gates
         return self.tenant_row
 
+    @property
+    def is_verified(self) -> bool:
+        """Whether the role and the database are the recorded ones, of the same namespace."""
+        if self.row is None or not self.account.has_verified_role:
+            return False
+        database, owner = self.account.server.database, self.owner
+        return (
+            database is not None
+            and (database.oid, database.owner_oid) == (owner.database_oid, owner.role_oid)
+            and owner.namespace == self.row.namespace
+            and owner.state != "deleting"
+        )
 
-def gather(spec: LoginSpec, previous: Previous, session: AccountSession) -> LoginFacts:
-    """Observe everything that a sync needs."""
+
+def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginFacts:
+    """Observe everything that a sync needs, in a retained database too."""
     tenant = _read_tenant(spec.identity, spec.tenant, session)
-    if not isinstance(tenant, dict) or manifests.deleting(tenant):
+    if isinstance(tenant, EffectError):
         return LoginFacts(spec, tenant)
-    instance = account.read_instance(tenant["spec"]["instanceRef"], session)
+    name = tenant["spec"]["instanceRef"] if tenant else (parent.get("status") or {}).get("instance")
+    instance = account.read_instance(name, session) if name else None
     if not account.is_reachable(instance):
         return LoginFacts(spec, tenant, instance=instance)
-    row = read_or_error(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
+    row = read_or_error(lambda: _tenant_row(spec.identity, tenant, session))
     if not isinstance(row, Row):
         return LoginFacts(spec, tenant, row, instance=instance, observation=row)
+    previous = Previous.of(parent)
     found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
-    return LoginFacts(spec, tenant, row, instance=instance, observation=found)
+    facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
+    return _with_privileges(facts, session)
 
 
 def refresh(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     """Observe again after the last action."""
     observation = read_or_error(lambda: account.refresh(facts.account, session))
-    return replace(facts, observation=observation)
+    return _with_privileges(replace(facts, observation=observation), session)
+
+
+def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSession) -> Row | None:
+    admin = session.admin()
+    if tenant is not None:
+        return admin.tenants.rows.row(manifests.uid(tenant))
+    own = admin.logins.rows.row(login.uid)
+    return None if own is None else admin.tenants.rows.of_database(own.database)
+
+
+def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
+    if not facts.is_verified or not facts.account.row.opened:
+        return facts
+    row, probe = facts.account.row, facts.account.probe
+
+    def read_as_owner() -> Privileges:
+        with as_owner(facts.owner, row.role, session) as owner:
+            return owner.read()
+
+    found = probe.privileges if isinstance(probe, Presence) else read_or_error(read_as_owner)
+    if isinstance(found, Privileges) and any(drift.missing(found, facts.spec.access)):
+        revision = read_or_error(lambda: session.admin().logins.rows.revision(row.uid))
+        facts = replace(facts, revision=revision if isinstance(revision, str) else None)
+    inherited = read_or_error(lambda: session.admin().memberships.inherited_by_owner(row.role))
+    return replace(facts, privileges=found, inherited=inherited)
 
 
 @dataclass(frozen=True, slots=True)

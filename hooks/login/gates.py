@@ -12,16 +12,16 @@ from hooks.account.reasons import (
     IMMUTABLE_FIELD,
     INSTANCE_NOT_READY,
     INVALID_SPEC,
-    PROVISIONING_FAILED,
     TENANT_NOT_READY,
 )
 from hooks.account.spec import identifier_problems
 from hooks.core import manifests
-from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
+from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.login.facts import LoginFacts
 from hooks.login.ownership import predecessor_removed, registered
-from hooks.login.writes import GiveRights
+from hooks.login.privileges import owner_isolated, privileges_granted, privileges_usable
+from hooks.login.spec import RECREATE
 
 
 def tenant_found(facts: LoginFacts) -> Verdict[Provision]:
@@ -45,9 +45,16 @@ def instance_ready(facts: LoginFacts) -> Verdict[Provision]:
 def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     """The Tenant has its database, and the owner can log in to it."""
     tenant = f"PostgreSQLTenant {facts.spec.tenant}"
-    database = None if facts.tenant_row is None else facts.account.server.database
-    if database is None or not facts.owner.opened or facts.owner.state != "managed":
+    if facts.row is not None and facts.row.database != facts.owner.database:
+        return RECREATE.conflict(
+            f"the role was created for database {facts.row.database!r}, but {tenant} now has"
+            f" database {facts.owner.database!r}:"
+        )
+    if facts.tenant_row is None or not facts.owner.opened or facts.owner.state != "managed":
         return _not_ready(f"{tenant} has no database yet: see its status")
+    database = facts.account.server.database
+    if database is None:
+        return _not_ready(f"the database of {tenant} was dropped or renamed: see its status")
     if (database.oid, database.owner_oid) != (facts.owner.database_oid, facts.owner.role_oid):
         return _not_ready(f"the database of {tenant} is not the recorded one: see its status")
     return Met()
@@ -68,15 +75,6 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
     return role.name_allowed(facts.account) if problem is None else Stuck(INVALID_SPEC, problem)
 
 
-def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
-    """The role has the privileges of spec.access in the Tenant's database."""
-    row, wanted = facts.account.row, facts.spec.access
-    if row.opened and (row.access, row.rights_in) == (wanted, facts.owner.database_oid):
-        return Met()
-    message = f"granting role {row.role!r} its privileges in database {row.database!r}"
-    return Act(GiveRights(row, wanted, facts.owner), PROVISIONING_FAILED, message)
-
-
 PRESENT: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("TenantFound", tenant_found, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("InstanceReady", instance_ready, "Pending", frozenset({INSTANCE_NOT_READY})),
@@ -87,5 +85,7 @@ PRESENT: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES).on(account_of),
     Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(account_of),
     Gate("RightsGiven", privileges_granted, "RightsGiven", FAILURES),
+    Gate("OwnerIsolated", owner_isolated, "RightsGiven", FAILURES),
+    Gate("PrivilegesUsable", privileges_usable, "RightsGiven", FAILURES),
     *(gate.on(account_of) for gate in secret.GATES),
 )

@@ -7,7 +7,6 @@ from functools import partial
 
 from hooks import standing
 from hooks.account import external_secret
-from hooks.account.facts import Previous
 from hooks.account.lifecycle import Finalizer, Provisioner
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.session import connect
@@ -18,7 +17,7 @@ from hooks.core import contract, manifests
 from hooks.core.contract import Request, Response
 from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
-from hooks.login import facts, status
+from hooks.login import facts, privileges, status
 from hooks.login.deletion import ABSENT, KEEPS_CHILD
 from hooks.login.explain import KIND
 from hooks.login.gates import PRESENT
@@ -36,7 +35,14 @@ class LoginHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
-        self._provisioner = Provisioner(PRESENT, facts.refresh, status.fields, on_effect)
+        self._provisioner = Provisioner(
+            PRESENT,
+            facts.refresh,
+            status.fields,
+            on_effect,
+            privileges.urgent,
+            privileges.conditions,
+        )
         self._finalizer = Finalizer(ABSENT, partial(decide, ABSENT), KEEPS_CHILD, on_effect)
 
     def customize(self, request: Request) -> list[Manifest]:
@@ -53,7 +59,7 @@ class LoginHooks:
         if isinstance(spec, list):
             return self._provisioner.reject(request, spec, services.now)
         with connect(LOGIN, self._config, services) as session:
-            gather = partial(facts.gather, spec, Previous.of(parent), session)
+            gather = partial(facts.gather, spec, parent, session)
             return self._provisioner.sync(request, session, gather, lock=_lock(parent, spec.tenant))
 
     def finalize(self, request: Request, services: Services) -> Response:
@@ -75,7 +81,7 @@ class LoginHooks:
                 return self._finalizer.explain(left, found, services)
             if isinstance(spec, list):
                 return standing.invalid(INVALID_SPEC, spec)
-            observed = facts.gather(spec, Previous.of(found), session)
+            observed = facts.gather(spec, found, session)
             return self._provisioner.explain(observed, found, services)
 
 

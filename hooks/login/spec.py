@@ -23,13 +23,21 @@ from hooks.account.spec import (
     reserved_role_problems,
 )
 from hooks.clients import LOGINS, LoginAccess, Row
-from hooks.core import ways_out
+from hooks.core import manifests, ways_out
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 
 LOGIN = AccountKind(
-    LOGINS, "PostgreSQLLogin", "role", "database.ddupan.top/login", lambda admin: admin.logins
+    LOGINS,
+    "PostgreSQLLogin",
+    "role",
+    "database.ddupan.top/login",
+    accounts=lambda admin: admin.logins,
+    probe=lambda postgres, endpoint, stored: postgres.log_in(endpoint, stored, privileges=True),
 )
+
+REAPPLY = "database.ddupan.top/reapply-privileges"
+"""Annotation that requests the missing privileges; its value is the token from the status."""
 
 RECREATE = Fix("delete and recreate this PostgreSQLLogin, which loses no data", Remedy.EDIT)
 
@@ -44,6 +52,7 @@ class LoginSpec:
     role: str | None
     secret_name: str
     config: Config
+    reapply: str | None = None
 
     def account(self, tenant_row: Row) -> AccountSpec:
         """Return the account in the Tenant's database."""
@@ -85,7 +94,10 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
     if role is not None:
         problems += identifier_problems("spec.loginRole", role)
         problems += reserved_role_problems(role, config)
-    return problems or LoginSpec(identity, model.tenant_ref, model.access, role, secret, config)
+    reapply = manifests.annotations(parent).get(REAPPLY)
+    return problems or LoginSpec(
+        identity, model.tenant_ref, model.access, role, secret, config, reapply
+    )
 
 
 def child_name(login: str) -> str:

@@ -210,8 +210,8 @@ def _catalog_problems(spec: AccountSpec, server: Snapshot, before: Row | None) -
             missing, left = ("role", "database") if role is None else ("database", "role")
             yield f"the {missing} is not there: restore it, or drop the {left} as well"
         return
-    if role.elevated:
-        yield f"role {spec.role!r} has more rights than a tenant may have"
+    if role.attributes:
+        yield f"role {spec.role!r} has the disallowed attribute {min(role.attributes)}"
     if database.owner_oid != role.oid:
         yield (
             f"database {spec.database!r} is not owned by role {spec.role!r}: run"

@@ -10,6 +10,7 @@ from hooks.account.reasons import INSTANCE_NOT_READY, INVALID_SPEC, PROVISIONING
 from hooks.account.session import AccountSession
 from hooks.clients import Row
 from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.extensions import manual_install
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.tenant.facts import TenantFacts
@@ -66,8 +67,8 @@ def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provis
     return Stuck(
         PROVISIONING_FAILED,
         f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
-        " database that its owner can log in to: remove it from spec.extensions, or have an"
-        f' administrator run CREATE EXTENSION "{missing[0]}" in {row.database!r}',
+        " database that its owner can log in to: remove it from spec.extensions, or"
+        f" {manual_install(missing[0], row.database)}",
     )
 
 

@@ -38,7 +38,7 @@ def restore_owners_password(house: House) -> None:
 
 def drop_role(house: House) -> None:
     house.hired()
-    house.owner(f'DROP OWNED BY "{house.name}_reader"')
+    house.operator(f'DROP OWNED BY "{house.name}_reader"', database=house.name)
     house.operator(f'REVOKE ALL ON DATABASE {{me}} FROM "{house.name}_reader"')
     house.operator(f'DROP ROLE "{house.name}_reader"')
 
@@ -64,7 +64,7 @@ def other_role(house: House) -> None:
 
 Step = Callable[[House], None]
 CASES: dict[str, tuple[Step, Step]] = {
-    "everybody may create in schema": (open_schema, close_schema),
+    "PUBLIC can create objects in schema": (open_schema, close_schema),
     "the password of the Tenant's own role is not at": (
         lose_owners_password,
         restore_owners_password,
@@ -75,7 +75,7 @@ CASES: dict[str, tuple[Step, Step]] = {
 }
 TRIED = {
     *CASES,
-    "a transaction that makes tables is open",
+    "a transaction that creates tables is open",
     "the login owns objects",
     "which owns the database",
 }

@@ -11,6 +11,7 @@ from hooks_demo.external_secrets import EXTERNAL_SECRET
 from metalocal.cluster.kinds import SECRET
 from tests.builders import merged
 from tests.login.house import House, may
+from tests.login.privileges import follow
 from tests.tenant.world import INSTANCES, LOGINS, NAMESPACE
 
 DENIED = "42501"
@@ -173,7 +174,7 @@ def test_what_it_owns_is_told_and_not_dropped(house: House) -> None:
     house.settle_login()
     reason, message = house.told("reader")
     assert (reason, "the login owns objects in database" in message) == ("ProvisioningFailed", True)
-    house.owner(f'REASSIGN OWNED BY "{role}" TO {{me}}')
+    follow(house, message)
     house.wait(60)
     house.settle_login()
     assert house.left_of_logins() == set()

@@ -95,7 +95,10 @@ def test_rds_iam_on_a_tenants_role_is_told_with_the_revoke_that_helps(rds: Scene
     rds.operator("GRANT rds_iam TO {me}")
     assert rds.after() == (
         "ProvisioningFailed",
-        ('role \'NAME\' is a member of "rds_iam": run REVOKE "rds_iam" FROM "NAME" if unwanted'),
+        (
+            "role 'NAME' is a member of \"rds_iam\": have a superuser"
+            ' run REVOKE "rds_iam" FROM "NAME"'
+        ),
     )
     for ssl_mode, told in SHUT_OUT.items():
         rds.cluster.replace(

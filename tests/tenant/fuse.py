@@ -14,7 +14,7 @@ from typing import Any, Literal, cast
 from hooks.clients import Admin, CredentialStore, Druid, Endpoint, Login, Postgres, Services
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Router
-from hooks.clients.postgres.rights import Owner
+from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import EffectError, Taken, Unavailable
 
 Fault = Literal["killed before", "killed after", "refused", "reply lost", "done twice"]
@@ -29,7 +29,9 @@ READS = frozenset(
         "of_database",
         "rights_in",
         "restored_logins",
-        "require_closed_schemas",
+        "inherited_by_owner",
+        "revision",
+        "find",
         "snapshot",
         "candidates",
         "role",
@@ -143,9 +145,9 @@ class _Postgres(_Proxy):
             yield cast("Admin", _Proxy(admin, self._fuse))
 
     @contextmanager
-    def owner(self, endpoint: Endpoint, owner: Login, login: str) -> Iterator[Owner]:
-        with cast("Postgres", self._target).owner(endpoint, owner, login) as session:
-            yield cast("Owner", _Proxy(session, self._fuse))
+    def owner(self, *arguments: Any) -> Iterator[OwnerSession]:
+        with cast("Postgres", self._target).owner(*arguments) as session:
+            yield cast("OwnerSession", _Proxy(session, self._fuse))
 
 
 class _Druid(_Proxy):

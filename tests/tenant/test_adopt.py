@@ -98,7 +98,10 @@ def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
             seen(role=None, renamed_role="x"),
             'is still there, as \'x\': run ALTER ROLE "x" RENAME TO "orders"',
         ),
-        "elevated": (seen(role=replace(ROLE, elevated=True)), "more rights"),
+        "elevated": (
+            seen(role=replace(ROLE, attributes=frozenset({"CREATEDB"}))),
+            "attribute CREATEDB",
+        ),
         "other-owner": (seen(database=replace(DATABASE, owner_oid=1)), "not owned"),
         "foreign-credential": (
             seen(credential=replace(CREDENTIAL, owner={"tenant-uid": "x"})),

@@ -390,7 +390,7 @@ TO_READY = [
     Case("is set to NOLOGIN", runs("ALTER ROLE {me} NOLOGIN")),
     Case("has expired", runs("ALTER ROLE {me} VALID UNTIL '2001-01-01'")),
     Case("CONNECTION LIMIT 0", runs("ALTER ROLE {me} CONNECTION LIMIT 0")),
-    Case("has more rights than a tenant may have", runs("ALTER ROLE {me} CREATEDB BYPASSRLS")),
+    Case("has the disallowed attribute", runs("ALTER ROLE {me} CREATEDB BYPASSRLS")),
     Case("is a member of", runs("GRANT pg_read_server_files, pg_write_server_files TO {me}")),
     Case(
         "ALLOW_CONNECTIONS false",

@@ -11,7 +11,7 @@ from hooks.account.credential import ReserveCredential, StoreCredential
 from hooks.account.facts import ALLOWED_NAMESPACES, Instance, Previous, intent
 from hooks.account.registration import InsertRow, ReviveRow, RewriteRow
 from hooks.account.role import AdministerRole, CreateRole, SetPassword
-from hooks.clients import Available, Credential, Login, Presence, Row, Snapshot
+from hooks.clients import Available, Credential, Login, Membership, Presence, Row, Snapshot
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
@@ -337,11 +337,16 @@ def test_a_missing_mount_is_no_passing_outage() -> None:
         "somebody-was-first": (PLANNED, ROLE, None, "Conflict"),
         "dropped-by-hand": (ROW, None, None, "Conflict"),
         "made-again-by-hand": (ROW, replace(ROLE, oid=1), None, "Conflict"),
-        "elevated": (ROW, replace(ROLE, elevated=True), None, "ProvisioningFailed"),
+        "elevated": (
+            ROW,
+            replace(ROLE, attributes=frozenset({"CREATEDB"})),
+            None,
+            "ProvisioningFailed",
+        ),
         "nologin": (ROW, replace(ROLE, can_login=False), None, "ProvisioningFailed"),
         "member-of-another-tenant": (
             ROW,
-            replace(ROLE, reaches=frozenset({"another_tenant"})),
+            replace(ROLE, memberships=frozenset({Membership("other", "other")})),
             None,
             "ProvisioningFailed",
         ),

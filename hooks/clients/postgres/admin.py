@@ -14,13 +14,13 @@ from hooks.clients.postgres import locks
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.databases import DATABASES, Databases
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Meaning, translating
+from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.registry import Registry
-from hooks.clients.postgres.roles import V16, Roles, role_query
+from hooks.clients.postgres.roles import Roles, role_query
 from hooks.clients.postgres.rows import ROWS, LoginRows, Rows, TenantRows
 from hooks.clients.postgres.table import Table, composed, from_json
 from hooks.clients.postgres.values import (
     Database,
-    Role,
     Row,
     ServerInfo,
     Snapshot,
@@ -114,7 +114,7 @@ class Accounts(Generic[R_co]):
         return Snapshot(
             row=row and from_json(Row, row),
             conflicts=tuple(from_json(Row, each) for each in conflicts),
-            role=role and from_json(Role, role),
+            role=role and self.roles.load(role),
             database=database and from_json(Database, database),
             admin_role=admin_role,
             renamed_role=renamed_role,
@@ -136,13 +136,15 @@ class Admin:
         self.tenants = Accounts(tenants, TenantRows, sorted(keepers))
         self.logins = Accounts(logins, LoginRows, sorted(keepers))
         self.databases = Databases(tenants, sorted(keepers))
+        self.memberships = Memberships(logins)
+        self.blockers = locks.Blockers(connection)
         self._connection = connection
         self._schema = schema
 
     @translating("cannot take the tenant's lock")
     def try_lock(self, key: str) -> bool:
         """Take the session advisory lock of this UID; False when another session of ours has it."""
-        return locks.take(self._connection, key)
+        return locks.take(self._connection, key, self.blockers)
 
     @contextmanager
     def telling_how_to_make_room(self, role: str, database: str) -> Iterator[None]:

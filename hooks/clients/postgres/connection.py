@@ -77,7 +77,7 @@ class Connection(psycopg.Connection[TupleRow]):
     """Called every second while a response is outstanding."""
 
     @classmethod
-    def open(
+    def open(  # noqa: PLR0913  keyword-only connection parameters
         cls,
         endpoint: Endpoint,
         login: Login,

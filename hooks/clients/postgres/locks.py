@@ -1,17 +1,19 @@
-"""Advisory locks, which anybody in the same database can take: who keeps ours from us is ended."""
+"""Advisory locks, and the termination of sessions that block the controller."""
 
 from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import psycopg
 
 from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.errors import SYSTEM
+from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.core.errors import Blocked
 
-# Who holds our lock, if it is none of us: whoever may connect to a database can take any advisory
-# lock there. The lock of a prepared transaction has no session (l.pid is null). A lock
-# whose session is not in the other view was freed while we looked.
-_STRANGER = """
+# Any role that can connect to a database can take any advisory lock in it. A prepared transaction
+# has no pid. A lock whose session is missing from pg_stat_activity has just been released.
+_FOREIGN_HOLDER = """
     SELECT l.pid, a.usename::text FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)
     WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1
         AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
@@ -21,30 +23,67 @@ _STRANGER = """
         AND NOT coalesce((SELECT rolsuper FROM pg_roles WHERE oid = a.usesysid), false)
 """
 
+_BLOCKING = """
+    WITH RECURSIVE blocking (pid) AS (
+        SELECT unnest(pg_blocking_pids(%s))
+        UNION SELECT unnest(pg_blocking_pids(pid)) FROM blocking
+    )
+    SELECT b.pid FROM blocking b, pg_stat_get_activity(b.pid) a
+    WHERE pg_get_userbyid(a.usesysid) = %s
+"""
 
-def take(connection: Connection, key: str) -> bool:
-    """Take the session lock of this key; return whether no other session of our role has it.
 
-    Somebody else's session that holds it is ended.
-    """
+class Blockers:
+    """Finds and terminates blocking sessions, over the admin role's connection."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    @translating("cannot find the blocking sessions")
+    def find(self, pid: int, role: str) -> set[int]:
+        """Return the role's sessions that a backend is waiting for, directly or through others."""
+        return {blocker for (blocker,) in self._connection.rows(_BLOCKING, [pid, role])}
+
+    @translating("cannot terminate a blocking session")
+    def terminate(self, pid: int) -> bool:
+        """Terminate a session; return False if that is not permitted."""
+        try:
+            self._connection.rows("SELECT pg_terminate_backend(%s)", [pid])
+        except psycopg.errors.InsufficientPrivilege:
+            return False
+        return True
+
+
+def take(connection: Connection, key: str, blockers: Blockers) -> bool:
+    """Try to take a session advisory lock, terminating another role's session that holds it."""
     query = "SELECT pg_try_advisory_lock(hashtextextended(%s, 0))"
     if connection.rows(query, [key]) == [(True,)]:
         return True
-    for pid, role in connection.rows(_STRANGER, [key]):
-        _end(connection, pid, f"a session of role {role!r}" if role else "a prepared transaction")
+    for pid, role in connection.rows(_FOREIGN_HOLDER, [key]):
+        if pid is None or not blockers.terminate(pid):
+            holder = f"a session of role {role!r}" if role else "a prepared transaction"
+            raise Blocked(
+                SYSTEM,
+                f"{holder} holds the lock of this object: end it, and let only administrators"
+                " connect to the Instance's database",
+            )
     return connection.rows(query, [key]) == [(True,)]
 
 
-def _end(connection: Connection, pid: int | None, who: str) -> None:
-    """End the session that holds our lock, or say who must."""
+@contextmanager
+def ending_blockers(connection: Connection, role: str, blockers: Blockers) -> Iterator[None]:
+    """Terminate the role's sessions that block the connection at two consecutive checks."""
+    previous: set[int] = set()
+
+    def check() -> None:
+        nonlocal previous
+        current = blockers.find(connection.pgconn.backend_pid, role)
+        for pid in current & previous:
+            blockers.terminate(pid)
+        previous = current
+
+    connection.while_waiting = check
     try:
-        if pid is not None:
-            connection.rows("SELECT pg_terminate_backend(%s)", [pid])
-            return
-    except psycopg.errors.InsufficientPrivilege:
-        pass
-    raise Blocked(
-        SYSTEM,
-        f"{who} holds the lock of this object: end it, and let only administrators connect to the"
-        " Instance's database",
-    )
+        yield
+    finally:
+        connection.while_waiting = None

@@ -2,52 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from typing import Any
 
 import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres import scram
-from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, Meaning, translating
-from hooks.clients.postgres.table import ATTEMPTS, Table, composed, row_changed
+from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
+from hooks.clients.postgres.memberships import V16, Memberships
+from hooks.clients.postgres.privileges.model import quote
+from hooks.clients.postgres.table import ATTEMPTS, Table, composed, from_json, row_changed
 from hooks.clients.postgres.values import Login, Role
 from hooks.core.errors import Blocked, Denied, Taken
 
-V16 = 160000
-
-
-# What a role is a member of, directly or not, and must not be. Amazon lets members of rds_iam in by
-# token only, and the admin is one through any of its tenants. Before PostgreSQL 16 a role may make
-# others members of itself: they cannot help that, so it does not count, on the way neither. A login
-# that a Tenant's owner administers is no danger to it. EXISTS would read the whole table each time.
-_REACHES = """
-    WITH RECURSIVE held (oid) AS (
-        SELECT roleid FROM pg_auth_members WHERE member = r.oid AND grantor <> roleid
-        UNION
-        SELECT m.roleid FROM pg_auth_members m JOIN held ON m.member = held.oid
-        WHERE m.grantor <> m.roleid
-    )
-    SELECT h.rolname::text FROM held JOIN pg_roles h USING (oid)
-    WHERE h.rolsuper OR h.rolcreaterole OR h.rolname IN (
-            'pg_read_server_files', 'pg_write_server_files', 'pg_execute_server_program', 'rds_iam')
-        OR (SELECT true FROM {schema}.tenant t WHERE t.role_name = h.rolname)
-"""
-
-# pg_has_role reads all memberships of the admin, one for each tenant: our own grant is looked for
-# first.
+# pg_has_role reads all memberships of the admin role, one per tenant, so the direct grant is
+# checked first.
 _ROLES = """
     SELECT r.oid::int8, r.rolcanlogin AS can_login,
         coalesce(r.rolvaliduntil <= now(), false) AS expired, r.rolconnlimit AS connection_limit,
-        r.rolsuper OR r.rolcreatedb OR r.rolcreaterole OR r.rolreplication OR r.rolbypassrls
-            AS elevated,
+        array_remove(ARRAY[CASE WHEN r.rolsuper THEN 'SUPERUSER' END,
+            CASE WHEN r.rolcreatedb THEN 'CREATEDB' END,
+            CASE WHEN r.rolcreaterole THEN 'CREATEROLE' END,
+            CASE WHEN r.rolreplication THEN 'REPLICATION' END,
+            CASE WHEN r.rolbypassrls THEN 'BYPASSRLS' END], NULL) AS attributes,
         CASE WHEN EXISTS (
             SELECT FROM pg_auth_members m JOIN pg_roles a ON a.oid = m.member
             WHERE m.roleid = r.oid AND a.rolname = current_user AND {direct})
         THEN true
         ELSE pg_has_role(r.oid, 'USAGE') AND pg_has_role(r.oid, {act}) END AS administered,
-        ARRAY({reaches}) AS reaches
+        (SELECT true FROM pg_auth_members WHERE member = r.oid LIMIT 1) AS is_member
     FROM pg_roles r WHERE
 """
+
+_HAS_ADMIN_OPTION = "SELECT true WHERE pg_has_role(%s::name, 'MEMBER WITH ADMIN OPTION')"
 
 _GRANTED = """
     SELECT d.datname FROM pg_shdepend s JOIN pg_database d ON d.oid = s.objid
@@ -55,8 +43,9 @@ _GRANTED = """
         AND s.classid = 'pg_database'::regclass AND s.deptype = 'a'
 """
 _RIGHTS_IN = """
-    SELECT DISTINCT dbid::int8 FROM pg_shdepend
-    WHERE refclassid = 'pg_authid'::regclass AND refobjid = %s::int8::oid AND dbid <> 0
+    SELECT DISTINCT CASE dbid WHEN 0 THEN objid ELSE dbid END::int8 FROM pg_shdepend
+    WHERE refclassid = 'pg_authid'::regclass AND refobjid = %s::int8::oid
+        AND (dbid <> 0 OR classid = 'pg_database'::regclass)
 """
 _OWNED = "SELECT datname::text FROM pg_database WHERE datdba = %s::int8::oid ORDER BY 1"
 _INSIDE = """
@@ -97,35 +86,20 @@ _HAND_OVER = """
     WHERE instance_uid = {instance} ); END $$
 """
 
-# The Tenant's owner gives a login its rights, ends its sessions and takes all back.
-_OWNER = """
-    SELECT r.rolname FROM {schema}.login l JOIN {schema}.tenant t USING (database_name)
-    JOIN pg_roles r ON (r.oid, r.rolname) = (t.role_oid, t.role_name) WHERE l.role_name = %s
-"""
-
 _ELSEWHERE = """
     SELECT role_name FROM {schema}.login
     WHERE database_name = %s AND namespace <> %s AND role_oid IS NOT NULL
 """
 
-_ANOTHER_MADE_IT: Mapping[str, Meaning] = {
-    "42501": (
-        Denied,
-        "another role made it, and its PostgreSQLInstance says how all of those are handed over",
-    )
-}
-
 
 def role_query(schema: str, *, since16: bool) -> sql.Composed:
-    """Return the SELECT of roles, up to its condition; columns are named as the fields of Role."""
-    # Membership with SET exists since 16; before, every member may SET ROLE.
-    return composed(
-        _ROLES,
-        schema,
-        direct=sql.SQL("m.inherit_option AND m.set_option" if since16 else "a.rolinherit"),
-        act=sql.Literal("SET" if since16 else "MEMBER"),
-        reaches=composed(_REACHES, schema),
+    """Return the SELECT for `Roles.load`, up to its condition."""
+    direct, act = (
+        ("m.inherit_option AND m.set_option", "SET")
+        if since16
+        else ("a.rolinherit AND m.admin_option", "MEMBER WITH ADMIN OPTION")
     )
+    return composed(_ROLES, schema, direct=sql.SQL(direct), act=sql.Literal(act))
 
 
 class Roles:
@@ -138,10 +112,17 @@ class Roles:
     @translating("cannot read the role")
     def role(self, name: str) -> Role | None:
         """Read a role."""
-        query = role_query(self._table.schema, since16=self._table.since(V16)) + sql.SQL(
-            "r.rolname = %s"
+        roles = role_query(self._table.schema, since16=self._table.since(V16))
+        found = self._connection.rows(
+            sql.SQL("SELECT to_json(t) FROM ({} r.rolname = %s) t").format(roles), [name]
         )
-        return next(iter(self._table.found(Role, query, [name])), None)
+        return self.load(found[0][0]) if found else None
+
+    def load(self, found: dict[str, Any]) -> Role:
+        """Build a Role from a row of `role_query`; memberships are read only if it has any."""
+        if found.pop("is_member"):
+            found["memberships"] = Memberships(self._table).disallowed(found["oid"])
+        return from_json(Role, found)
 
     @translating("cannot create the role", PASSWORDS)
     def create_role(self, uid: str, login: Login) -> Role:
@@ -178,7 +159,6 @@ class Roles:
             can_login=False,
             expired=False,
             connection_limit=-1,
-            elevated=False,
             administered=True,
         )
 
@@ -199,17 +179,17 @@ class Roles:
         )
         return " ".join(statement.as_string().split())
 
-    @translating("cannot give the admin role its rights on the tenant's role", _ANOTHER_MADE_IT)
+    @translating("cannot grant the role to the admin role")
     def administer_role(self, name: str) -> None:
         """Make the admin a member with INHERIT and SET."""
-        self._table.retry(name, lambda: self._grant_to_admin(name))
+        self._change(name, lambda: self._grant_to_admin(name))
 
     @translating("cannot set the role's password", PASSWORDS)
     def set_password(self, login: Login) -> None:
         """Give the role this password, as a SCRAM verifier."""
         name, verifier = login.username, scram.verifier(login)
         alter = "ALTER ROLE %I PASSWORD %L"
-        self._table.retry(name, lambda: self._with_verifier(alter, name, verifier))
+        self._change(name, lambda: self._with_verifier(alter, name, verifier))
 
     @translating("cannot let the role log in")
     def open(self, uid: str, role: str, *, extensions: frozenset[str] = frozenset()) -> None:
@@ -293,15 +273,36 @@ class Roles:
             code="2BP01",
         )
 
+    def _change(self, name: str, change: Callable[[], None]) -> None:
+        """Change an existing role; if that is denied, name the cause and the fix."""
+        try:
+            self._table.retry(name, change)
+        except psycopg.errors.InsufficientPrivilege as error:
+            role, since16 = self.role(name), self._table.since(V16)
+            protected = {"SUPERUSER"} if since16 else {"SUPERUSER", "REPLICATION"}
+            if found := sorted(protected & role.attributes) if role else []:
+                advice = (
+                    f"only a superuser can alter a role with {' and '.join(found)} on this server:"
+                    f" have a superuser run ALTER ROLE {quote(name)} NO{' NO'.join(found)}"
+                )
+            elif role and since16 and not self._connection.rows(_HAS_ADMIN_OPTION, [name]):
+                advice = (
+                    "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or"
+                    f" have a superuser run GRANT {quote(name)} TO <admin role> WITH ADMIN OPTION"
+                )
+            else:
+                raise
+            raise Denied(SYSTEM, advice, code=error.sqlstate) from error
+
     def _unhindered(self, oid: int, name: str, change: Callable[[], None]) -> None:
         """Change a role although tenants hold locks on it, by ending their sessions."""
         for _ in range(ATTEMPTS - 1):
             self._end_sessions(oid)
             try:
-                return self._table.retry(name, change)
+                return self._change(name, change)
             except psycopg.errors.LockNotAvailable:
                 continue
-        return self._table.retry(name, change)
+        return self._change(name, change)
 
     def _end_sessions(self, oid: int) -> None:
         """End the sessions of our roles that hold a lock on this one; its own among them."""
@@ -314,16 +315,10 @@ class Roles:
         return rows[0][0] if rows else None
 
     def _grant_to_admin(self, name: str) -> None:
-        # Since 16 a plain GRANT leaves INHERIT FALSE as it is.
-        options = " WITH INHERIT TRUE, SET TRUE" if self._table.since(V16) else ""
-        self._alter(f"GRANT {{role}} TO CURRENT_USER{options}", name)
-
-    @translating("cannot grant the role to the Tenant's role", _ANOTHER_MADE_IT)
-    def grant_to_owner(self, name: str) -> None:
-        """Make the Tenant's role a member of the role of one of its PostgreSQLLogins."""
-        options = " WITH INHERIT TRUE, SET TRUE" if self._table.since(V16) else ""
-        for (owner,) in self._table.read(_OWNER, [name]):
-            self._alter(f"GRANT {{role}} TO {{owner}}{options}", name, owner=sql.Identifier(owner))
+        # Since 16, a plain GRANT keeps INHERIT FALSE, and a role's creator gets the ADMIN OPTION
+        # that altering it requires. Older servers need it granted, for a later pg_upgrade.
+        options = "INHERIT TRUE, SET TRUE" if self._table.since(V16) else "ADMIN OPTION"
+        self._alter(f"GRANT {{role}} TO CURRENT_USER WITH {options}", name)
 
     def _alter(self, statement: str, role: str, **parts: sql.Composable) -> None:
         composed = sql.SQL(statement).format(role=sql.Identifier(role), **parts)

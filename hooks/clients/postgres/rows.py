@@ -10,9 +10,9 @@ from dataclasses import asdict
 
 from hooks.clients.postgres.connection import Values
 from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.privileges.model import LoginAccess
 from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import (
-    LoginAccess,
     Row,
     RowState,
 )
@@ -193,6 +193,15 @@ class LoginRows(Rows):
             """,
             [access, database, uid],
         )
+
+    @translating("cannot read the ownership registry")
+    def revision(self, uid: str) -> str:
+        """Return a token that changes whenever the row is written."""
+        query = """
+            SELECT 'r' || to_hex(hashtext(extract(epoch FROM updated_at)::numeric(20, 6)::text))
+            FROM {table} WHERE uid = %s
+        """
+        return "".join(token for (token,) in self._table.read(query, [uid]))
 
     @translating("cannot read the logins in the ownership registry")
     def restored_logins(self, database: str, namespace: str) -> tuple[str, ...]:

@@ -16,7 +16,9 @@ from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.connection import Connection, closing_on_error
 from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, UNKNOWN_SETTING, translating
 from hooks.clients.postgres.idle import IdleSessions
-from hooks.clients.postgres.rights import Owner
+from hooks.clients.postgres.locks import Blockers
+from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.clients.postgres.values import (
     Available,
     CertificateNames,
@@ -26,7 +28,7 @@ from hooks.clients.postgres.values import (
 )
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Denied, Misconfigured, Refused
+from hooks.core.errors import Denied, Misconfigured, Refused, read_or_error
 
 _SCRAM = "scram-sha-256"
 
@@ -99,12 +101,16 @@ class Postgres:
         else:
             connection.close()
 
-    def log_in(self, endpoint: Endpoint, login: Login) -> Presence:
-        """Log in with a password that the server really asks for, look around, and leave."""
+    def log_in(self, endpoint: Endpoint, login: Login, *, privileges: bool = False) -> Presence:
+        """Verify a password by logging in; optionally read the role's privileges too."""
         with closing(self._open(endpoint, login, require_auth=_SCRAM)) as connection:
             if not connection.pgconn.used_password:
                 raise Refused(SYSTEM, "the server lets the role in without a password")
-            return connection.presence
+            presence = connection.presence
+            if not privileges:
+                return presence
+            found = read_or_error(lambda: catalog.read(connection, presence.role))
+            return replace(presence, privileges=found)
 
     def create_extension(self, endpoint: Endpoint, login: Login, *names: str) -> Presence:
         """Install extensions in endpoint.database with the rights of `login`, and say what it saw.
@@ -119,10 +125,12 @@ class Postgres:
             return replace(connection.presence, extensions=there)
 
     @contextmanager
-    def owner(self, endpoint: Endpoint, owner: Login, login: str) -> Iterator[Owner]:
+    def owner(
+        self, endpoint: Endpoint, owner: Login, role: str, blockers: Blockers
+    ) -> Iterator[OwnerSession]:
         """Log in to endpoint.database as its owner, to change the rights of a login there."""
         with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
-            yield Owner(connection, login)
+            yield OwnerSession(connection, role, blockers)
 
     def prepare(
         self, endpoint: Endpoint, admin: Login, wanted: Sequence[Available], *, owner: str

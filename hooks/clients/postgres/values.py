@@ -6,9 +6,11 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address
 from typing import Literal
 
+from hooks.clients.postgres.privileges.model import LoginAccess, Privileges, quote
+from hooks.core.errors import EffectError
+
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]
 RowState = Literal["planned", "managed", "deleting", "unmanaged"]
-LoginAccess = Literal["ReadOnly", "ReadWrite"]
 
 REGISTRY_VERSION = 3
 """The version of the registry's tables that this code was written for."""
@@ -147,26 +149,51 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Role:
-    """A login role as pg_roles shows it.
+class Membership:
+    """A direct or indirect membership, and the grant that it comes from.
 
     Attributes:
-        expired: VALID UNTIL lies in the past.
-        elevated: it has an attribute that a tenant must not have (SUPERUSER, CREATEDB,
-            CREATEROLE, REPLICATION, BYPASSRLS).
-        administered: the admin may act as it (member with INHERIT and SET, or superuser).
-        reaches: roles that it is a member of, directly or not, and that a tenant must not reach:
-            administrators, other tenants, and those that read or run files of the server. What a
-            tenant of PostgreSQL 15 or older grants of itself to others does not count.
+        through: the role that was granted directly; `role` itself or a member of it.
+        grantor: the role that REVOKE must name; empty for a superuser or the admin role.
+        is_revocable: the admin role can revoke the grant.
+    """
+
+    role: str
+    through: str
+    has_admin_option: bool = False
+    grantor: str = field(default="", repr=False)
+    is_revocable: bool = False
+
+    @property
+    def is_direct(self) -> bool:
+        """Return whether the role itself was granted."""
+        return self.role == self.through
+
+    def revoke(self, member: str) -> str:
+        """Return the statement that removes the grant."""
+        grantor = f" GRANTED BY {quote(self.grantor)}" if self.grantor else ""
+        cascade = " CASCADE" if self.has_admin_option else ""
+        return f"REVOKE {quote(self.through)} FROM {quote(member)}{grantor}{cascade}"
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """A role as pg_roles shows it.
+
+    Attributes:
+        expired: VALID UNTIL is in the past.
+        administered: the admin role can act as it, and would keep ADMIN OPTION after pg_upgrade.
+        attributes: which of SUPERUSER, CREATEDB, CREATEROLE, REPLICATION and BYPASSRLS it has.
+        memberships: those that reach beyond its own database.
     """
 
     oid: int
     can_login: bool
     expired: bool
     connection_limit: int
-    elevated: bool
     administered: bool
-    reaches: frozenset[str] = frozenset()
+    attributes: frozenset[str] = frozenset()
+    memberships: frozenset[Membership] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,8 +267,10 @@ class Presence:
         role: current_user.
         database: current_database().
         extensions: names in pg_extension.
+        privileges: the role's, if they were requested.
     """
 
     role: str
     database: str
     extensions: frozenset[str]
+    privileges: Privileges | EffectError | None = None

@@ -59,7 +59,7 @@ def test_a_role_of_nobody_may_have_members(
 ) -> None:
     with_role(admin, row)
     world.sql("GRANT {} TO {}", stranger, row.role)
-    assert known(admin.tenants.roles.role(row.role)).reaches == frozenset()
+    assert known(admin.tenants.roles.role(row.role)).memberships == frozenset()
 
 
 def test_a_keeper_is_none_of_our_roles(world: World, admin: Admin, row: Row, stranger: str) -> None:

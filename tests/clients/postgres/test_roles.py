@@ -59,7 +59,6 @@ def test_a_role_may_have_any_name(world: World, admin: Admin, name: str) -> None
         can_login=True,
         expired=False,
         connection_limit=-1,
-        elevated=False,
         administered=True,
     )
     made = replace(row, state="managed", role_oid=role.oid, opened=True)
@@ -188,8 +187,8 @@ def test_a_strangers_role_cannot_be_administered(world: World, admin: Admin, row
     world.sql("CREATE ROLE {} LOGIN", row.role)
     assert ended(lambda: admin.tenants.roles.administer_role(row.role)) == Denied(
         "PostgreSQL",
-        "cannot give the admin role its rights on the tenant's role: another role made it, and its"
-        " PostgreSQLInstance says how all of those are handed over",
+        "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
+        f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
         code="42501",
     )
 
@@ -201,11 +200,11 @@ def test_a_strangers_role_cannot_be_administered(world: World, admin: Admin, row
         ("VALID UNTIL '2001-01-01'", {"expired": True}),
         ("VALID UNTIL 'infinity'", {}),
         ("CONNECTION LIMIT 0", {"connection_limit": 0}),
-        ("CREATEDB", {"elevated": True}),
-        ("CREATEROLE", {"elevated": True}),
-        ("REPLICATION", {"elevated": True}),
-        ("BYPASSRLS", {"elevated": True}),
-        ("SUPERUSER", {"elevated": True}),
+        ("CREATEDB", {"attributes": {"CREATEDB"}}),
+        ("CREATEROLE", {"attributes": {"CREATEROLE"}}),
+        ("REPLICATION", {"attributes": {"REPLICATION"}}),
+        ("BYPASSRLS", {"attributes": {"BYPASSRLS"}}),
+        ("SUPERUSER", {"attributes": {"SUPERUSER"}}),
     ],
 )
 def test_what_an_operator_has_set_is_seen(

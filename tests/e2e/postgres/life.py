@@ -75,7 +75,6 @@ def make(admin: Admin, row: Row) -> Row:
         can_login=False,
         expired=False,
         connection_limit=-1,
-        elevated=False,
         administered=True,
     )
     made = Database(
@@ -111,7 +110,13 @@ def use(world: World, row: Row) -> None:
     servers.create_extension(endpoint, login, "hstore")
     extensions = frozenset({"plpgsql", "hstore"})
     assert servers.log_in(endpoint, login) == Presence(row.role, row.database, extensions)
-    assert ended(lambda: servers.create_extension(endpoint, login, "pg_stat_statements")) == Denied(
+    assert ended(
+        lambda: servers.create_extension(endpoint, login, "pg_stat_statements")
+    ) == untrusted(row)
+
+
+def untrusted(row: Row) -> Denied:
+    return Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
         ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'

@@ -11,7 +11,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, Denied
 from tests.clients.postgres.conftest import World, ended, inside, known, provide, tenant
 from tests.e2e.postgres.conftest import RELEASES, WorldOfVersion
-from tests.e2e.postgres.life import UNTRUSTED, live, make_admin, make_role, session
+from tests.e2e.postgres.life import live, make_admin, make_role, session, untrusted
 from tests.e2e.postgres.suits import CREATEROLE, Suits, only
 
 V15 = 15
@@ -109,8 +109,8 @@ def test_a_new_admin_can_take_over_only_where_createrole_is_enough(
         assert known(later.tenants.roles.role(row.role)).administered is (world.version < V16)
     expected = Denied(
         "PostgreSQL",
-        "cannot give the admin role its rights on the tenant's role: another role made it, and its"
-        " PostgreSQLInstance says how all of those are handed over",
+        "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
+        f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
         code="42501",
     )
     assert refused == (None if world.version < V16 else expected)
@@ -166,7 +166,7 @@ def test_an_untrusted_extension_is_the_administrators_to_install(
     row = provide(admin, row)
     servers, endpoint, name = world.bind(), inside(world, row), "pg_stat_statements"
     by_admin = ended(lambda: servers.create_extension(endpoint, world.login, name))
-    assert by_admin == (None if world.admin_kind == "superuser" else UNTRUSTED)
+    assert by_admin == (None if world.admin_kind == "superuser" else untrusted(row))
     servers.create_extension(endpoint, world.superuser, name)
     assert servers.log_in(endpoint, tenant(row)).extensions == {"plpgsql", name}
 

@@ -27,11 +27,11 @@ def house(
 
 
 def closes(house: House, version: int) -> None:
-    """Do what the message says, where everybody may create in schema public."""
+    """Do what the message says, where PUBLIC can create objects in schema public."""
     house.make_login()
     reason, message = house.told("reader")
     if version < 15:
-        assert (reason, "everybody may create in schema public" in message) == (
+        assert (reason, "PUBLIC can create objects in schema public" in message) == (
             "ProvisioningFailed",
             True,
         )

@@ -1,5 +1,6 @@
-"""What a login may do in a Tenant's database, given and taken back by the owner of the database."""
+"""The database owner grants and revokes a login's privileges."""
 
+# ruff: noqa: S608  the names in the statements are the test's own
 from __future__ import annotations
 
 import secrets
@@ -14,9 +15,9 @@ import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Admin, Login, Row
-from hooks.clients.postgres.rights import Owner
-from hooks.clients.postgres.values import LoginAccess
+from hooks.clients import Admin, Login, LoginAccess, Row
+from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Blocked, Taken
 from hooks_demo.servers.postgres import Login as ServerLogin
 from tests.clients.postgres.conftest import (
@@ -51,10 +52,12 @@ class Team:
         return opened
 
     @contextmanager
-    def owner(self, login: Row) -> Iterator[Owner]:
+    def owner(self, login: Row) -> Iterator[OwnerSession]:
         """Log in as the program does, to change the rights of a login."""
         endpoint = inside(self.world, self.row)
-        with self.world.bind().owner(endpoint, tenant(self.row), login.role) as owner:
+        with self.world.bind().owner(
+            endpoint, tenant(self.row), login.role, self.admin.blockers
+        ) as owner:
             yield owner
 
     def login(self, name: str = "reader") -> Row:
@@ -67,24 +70,23 @@ class Team:
         )
         self.logins.rows.insert_row(made)
         self.logins.roles.create_role(made.uid, tenant(made))
-        self.logins.roles.grant_to_owner(made.role)
         return made
 
     def give(self, login: Row, access: LoginAccess) -> None:
         """Give the rights, and let the login in."""
         with self.owner(login) as owner:
-            owner.give(access)
+            owner.set_access(access)
         self.logins.roles.open(login.uid, login.role)
 
     def take(self, login: Row) -> None:
         with self.owner(login) as owner:
-            owner.take()
+            owner.revoke_all()
 
     def reader(self, access: LoginAccess = "ReadOnly") -> tuple[Row, psycopg.Connection]:
         """Make a login with these rights, and open its session."""
         made = self.login()
         self.give(made, access)
-        self.logins.roles.grant_to_owner(made.role)
+        return made, self.session(tenant(made))
 
 
 @pytest.fixture
@@ -100,6 +102,12 @@ def may(session: psycopg.Connection, *statements: str) -> str:
     except psycopg.Error as error:
         return error.sqlstate or "lost"
     return "yes"
+
+
+def follow(team, error):
+    """Run the statements of a message as a superuser."""
+    statements = str(error).partition("have a superuser run ")[2].removesuffix(" there")
+    team.world.server.sql(statements.encode(), database=team.row.database)
 
 
 MADE = """
@@ -163,7 +171,7 @@ def test_the_tables_of_a_migration_that_was_open_are_readable(team: Team) -> Non
     migration.execute("CREATE TABLE early (a int)")
     login = team.login()
     with team.owner(login) as owner:
-        giving = threading.Thread(target=lambda: owner.give("ReadOnly"))
+        giving = threading.Thread(target=lambda: owner.set_access("ReadOnly"))
         giving.start()
         # The defaults are there: what is waited for is the migration.
         watch = "SELECT FROM pg_default_acl a, aclexplode(defaclacl) WHERE grantee = {}::regrole"
@@ -182,7 +190,7 @@ def test_a_migration_that_stays_open_is_told_and_is_not_ended(team: Team) -> Non
     migration.execute("CREATE TABLE early (a int)")
     login = team.login()
     error = known(ended(lambda: team.give(login, "ReadOnly")))
-    assert "a transaction that makes tables is open in database" in str(error)
+    assert "a transaction that creates tables is open in database" in str(error)
     assert may(migration, "COMMIT", "SELECT FROM early") == "yes"
 
 
@@ -243,9 +251,8 @@ def test_what_a_login_owns_is_never_dropped(team: Team) -> None:
     session.execute("CREATE TABLE app.mine (a int)")
     error = known(ended(lambda: team.take(login)))
     assert isinstance(error, Blocked)
-    told = f'run REASSIGN OWNED BY "{login.role}" TO "{team.row.role}"'
-    assert told in str(error)
-    assert may(team.app, told.removeprefix("run ")) == "yes"
+    assert "such as table app.mine" in str(error)
+    follow(team, error)
     team.take(login)
     assert may(team.app, "SELECT FROM app.mine") == "yes"
 
@@ -262,23 +269,12 @@ def test_a_tenant_is_dropped_while_a_login_is_connected(team: Team) -> None:
     team.logins.roles.drop_role(login.role, oid=oid)
 
 
-def test_a_schema_that_is_open_to_everybody_is_told_with_what_closes_it(team: Team) -> None:
-    database = team.row.database
-    team.world.sql("ALTER SCHEMA public OWNER TO postgres", database=database)
-    team.world.sql("GRANT CREATE ON SCHEMA public TO PUBLIC", database=database)
-    login = team.login()
-    with team.owner(login) as owner:
-        error = known(ended(owner.require_closed_schemas))
-        statements = str(error).partition("have a superuser run ")[2].partition(" there")[0]
-        for statement in statements.split("; "):
-            team.world.server.sql(statement.encode(), database=database)
-        owner.require_closed_schemas()
-
-
 def test_a_second_call_waits_for_the_one_before(team: Team) -> None:
     login = team.login()
     team.app.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [login.role])
-    assert "an earlier call is still at work" in str(ended(lambda: team.give(login, "ReadOnly")))
+    assert "an earlier request is still changing" in str(
+        ended(lambda: team.give(login, "ReadOnly"))
+    )
 
 
 def test_a_writer_cannot_keep_its_rights_by_what_it_keeps_open(team: Team) -> None:
@@ -296,16 +292,101 @@ def test_a_writer_cannot_keep_its_rights_by_what_it_keeps_open(team: Team) -> No
     assert may(after, "SELECT FROM app.two") == "yes"
 
 
-def test_the_owner_becomes_a_member_of_its_logins_and_no_worse_for_it(team: Team) -> None:
-    login = team.login()
-    owner = known(team.admin.tenants.roles.role(team.row.role))
-    assert (owner.reaches, owner.elevated, owner.administered) == (frozenset(), False, True)
-    revoke = sql.SQL("REVOKE {} FROM {}")
-    names = map(sql.Identifier, (login.role, team.row.role))
-    team.world.server.sql(revoke.format(*names), login=team.world.server.admin)
-    assert may(team.app, f'DROP OWNED BY "{login.role}"') == DENIED
-    team.logins.roles.grant_to_owner(login.role)
-    assert may(team.app, f'DROP OWNED BY "{login.role}"') == "yes"
+def test_a_change_that_waits_for_the_owner_ends_no_session_and_does_the_rest(team):
+    team.app.execute(MADE)
+    login, idle = team.reader("ReadWrite")
+    team.app.execute("BEGIN; ALTER TABLE app.two ADD b int")
+    assert known(ended(lambda: team.give(login, "ReadOnly"))).code == "55P03"
+    assert (may(idle, "TABLE one"), may(idle, "DELETE FROM one")) == ("yes", DENIED)
+    assert may(team.app, "COMMIT") == "yes"
+
+
+@pytest.mark.parametrize("blocking", ["LOCK one", "GRANT SELECT ON one TO PUBLIC"])
+def test_only_the_session_that_blocks_a_change_is_terminated(team, blocking):
+    team.app.execute(MADE)
+    login, reading = team.reader("ReadWrite")
+    reading.execute("BEGIN; TABLE app.two")
+    holder = team.session(tenant(login))
+    holder.execute(f"BEGIN; {blocking}")
+    team.give(login, "ReadOnly")
+    assert may(holder, "SELECT 1") in ("57P01", "lost")
+    assert (may(reading, "COMMIT"), may(reading, "DELETE FROM one")) == ("yes", DENIED)
+
+
+def test_the_owner_revokes_every_kind_of_grant_without_being_a_member(team):
+    team.app.execute(MADE)
+    login, session = team.reader()
+    role, other = login.role, team.login("other").role
+    team.app.execute(f"""
+        CREATE TYPE mood AS ENUM (); GRANT USAGE ON TYPE mood TO {role};
+        CREATE DOMAIN age AS int; GRANT USAGE ON DOMAIN age TO {role};
+        CREATE PROCEDURE p(mood) LANGUAGE sql AS ''; GRANT ALL ON PROCEDURE p TO {role};
+        SELECT lo_create(7); GRANT SELECT ON LARGE OBJECT 7 TO {role};
+        GRANT ALL ON one TO {role} WITH GRANT OPTION; GRANT ALL (a) ON app.two TO {role};
+        ALTER DEFAULT PRIVILEGES IN SCHEMA app GRANT ALL ON FUNCTIONS TO {role};
+        ALTER DEFAULT PRIVILEGES GRANT ALL ON TYPES TO {role};
+        CREATE POLICY alone ON one TO {role} USING (true);
+        CREATE POLICY shared ON one TO {role}, {other} USING (true);
+        REVOKE ALL ON app.two FROM CURRENT_USER
+    """)
+    session.execute(f"GRANT DELETE ON one TO {other}")
+    team.take(login)
+    assert may(team.app, f"SET ROLE {role}") == DENIED
+    team.logins.roles.drop_role(role, oid=known(team.logins.roles.role(role)).oid)
+    policies = team.app.execute("SELECT policyname, roles FROM pg_policies").fetchall()
+    assert policies == [("shared", [other])]
+
+
+@pytest.mark.parametrize(
+    ("cause", "statements"),
+    [
+        ("view pg_catalog.pg_shadow", "GRANT SELECT ON pg_shadow TO {0}"),
+        ("default acl for role postgres", "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {0}"),
+        ("policy p on public.t", "CREATE TABLE t (); CREATE POLICY p ON t TO {0} USING (true)"),
+        ("large object 7", "SET ROLE {0}; SELECT lo_create(7)"),
+        (
+            "table public.one",
+            "GRANT ALL ON one TO {1} WITH GRANT OPTION; SET ROLE {1}; GRANT ALL ON one TO {0}",
+        ),
+    ],
+)
+def test_what_the_owner_cannot_revoke_is_named_with_a_working_statement(team, cause, statements):
+    team.app.execute(MADE)
+    login, _ = team.reader()
+    team.world.sql(statements, login.role, team.login("other").role, database=team.row.database)
+    error = ended(lambda: team.take(login))
+    assert f"such as {cause}" in str(error)
+    follow(team, error)
+    team.logins.roles.drop_role(login.role, oid=known(team.logins.roles.role(login.role)).oid)
+
+
+def test_object_names_and_the_owners_settings_do_not_change_a_statement(team):
+    name = r'''"a'b\c%s{x}$$, ""d"'''
+    team.app.execute(f"CREATE TABLE {name} ({name} int)")
+    for setting in (
+        "standard_conforming_strings = off",
+        "backslash_quote = off",
+        "exit_on_error = on",
+        "quote_all_identifiers = on",
+        "default_transaction_isolation = serializable",
+        "plpgsql.extra_errors = 'all'",
+        "enable_hashagg = off",
+    ):
+        team.world.sql(f"ALTER DATABASE {{}} SET {setting}", team.row.database)
+    login, reader = team.reader()
+    team.app.execute(f"GRANT UPDATE ({name}) ON {name} TO {login.role}")
+    assert may(reader, f"TABLE {name}") == "yes"
+    team.take(login)
+    assert may(reader, f"UPDATE {name} SET {name} = 1") == DENIED
+
+
+def test_the_size_of_a_read_is_bounded(team, monkeypatch):
+    team.app.execute(";".join(f"CREATE TABLE t{n} ()" for n in range(30)))
+    login, _ = team.reader()
+    with team.owner(login) as owner:
+        assert max(len(group.names) for group in owner.read().groups) == catalog.SAMPLE_NAMES
+        monkeypatch.setattr(catalog, "MAX_GROUPS", 3)
+        assert "more than 3 distinct access control lists" in str(ended(owner.read))
 
 
 def test_a_role_has_one_owner_whoever_comes_first(team: Team) -> None:

@@ -1,0 +1,63 @@
+"""What prevents DROP ROLE of a login after the database owner has revoked its grants."""
+
+from __future__ import annotations
+
+from hooks.clients.postgres.connection import Connection
+from hooks.clients.postgres.errors import SYSTEM
+from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.model import Privileges, quote
+from hooks.core.errors import Blocked
+
+_MAX_STATEMENTS = 5
+
+_POLICIES = """
+    SELECT format('POLICY %%I ON %%s', polname, polrelid::regclass),
+        array_to_string(array_remove(polroles, login)::regrole[], ', ')
+    FROM pg_policy JOIN pg_class c ON c.oid = polrelid,
+        (SELECT quote_ident(%s)::regrole::oid AS login) l
+    WHERE login = ANY(polroles) AND pg_has_role(relowner, 'USAGE')
+"""
+
+# One example, owned objects first. Grants on the database itself are recorded with dbid 0.
+_REMAINING = """
+    SELECT deptype::text, o.type || ' ' || o.identity FROM (
+        SELECT s.* FROM pg_shdepend s JOIN pg_database d ON d.datname = current_database()
+        WHERE refclassid = 'pg_authid'::regclass AND refobjid = quote_ident(%s)::regrole
+            AND (dbid = d.oid OR classid = d.tableoid AND objid = d.oid)
+        ORDER BY deptype <> 'o', objid, objsubid LIMIT 1
+    ) s, pg_identify_object(classid, objid, objsubid) o
+"""
+
+
+def remove_from_policies(connection: Connection, role: str) -> None:
+    """Remove the role from the owner's policies; as DROP OWNED does, drop those for it alone."""
+    for policy, others in connection.rows(_POLICIES, [role]):
+        connection.rows(f"ALTER {policy} TO {others}" if others else f"DROP {policy}")
+
+
+def require_none(connection: Connection, role: str) -> None:
+    """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
+    for dependency, example in connection.rows(_REMAINING, [role]):
+        found = catalog.read(connection, role, exhaustive=True)
+        statements = [*_delegated_revokes(found)[:_MAX_STATEMENTS], f"DROP OWNED BY {quote(role)}"]
+        where = f"in database {found.database!r}, such as {example}"
+        if dependency == "o":
+            statements.insert(0, f"REASSIGN OWNED BY {quote(role)} TO {quote(found.owner)}")
+            cause = f"the login owns objects {where}: drop them, or review them and"
+        elif dependency == "r":
+            cause = f"policies on another role's tables name the login {where}:"
+        else:
+            cause = f"another role granted the login privileges on objects {where}:"
+        raise Blocked(SYSTEM, f"{cause} have a superuser run {'; '.join(statements)} there")
+
+
+def _delegated_revokes(found: Privileges) -> list[str]:
+    """Return statements for grants made through a grant option, which DROP OWNED leaves."""
+    statements = []
+    for group in found.groups:
+        grants = found.direct(group)
+        for grantor in sorted({grant.grantor for grant in grants} - {group.owner, found.role}):
+            privileges = [grant.privilege for grant in grants if grant.grantor == grantor]
+            revoke = group.revoke(privileges, ", ".join(group.names), found.role)
+            statements.append(f"SET ROLE {quote(grantor)}; {revoke}; RESET ROLE")
+    return statements

@@ -1,0 +1,123 @@
+"""The privileges that each access level includes, and those that the catalog shows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Literal
+
+LoginAccess = Literal["ReadOnly", "ReadWrite"]
+
+_READ = {
+    "DATABASE": frozenset({"CONNECT"}),
+    "SCHEMA": frozenset({"USAGE"}),
+    "TABLE": frozenset({"SELECT"}),
+    "SEQUENCE": frozenset({"SELECT"}),  # for pg_dump
+}
+INCLUDED: Mapping[LoginAccess, Mapping[str, frozenset[str]]] = {
+    "ReadOnly": _READ,
+    "ReadWrite": {
+        "DATABASE": _READ["DATABASE"] | {"TEMPORARY"},
+        "SCHEMA": _READ["SCHEMA"],
+        "TABLE": _READ["TABLE"] | {"INSERT", "UPDATE", "DELETE"},
+        "SEQUENCE": _READ["SEQUENCE"] | {"USAGE", "UPDATE"},
+    },
+}
+"""Privileges by access level and object kind."""
+
+
+def quote(role: str | None) -> str:
+    """Return a role name as an SQL identifier; None is PUBLIC."""
+    return "PUBLIC" if role is None else '"' + role.replace('"', '""') + '"'
+
+
+@dataclass(frozen=True, slots=True)
+class Grant:
+    """An ACL entry that the login can use.
+
+    Attributes:
+        grantee: the login, a role that it is a member of, or None for PUBLIC.
+        is_inherited: usable without SET ROLE.
+    """
+
+    privilege: str
+    grantee: str | None
+    grantor: str
+    is_grantable: bool = False
+    is_inherited: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectGroup:
+    """Objects of one kind that have the same owner and ACL.
+
+    Attributes:
+        kind: the keyword that GRANT uses, such as TABLE.
+        names: the first few, quoted and qualified. For default privileges: their schemas.
+        scope: whether the ACL is that of existing objects, or a default for future ones.
+        column: the quoted column name, if the ACL is a column's.
+        is_lockable: LOCK TABLE locks these relations and no others.
+        is_expected: an access level covers them; not so another role's extension objects.
+        is_visible: the login has USAGE on their schema.
+        is_managed: the database owner can act as their owner.
+        is_owned: the login can act as their owner.
+    """
+
+    kind: str
+    names: tuple[str, ...]
+    owner: str
+    grants: tuple[Grant, ...] = ()
+    scope: Literal["object", "default", "schema default"] = "object"
+    column: str = ""
+    is_lockable: bool = False
+    is_expected: bool = True
+    is_visible: bool = True
+    is_managed: bool = True
+    is_owned: bool = False
+
+    def grant(self, privileges: Iterable[str], name: str, role: str) -> str:
+        """Return the GRANT statement for the named objects of this group."""
+        return f"{self._statement('GRANT', privileges, name)} TO {quote(role)}"
+
+    def revoke(
+        self, privileges: Iterable[str], name: str, role: str | None, *, option_only: bool = False
+    ) -> str:
+        """Return the REVOKE statement. It cascades, or passing a privilege on would prevent it."""
+        verb = "REVOKE GRANT OPTION FOR" if option_only else "REVOKE"
+        return f"{self._statement(verb, privileges, name)} FROM {quote(role)} CASCADE"
+
+    def listed(self, privileges: Iterable[str]) -> str:
+        """Return privileges as GRANT lists them."""
+        column = f" ({self.column})" if self.column else ""
+        return ", ".join(each + column for each in sorted(set(privileges)))
+
+    def _statement(self, verb: str, privileges: Iterable[str], name: str) -> str:
+        action = f"{verb} {self.listed(privileges)} ON {self.kind}"
+        if self.scope == "object":
+            return f"{action} {name}"
+        schema = f" IN SCHEMA {name}" if self.scope == "schema default" else ""
+        return f"ALTER DEFAULT PRIVILEGES FOR ROLE {quote(self.owner)}{schema} {action}S"
+
+
+@dataclass(frozen=True, slots=True)
+class Privileges:
+    """What a login's role can do in one database, from one catalog snapshot.
+
+    Attributes:
+        owner: the role that owns the database.
+        predefined_roles: those that the role is a member of, directly or not.
+    """
+
+    role: str
+    database: str
+    owner: str
+    groups: tuple[ObjectGroup, ...]
+    predefined_roles: tuple[str, ...] = ()
+
+    def direct(self, group: ObjectGroup) -> list[Grant]:
+        """Return the grants that name the role itself."""
+        return [grant for grant in group.grants if grant.grantee == self.role]
+
+    def revoker(self, group: ObjectGroup, grant: Grant) -> str:
+        """Return the role whose REVOKE removes a grant: only its grantor's has an effect."""
+        return self.owner if group.is_managed and grant.grantor == group.owner else grant.grantor

@@ -1,0 +1,172 @@
+"""Grant and revoke a login's privileges in a session of the database owner.
+
+The admin role never runs SQL in a database that a tenant has used. The owner is not a member of the
+login, whose row security policies would then apply to the application. Every operation is
+idempotent and continues where an interrupted one stopped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from itertools import islice
+
+from psycopg import sql
+
+from hooks.clients.postgres import locks
+from hooks.clients.postgres.connection import Connection
+from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.privileges import catalog, dependencies, plan
+from hooks.clients.postgres.privileges.model import LoginAccess, Privileges
+from hooks.core.errors import Blocked
+
+_ATTEMPTS = 5
+_BATCH = 1000
+"""Objects per statement, so that it ends well within statement_timeout."""
+_POLLS = 30
+"""How often, 0.1 s apart, to check whether the transactions that create tables have ended."""
+
+# Open transactions that have created a relation: they hold a lock on one that is not visible yet.
+# Roles outside the owner create none of its tables, and may keep a temporary one open forever.
+_CREATORS = """
+    SELECT array_agg(DISTINCT virtualtransaction)
+    FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)
+    WHERE locktype = 'relation' AND pid IS DISTINCT FROM pg_backend_pid()
+        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+        AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = l.relation)
+        AND (a.usesysid IS NULL OR pg_has_role(a.usesysid, current_user, 'MEMBER'))
+"""
+_STILL_OPEN = "SELECT true FROM pg_locks WHERE virtualtransaction = ANY(%s) LIMIT 1"
+
+# GRANT takes no table lock, and makes a concurrent ALTER TABLE fail. So each table is changed under
+# a weak lock, in a transaction of its own. What is skipped here is planned again.
+_APPLY = """
+    DECLARE step text[]; BEGIN
+    FOREACH step SLICE 1 IN ARRAY {steps}::text[] LOOP
+        BEGIN
+            IF step[1] <> '' THEN
+                BEGIN
+                    EXECUTE format('LOCK TABLE ONLY %s IN ACCESS SHARE MODE %s', step[1],
+                        CASE WHEN NOT {wait} THEN 'NOWAIT' END);
+                EXCEPTION WHEN insufficient_privilege THEN NULL;  -- the owner revoked its own
+                END;
+            END IF;
+            EXECUTE step[2];
+        EXCEPTION
+            WHEN lock_not_available THEN IF {wait} THEN RAISE; END IF;
+            WHEN undefined_table OR undefined_column OR invalid_schema_name OR internal_error
+                OR unique_violation OR insufficient_privilege THEN NULL;  -- changed concurrently
+        END;
+        COMMIT;
+    END LOOP; END
+"""
+
+
+class OwnerSession:
+    """A session of the database owner that manages the privileges of one login's role."""
+
+    def __init__(self, connection: Connection, role: str, blockers: locks.Blockers) -> None:
+        self._connection = connection
+        self._role = role
+        self._blockers = blockers
+
+    def read(self) -> Privileges:
+        """Read what the role can do."""
+        return catalog.read(self._connection, self._role)
+
+    @translating("cannot set the login's privileges")
+    def set_access(self, access: LoginAccess) -> None:
+        """Grant what `access` includes and revoke the rest, on existing and future objects."""
+        with self._exclusively():
+            self._apply([plan.revoke_excess(access), plan.grant_missing(access)])
+
+    @translating("cannot grant the login's privileges")
+    def grant_missing(self, access: LoginAccess, *, kind: str | None = None) -> None:
+        """Grant what `access` includes, on objects of one kind or of all. Revokes nothing."""
+        with self._exclusively():
+            self._apply([plan.grant_missing(access, kind=kind)])
+
+    @translating("cannot revoke the login's excess privileges")
+    def narrow(self, access: LoginAccess) -> None:
+        """Revoke what the default privileges grant beyond `access`, on existing objects too."""
+        with self._exclusively():
+            planners = [plan.revoke_excess(access, only=plan.wide_defaults(self.read(), access))]
+            # Objects first: after an interruption, only the defaults show that work remains.
+            self._apply_to_objects(planners)
+            self._apply(planners)
+
+    @translating("cannot revoke the login's privileges")
+    def revoke_all(self) -> None:
+        """Remove the role from all ACLs and policies. Objects that it owns are never dropped.
+
+        Raises:
+            Blocked: something remains that the owner cannot remove; the message has the fix.
+        """
+        with self._exclusively():
+            self._apply([plan.revoke_all], exhaustive=True)
+            dependencies.remove_from_policies(self._connection, self._role)
+        dependencies.require_none(self._connection, self._role)
+
+    @contextmanager
+    def _exclusively(self) -> Iterator[None]:
+        """Exclude other requests, and terminate the login's sessions that block this one."""
+        # A statement can outlive its request, and must not overwrite the work of a later one.
+        if not locks.take(self._connection, self._role, self._blockers):
+            raise Blocked(SYSTEM, "an earlier request is still changing the login's privileges")
+        # The registry's next commit flushes these too. Without one, the next sync sees any loss.
+        self._connection.rows("SET synchronous_commit = off")
+        with locks.ending_blockers(self._connection, self._role, self._blockers):
+            yield
+
+    def _apply(self, planners: Sequence[plan.Planner], *, exhaustive: bool = False) -> None:
+        self._converge(planners, defaults=True, exhaustive=False)
+        self._apply_to_objects(planners, exhaustive=exhaustive)
+
+    def _apply_to_objects(
+        self, planners: Sequence[plan.Planner], *, exhaustive: bool = False
+    ) -> None:
+        """Change existing objects, then those that open transactions created with old defaults."""
+        ((creators,),) = self._connection.rows(_CREATORS)
+        self._converge(planners, defaults=False, exhaustive=exhaustive)
+        if creators:
+            self._wait_for(creators)
+            self._converge(planners, defaults=False, exhaustive=exhaustive)
+
+    def _converge(
+        self, planners: Sequence[plan.Planner], *, defaults: bool, exhaustive: bool
+    ) -> None:
+        """Read, plan and execute until the plan is empty. Locked tables are waited for last."""
+        previous: list[list[str]] = []
+        repeats = 0
+        while repeats < _ATTEMPTS:
+            found = catalog.read(self._connection, self._role, names=_BATCH, exhaustive=exhaustive)
+            planned = (
+                [name if group.is_lockable else "", statement]
+                for group in found.groups
+                if (group.scope != "object") == defaults and group.owner != self._role
+                for name in group.names
+                for planner in planners
+                for statement in planner(found, group, name)
+            )
+            steps = list(islice(planned, _BATCH))
+            if not steps:
+                return
+            repeats, previous = (repeats + 1 if steps == previous else 0), steps
+            block = sql.SQL(_APPLY).format(steps=steps, wait=repeats > 0)
+            self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
+        raise Blocked(
+            SYSTEM,
+            f"a statement of the owner had no effect in database {found.database!r}: if this"
+            f" persists, have a superuser run {previous[0][1]} there",
+        )
+
+    def _wait_for(self, transactions: list[str]) -> None:
+        for _ in range(_POLLS):
+            if not self._connection.rows(_STILL_OPEN, [transactions]):
+                return
+            self._connection.rows("SELECT pg_sleep(0.1)")
+        raise Blocked(
+            SYSTEM,
+            "a transaction that creates tables is open in database"
+            f" {self._connection.presence.database!r}: commit it or roll it back",
+        )

@@ -1,0 +1,132 @@
+"""Compare what a login can do with its access level, and describe the differences."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from hooks.clients import LoginAccess, Privileges
+from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
+from hooks.clients.postgres.privileges.model import INCLUDED, Grant, ObjectGroup, quote
+
+_MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
+_MAX_SHOWN = 5
+_MAX_LENGTH = 2000
+
+
+@dataclass(frozen=True, slots=True)
+class Difference:
+    """A privilege that is missing or in excess.
+
+    Attributes:
+        statement: removes the difference; empty if no single statement is safe to suggest.
+        runner: the role that must run it.
+    """
+
+    description: str
+    statement: str = ""
+    runner: str = ""
+
+
+def excess(found: Privileges, access: LoginAccess) -> Iterator[Difference]:
+    """Yield what the role can do beyond `access`, now or on future objects."""
+    for role in found.predefined_roles:
+        yield Difference(f"membership in {role}")
+    for group in found.groups:
+        included = INCLUDED[access].get(group.kind)
+        if not group.is_visible or (group.scope != "object" and (group.is_owned or not included)):
+            continue
+        if group.is_owned:
+            yield Difference(f"ownership of {_objects(group)}")
+        elif included:
+            yield from _excess_grants(found, group, included)
+        elif group.grants:
+            yield Difference(f"EXECUTE on SECURITY DEFINER {_objects(group)}")
+
+
+def _excess_grants(
+    found: Privileges, group: ObjectGroup, included: frozenset[str]
+) -> Iterator[Difference]:
+    by_source: dict[tuple[str | None, str, bool], list[str]] = {}
+    for grant in group.grants:
+        is_included = grant.privilege in included
+        if grant.is_grantable or not is_included:
+            source = grant.grantee, found.revoker(group, grant), is_included
+            by_source.setdefault(source, []).append(grant.privilege)
+    for (grantee, revoker, option_only), privileges in by_source.items():
+        option = " WITH GRANT OPTION" if option_only else ""
+        description = f"{group.listed(privileges)}{option} on {_objects(group)}"
+        if grantee == found.role:
+            revoke = group.revoke(privileges, _names(group), grantee, option_only=option_only)
+            yield Difference(description, revoke, revoker)
+        else:  # revoking it would affect other roles
+            yield Difference(f"{description} through {quote(grantee)}")
+
+
+def missing(found: Privileges, access: LoginAccess) -> Iterator[Difference]:
+    """Yield what `access` includes and the role lacks; a statement if the owner cannot grant it."""
+    for group in found.groups:
+        lacking = INCLUDED[access].get(group.kind, frozenset()) - _usable(group.grants)
+        if lacking and group.is_expected and not group.is_owned:
+            grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
+            yield Difference(f"{group.listed(lacking)} on {_objects(group)}", grant, group.owner)
+
+
+def has_no_access(found: Privileges) -> bool:
+    """Return whether the role can use no table, or if there is none yet, no future table."""
+    tables = [group for group in found.groups if group.kind == "TABLE"]
+    exist = any(group.scope == "object" and group.is_expected for group in tables)
+    can_connect = any("CONNECT" in _usable(group.grants) for group in found.groups)
+    return not can_connect or not any(
+        group.is_visible and (group.is_owned or _usable(group.grants))
+        for group in tables
+        if (group.scope == "object") == exist and (group.is_expected or found.direct(group))
+    )
+
+
+def has_grants_inside(found: Privileges) -> bool:
+    """Return whether an ACL other than the database's own names the role."""
+    return any(found.direct(group) for group in found.groups if group.kind != "DATABASE")
+
+
+def open_schema(found: Privileges) -> str | None:
+    """Return the problem and its fix if PUBLIC can create objects in a schema."""
+    for group in found.groups:
+        is_open = any((each.grantee, each.privilege) == (None, "CREATE") for each in group.grants)
+        if is_open and (group.kind, group.scope) == ("SCHEMA", "object"):
+            schema = group.names[0]
+            # If the schema is another role's, REVOKE alone would lock the owner out too.
+            take_over = f"a superuser run ALTER SCHEMA {schema} OWNER TO {quote(found.owner)};"
+            return (
+                f"PUBLIC can create objects in schema {schema} of database {found.database!r}, so"
+                " the login could plant code that other roles run: have"
+                f" {f'role {found.owner!r} run' if group.is_managed else take_over}"
+                f" REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC there"
+            )
+    return None
+
+
+def describe(differences: list[Difference]) -> str:
+    """List the first differences, each with its statement and the role that must run it."""
+    shown = [
+        each.description[:_MAX_LENGTH]
+        + (f" (as role {each.runner!r}, run {each.statement})" if each.statement else "")
+        for each in differences[:_MAX_SHOWN]
+    ]
+    return "; ".join(shown) + ("; and more" if len(differences) > _MAX_SHOWN else "")
+
+
+def _usable(grants: Iterable[Grant]) -> set[str]:
+    return {grant.privilege for grant in grants if grant.is_inherited}
+
+
+def _names(group: ObjectGroup) -> str:
+    return ", ".join(group.names[:_MAX_NAMES])
+
+
+def _objects(group: ObjectGroup) -> str:
+    kind = group.kind.lower()
+    names = _names(group) + (" and others" if len(group.names) > _MAX_NAMES else "")
+    if group.scope == "object":
+        return f"{kind} {names}"
+    return f"future {kind}s" + (f" in schema {names}" if group.scope == "schema default" else "")

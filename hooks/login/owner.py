@@ -1,0 +1,65 @@
+"""Connect to a Tenant's database as its owner; the admin role never does."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+
+from hooks.account.session import AccountSession
+from hooks.clients import Login, Role, Row
+from hooks.clients.instances import endpoint_of
+from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.privileges.owner import OwnerSession
+from hooks.core.errors import EffectError, OutOfTime, Unavailable
+
+
+def owner_credentials(tenant: Row, session: AccountSession) -> Login | None:
+    """Return the stored credentials of a Tenant, if they are verified as its own."""
+    credential = session.services.credentials.read(tenant.kv_path)
+    if credential is None or credential.owner.get("tenant-uid") != tenant.uid:
+        return None
+    if credential.login is None or credential.login.username != tenant.role:
+        return None
+    return replace(credential.login, salt=tenant.uid.encode())
+
+
+@contextmanager
+def as_owner(
+    tenant: Row, role: str, session: AccountSession, *, instead: str = ""
+) -> Iterator[OwnerSession]:
+    """Open a session for the privileges of `role`; `instead` is the advice if that fails."""
+    credentials = owner_credentials(tenant, session)
+    if credentials is None:
+        raise Unavailable(
+            "OpenBao",
+            f"the password of the Tenant's own role is not at {tenant.kv_path}: "
+            + (instead or f"see PostgreSQLTenant {tenant.name}"),
+        )
+    admin, postgres = session.admin(), session.services.postgres
+    endpoint = replace(endpoint_of(session.manifest or {}), database=tenant.database)
+    with ExitStack() as stack:
+        try:
+            with admin.telling_how_to_make_room(tenant.role, tenant.database):
+                opened = stack.enter_context(
+                    postgres.owner(endpoint, credentials, role, admin.blockers)
+                )
+        except OutOfTime:
+            raise
+        except EffectError as error:
+            found = admin.tenants.roles.role(tenant.role)
+            raise _explained(error, tenant.role, found, instead) from error
+        yield opened
+
+
+def _explained(error: EffectError, name: str, role: Role | None, instead: str) -> EffectError:
+    """Add the role whose login failed, and the fix."""
+    cause, fix = error.detail, ""
+    if role is not None and not role.can_login:
+        cause, fix = "it has NOLOGIN", f'run ALTER ROLE "{name}" LOGIN'
+    elif role is not None and role.expired:
+        cause, fix = "it has expired", f"run ALTER ROLE \"{name}\" VALID UNTIL 'infinity'"
+    if instead and not isinstance(error, LimitReached):
+        fix = instead
+    parts = (f"as role {name!r}, which owns the database", cause, fix)
+    return type(error)(error.system, ": ".join(filter(None, parts)), code=error.code)

@@ -1,0 +1,113 @@
+"""The checks of a login's privileges against spec.access."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hooks.account import role
+from hooks.account.facts import Provision
+from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
+from hooks.clients import Presence, Privileges
+from hooks.clients.postgres.privileges.plan import wide_defaults
+from hooks.core.conditions import Condition
+from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
+from hooks.core.errors import EffectError, Unavailable
+from hooks.login import drift
+from hooks.login.facts import LoginFacts
+from hooks.login.spec import REAPPLY
+from hooks.login.writes import GiveRights, NarrowPrivileges, ReapplyPrivileges, RevokeMembership
+
+PRIVILEGES_MATCH = "PrivilegesMatch"
+
+
+def urgent(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    """Yield the password change and the revocations, which no other problem may delay."""
+    yield from role.password_change(facts)
+    if facts.is_verified:
+        yield from _revocations(facts)
+
+
+def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    row, owner, access = facts.account.row, facts.owner, facts.spec.access
+    for each in () if isinstance(facts.inherited, EffectError) else facts.inherited:
+        if each.is_direct and each.is_revocable:
+            message = f"revoking role {row.role!r} from role {owner.role!r}"
+            yield Act(RevokeMembership(each, owner.role), PROVISIONING_FAILED, message)
+    if row.opened and access == "ReadOnly" != row.access and row.rights_in == owner.database_oid:
+        yield _set_access(facts)
+    elif isinstance(facts.privileges, Privileges) and wide_defaults(facts.privileges, access):
+        message = f"revoking the privileges of role {row.role!r} that exceed {access}"
+        yield Act(NarrowPrivileges(row.role, access, owner), PROVISIONING_FAILED, message)
+
+
+def _set_access(facts: LoginFacts) -> Act[Provision]:
+    row = facts.account.row
+    message = f"granting role {row.role!r} its privileges in database {row.database!r}"
+    return Act(GiveRights(row, facts.spec.access, facts.owner), PROVISIONING_FAILED, message)
+
+
+def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
+    """The privileges of spec.access were granted, and the default privileges are no wider."""
+    row, access = facts.account.row, facts.spec.access
+    for revocation in _revocations(facts):
+        return revocation
+    if not row.opened or (row.access, row.rights_in) != (access, facts.owner.database_oid):
+        return _set_access(facts)
+    # The token is the row's revision, which the action changes. So a request is handled once, even
+    # if the annotation stays or the status is lost.
+    if facts.revision and facts.spec.reapply == facts.revision:
+        message = f"reapplying the privileges of role {row.role!r}"
+        return Act(ReapplyPrivileges(row, access, facts.owner), PROVISIONING_FAILED, message)
+    return Met()
+
+
+def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
+    """The Tenant's role does not inherit this role."""
+    if isinstance(facts.inherited, EffectError):
+        return Wait.on(facts.inherited, reason=INSTANCE_NOT_READY)
+    if not facts.inherited:
+        return Met()
+    owner = facts.owner.role
+    cause, fix = role.describe_memberships(facts.inherited, owner)
+    message = f"role {owner!r} {cause}, so the login's row security policies apply to it: {fix}"
+    return Stuck(PROVISIONING_FAILED, message)
+
+
+def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
+    """The role can use the database, and no schema is open to PUBLIC."""
+    found = facts.privileges
+    if isinstance(found, Unavailable) and isinstance(facts.account.probe, Presence):
+        return Wait.on(found)
+    note = "".join(each.message for each in conditions(facts) if each.status != "True")
+    if isinstance(found, Privileges) and facts.account.secret is not None:
+        if problem := drift.open_schema(found):
+            return Stuck(PROVISIONING_FAILED, problem)
+        if drift.has_no_access(found):
+            problem = f"the login cannot use any table in database {found.database!r}: {note}"
+            return Stuck(PROVISIONING_FAILED, problem)
+    return Met(note)
+
+
+def conditions(facts: LoginFacts) -> list[Condition]:
+    """Return the PrivilegesMatch condition, unless this sync did not get to read the privileges."""
+    found, access = facts.privileges, facts.spec.access
+    if found is None:
+        return []
+    if isinstance(found, EffectError):
+        message = f"the privileges were not verified: {found}"
+        return [Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)]
+    excess, missing = list(drift.excess(found, access)), list(drift.missing(found, access))
+    if not excess and not missing:
+        message = f"the role has the privileges of {access}"
+        return [Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)]
+    parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
+    parts += [f"lacks {drift.describe(missing)}"] if missing else []
+    message = f"role {found.role!r} {'. It '.join(parts)}"
+    if facts.revision and any(not each.statement for each in missing):
+        login = facts.spec.identity
+        message += (
+            f". To grant what is missing, run kubectl -n {login.namespace} annotate --overwrite"
+            f" pglogin {login.name} {REAPPLY}={facts.revision}"
+        )
+    reason = "ExcessPrivileges" if excess else "MissingPrivileges"
+    return [Condition(PRIVILEGES_MATCH, "False", reason, message)]
