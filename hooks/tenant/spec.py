@@ -11,6 +11,8 @@ from typing import Annotated, Literal
 from pydantic import Field, ValidationError
 
 from hooks.account.spec import (
+    IDENTIFIER,
+    IDENTIFIER_RULE,
     AccountKind,
     AccountSpec,
     Config,
@@ -79,11 +81,18 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
 
 
 def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:
-    for path, given in (("spec.database", model.database), ("spec.loginRole", model.login_role)):
-        if given is None:
-            yield from identifier_problems(path, spec.identity.name, default="metadata.name")
-        else:
-            yield from identifier_problems(path, given)
+    name, names = spec.identity.name, {"database": model.database, "loginRole": model.login_role}
+    unset = [field for field, given in names.items() if given is None]
+    if unset and not IDENTIFIER.match(name):
+        valid = re.sub("^(?=[0-9]|pg_)", "db_", re.sub("[^a-z0-9]", "_", name))[:63]
+        yield (
+            f"{', '.join(f'spec.{field}' for field in unset)}: the default {name!r}, from"
+            f" metadata.name, cannot be used: {IDENTIFIER_RULE}: set"
+            f" {' and '.join(f'{field}: {valid}' for field in unset)}"
+        )
+    for field, given in names.items():
+        if given is not None or IDENTIFIER.match(name):
+            yield from identifier_problems(f"spec.{field}", name if given is None else given)
     for extension in sorted(set(model.extensions)):
         if not EXTENSION.match(extension) or "--" in extension:
             yield f"spec.extensions: {extension!r} is not a valid extension name"

@@ -76,8 +76,10 @@ def test_names_that_are_no_identifiers_are_refused_with_their_path(name: str) ->
 
 def test_a_default_that_is_no_identifier_says_which_field_to_set() -> None:
     assert problems(tenant(metadata={"name": "my-app"})) == [
-        f"{path}: 'my-app' cannot be used: {RULE} (it defaults to metadata.name: set {path})"
-        for path in ("spec.database", "spec.loginRole")
+        (
+            "spec.database, spec.loginRole: the default 'my-app', from metadata.name, cannot be"
+            f" used: {RULE}: set database: my_app and loginRole: my_app"
+        )
     ]
 
 
