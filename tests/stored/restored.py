@@ -7,11 +7,13 @@ openbao.json   the credentials by their paths, with their marks
 objects.json   the objects with their statuses, and the ExternalSecrets that are their children
 druid.json     what was submitted to Druid, by the endpoint that took it
 program.sql    what the commit's program sends to the registry
+logins.sql     the memberships and privileges of its PostgreSQLLogins, if it had that kind
 """
 
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -43,6 +45,14 @@ class Stored:
 
     commit: str
 
+    @property
+    def has_logins(self) -> bool:
+        return (HERE / self.commit / "logins.sql").exists()
+
+    @property
+    def registry_version(self) -> int:
+        return int(re.findall(r"^t\t(\d+)\t", self.text("registry.sql"), re.MULTILINE)[0])
+
     def text(self, name: str) -> str:
         return (HERE / self.commit / name).read_text()
 
@@ -67,6 +77,8 @@ class Stored:
     def put(self, world: World) -> None:
         """Put everything where the commit had it."""
         self._put_databases(world.postgres)
+        if self.has_logins:
+            self._put_logins(world.postgres)
         self._put_druid(world)
         seen = self._put_credentials(world)
         self._put_objects(world, seen)
@@ -92,6 +104,20 @@ class Stored:
                 server.sql(install, login=owner, database=str(database))
         server.sql(
             "UPDATE tenant_registry.tenant SET role_oid = r.oid, database_oid = d.oid"
+            " FROM pg_roles r, pg_database d WHERE rolname = role_name AND datname = database_name"
+        )
+
+    def _put_logins(self, server: PostgresServer) -> None:
+        credentials = self.read("openbao.json")
+        for role, path in server.sql("SELECT role_name, kv_path FROM tenant_registry.login"):
+            names = {
+                "role": sql.Identifier(role),
+                "password": credentials[path]["data"]["password"],
+            }
+            server.sql(sql.SQL(f"{_ROLE}; {_GRANT}").format(**names), login=server.admin)
+        self.run("logins.sql", server, server.admin)
+        server.sql(
+            "UPDATE tenant_registry.login SET role_oid = r.oid, rights_in = d.oid"
             " FROM pg_roles r, pg_database d WHERE rolname = role_name AND datname = database_name"
         )
 

@@ -22,6 +22,10 @@ from tests.stored.restored import COMMITS, Stored
 from tests.tenant.world import LOGINS
 
 GROUPS = ("database.ddupan.top", "druid.apache.org")
+OWNERS_IN_LOGINS = """
+    SELECT t.role_name FROM tenant_registry.tenant t, tenant_registry.login l
+    WHERE pg_has_role(t.role_oid, l.role_oid, 'MEMBER')
+"""
 
 
 @pytest.fixture(params=COMMITS)
@@ -97,6 +101,9 @@ def test_all_objects_become_ready_with_the_same_passwords_and_can_be_deleted(wor
     assert [line for line in lines if line.ready != "True"] == []
     assert len(lines) >= 8
     assert (logins(world), druid.submissions) == (before, submitted)
+    assert world.postgres.sql(OWNERS_IN_LOGINS) == []
+    for each in world.cluster.list(LOGINS):
+        assert manifests.condition(each, "PrivilegesMatch")["status"] == "True"
 
     first = next(each for each in world.cluster.list(TENANTS) if not manifests.deleting(each))
     world.cluster.apply(login(first))

@@ -13,15 +13,17 @@ from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
 from hooks.clients import Admin, Login, RegistryInfo, Row
+from hooks.clients.postgres.values import REGISTRY_VERSION
 from hooks.core.errors import Blocked
 from tests.clients.postgres.conftest import World, ended, inside, known, planned, race, tenant
 from tests.stored.restored import COMMITS, Stored
 
 CURRENT = RegistryInfo(min_code=1, sweep_age=None, writable=True)
 OUTDATED = replace(CURRENT, outdated=True)
+OLDER = [each for each in COMMITS if Stored(each).registry_version < REGISTRY_VERSION]
 
 
-@pytest.fixture(params=COMMITS, autouse=True)
+@pytest.fixture(params=OLDER, autouse=True)
 def stored(request: pytest.FixtureRequest, world: World) -> Stored:
     """What a commit stored; its registry is restored, as the admin role's own."""
     found = Stored(request.param)
