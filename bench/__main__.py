@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from bench import attack, crowd, documents, idle, memory, provisioning
+from bench import attack, crowd, documents, idle, logins, memory, provisioning
 from bench.figures import Figure, table
 from bench.stage import staged
 
@@ -33,10 +33,18 @@ class Scale:
     customized: int = 3_000
     large: int = 3
     attacked: int = 40
+    tables: int = 10_000
 
 
 QUICK = Scale(
-    provisioned=3, idle=30, tenants=24, requests=250, customized=500, large=2, attacked=10
+    provisioned=3,
+    idle=30,
+    tenants=24,
+    requests=250,
+    customized=500,
+    large=2,
+    attacked=10,
+    tables=500,
 )
 
 
@@ -58,7 +66,7 @@ def _scale() -> Scale:
     return replace(scale, tenants=given.tenants) if given.tenants else scale
 
 
-def _measure(directory: Path, scale: Scale) -> list[Figure]:
+def _measure(directory: Path, scale: Scale) -> list[Figure]:  # noqa: PLR0915  a flat list
     found: list[Figure] = []
     with ExitStack() as worlds:
         with _told("two worlds"):
@@ -84,6 +92,8 @@ def _measure(directory: Path, scale: Scale) -> list[Figure]:
             found += memory.large(few, ten[0], scale.large)
         with _told("under attack"):
             found += attack.measure(few, range(1000, 1000 + scale.attacked))
+        with _told("an idle login"):
+            found += logins.measure(few, ten[-1], scale.idle, scale.tables)
     return found + documents.measure()
 
 
