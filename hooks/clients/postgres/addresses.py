@@ -1,7 +1,7 @@
-"""The addresses that lead to a server, and which of them is used.
+"""Resolve a server's addresses and connect to the primary.
 
-Managed services move a name to another address at a failover. libpq would look the name up too, but
-it takes the first address that lets it in, which may be a standby's.
+Managed services point a name to another address at failover. libpq would use the first address that
+accepts the connection, which may be a standby's.
 """
 
 from __future__ import annotations
@@ -17,39 +17,39 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Unavailable
 
 Open = Callable[[Endpoint, float], Connection]
-"""Opens a session at an address within so many seconds."""
+"""Opens a session at an address, with a timeout in seconds."""
 
 
 def connect(endpoint: Endpoint, deadline: Deadline, opened: Open) -> Connection:
-    """Open a session at the address that takes writes; where none does, at a standby's.
+    """Connect to the address that accepts writes, or to a standby if there is none.
 
     Raises:
-        EffectError: no address lets us in, or only a standby does and another one refuses.
+        EffectError: all addresses failed, or only a standby accepted and another one refused.
     """
     spare = deadline.left() - deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
-    places = _places(endpoint)
-    if len(places) == 1:
-        return opened(places[0], deadline.left() - spare)
+    addresses = _resolve(endpoint)
+    if len(addresses) == 1:
+        return opened(addresses[0], deadline.left() - spare)
     standbys: list[Endpoint] = []
     failures: list[EffectError] = []
-    for tried, place in enumerate(places):
+    for tried, address in enumerate(addresses):
         try:
-            session = opened(place, (deadline.left() - spare) / (len(places) - tried))
+            session = opened(address, (deadline.left() - spare) / (len(addresses) - tried))
         except EffectError as error:
             failures.append(error)
             continue
         if not session.standby:
             return session
         session.close()
-        standbys.append(place)
+        standbys.append(address)
     refusals = [error for error in failures if not isinstance(error, Unavailable)]
     if refusals or not standbys:
         raise (refusals or failures)[0]
     return opened(standbys[0], deadline.left() - spare)
 
 
-def _places(endpoint: Endpoint) -> list[Endpoint]:
-    """Return the endpoint with each address that it has now."""
+def _resolve(endpoint: Endpoint) -> list[Endpoint]:
+    """Return one endpoint for each current address."""
     if not endpoint.follows_host:
         return [endpoint]
     try:

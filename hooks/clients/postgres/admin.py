@@ -29,7 +29,7 @@ from hooks.core.errors import Unavailable
 
 R_co = TypeVar("R_co", bound=Rows, covariant=True)
 
-_BEHIND: Mapping[str, Meaning] = {
+_NOT_MIGRATED: Mapping[str, Meaning] = {
     "42P01": (Unavailable, "its PostgreSQLInstance has yet to bring the registry up to date")
 }
 
@@ -51,9 +51,9 @@ _SNAPSHOT = """
     FROM names
 """
 
-# A restore from a dump gives new OIDs, and a recorded one may be that of something else by then. So
-# a renamed role is one that we made, or that owns the recorded database; a renamed database still
-# belongs to the recorded role; and the registry knows neither by its new name.
+# After a restore from a dump, a recorded OID may belong to another object. So a role counts as
+# renamed only if the controller created it or it owns the recorded database, and a database only if
+# the recorded role still owns it. The new name must not be registered.
 _RENAMED = """
     SELECT
         (SELECT r.rolname::text FROM pg_roles r
@@ -92,13 +92,13 @@ class Accounts(Generic[R_co]):
         self._table = table
         self._keeper_names = keepers
 
-    @translating("cannot read what the server holds of the tenant", _BEHIND)
+    @translating("cannot read what the server holds of the tenant", _NOT_MIGRATED)
     def snapshot(self, uid: str, *, intent: Row | None = None) -> Snapshot:
-        """Read everything under a Tenant's names in one statement, so that it is of one moment.
+        """Read an account's row, role and database in one consistent statement.
 
         Args:
-            uid: the Tenant's.
-            intent: the names that it asks for; they count for conflicts, and while it has no row.
+            uid: the object's UID.
+            intent: the requested names, used to find conflicts and while there is no row.
         """
         wanted = asdict(intent) if intent else dict.fromkeys(_NAMES)
         query = _snapshot_query(
@@ -122,7 +122,7 @@ class Accounts(Generic[R_co]):
         )
 
     def _renamed(self, uid: str) -> tuple[str | None, str | None]:
-        """Return the names that somebody gave the role and the database, None for no other one."""
+        """Return the new names of the role and the database; None if not renamed."""
         renamed = self._table.compose(_RENAMED, registered=self._table.registered())
         return next(iter(self._table.connection.rows(renamed, [uid])), (None, None))
 
@@ -143,12 +143,12 @@ class Admin:
 
     @translating("cannot take the tenant's lock")
     def try_lock(self, key: str) -> bool:
-        """Take the session advisory lock of this UID; False when another session of ours has it."""
+        """Take a session advisory lock; return False if another request holds it."""
         return locks.take(self._connection, key, self.blockers)
 
     @contextmanager
     def telling_how_to_make_room(self, role: str, database: str) -> Iterator[None]:
-        """Name the statement that lets one more session of the role in, where it has all it may."""
+        """Add the statement that raises the connection limit to a LimitReached error."""
         try:
             yield
         except LimitReached as reached:
@@ -156,12 +156,12 @@ class Admin:
             name = role if of_role else database
             found = self.tenants.roles.role(role) if of_role else self.databases.database(database)
             more = found.connection_limit + 1 if found else -1
-            told = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
-            raise LimitReached(SYSTEM, f"{reached.detail}: {told}", code=reached.code) from reached
+            fix = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
+            raise LimitReached(SYSTEM, f"{reached.detail}: {fix}", code=reached.code) from reached
 
     @translating("cannot look at the server")
     def server(self) -> ServerInfo:
-        """Read what the server says of itself and of us."""
+        """Read the server's version and state, and the admin role's attributes."""
         rows = self._connection.rows(
             """
             SELECT split_part(current_setting('server_version'), ' ', 1),

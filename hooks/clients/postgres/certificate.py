@@ -1,8 +1,8 @@
-"""The server's certificate, read in a handshake of its own.
+"""Read the server's certificate in a separate TLS handshake.
 
-libpq compares only `host` with the certificate, never `hostaddr`, and it falls back to the common
-name; a server must show both as subject alternative names. A handshake of its own also tells a
-TLS problem from a wrong password.
+libpq checks only `host`, never `hostaddr`, and falls back to the common name; a server must have
+both as subject alternative names. A separate handshake also distinguishes a TLS problem from a
+wrong password.
 """
 
 from __future__ import annotations
@@ -37,9 +37,7 @@ _DISTRUST = {
 
 
 def read(endpoint: Endpoint, deadline: Deadline, *, ca_file: Path | None) -> CertificateNames:
-    """Shake hands and return the names in the certificate.
-
-    Below verify-ca nothing is verified, and no name is known.
+    """Return which names the certificate covers; none if sslMode does not verify it.
 
     Raises:
         EffectError: Refused, Unavailable, or Misconfigured without a usable CA file.
@@ -125,7 +123,7 @@ def _address(text: str) -> str | None:
 
 
 def _matches(pattern: str, host: str) -> bool:
-    """A wildcard stands for the whole left-most label, and for nothing else."""
+    """Match a DNS name; a wildcard covers exactly the left-most label."""
     pattern, host = pattern.lower(), host.lower()
     if not pattern.startswith("*."):
         return pattern == host

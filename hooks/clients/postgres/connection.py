@@ -1,8 +1,8 @@
-"""A psycopg connection that ends with the request that opened it.
+"""A psycopg connection that obeys the deadline of its request.
 
-Statements wait on our side too: a server that has gone silent does not honour its own
-statement_timeout. When time is up the socket is closed and nothing is cancelled, so that CREATE
-DATABASE runs to its end on the server, which keeps the session's locks until then.
+Timeouts apply on the client too, because statement_timeout does not help if the server is
+unreachable. At the deadline the socket is closed without a cancel request, so CREATE DATABASE
+completes on the server, which holds the session's locks until then.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from hooks.clients.postgres.errors import (
     of_login,
     translating,
 )
-from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, poll, shake_hands
+from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, handshake, poll
 from hooks.clients.postgres.session_settings import SEARCH_PATH
 from hooks.clients.postgres.values import Available, Endpoint, Login, Presence
 from hooks.core.deadline import CALL_SECONDS, Deadline
@@ -41,7 +41,7 @@ CONNECT_FLOOR_SECONDS = 3.0
 _CALLBACK_SECONDS = 1.0
 
 Values = Sequence[object] | Mapping[str, object]
-"""What stands for the placeholders of a statement, in their order or by name."""
+"""The parameters of a statement, by position or by name."""
 
 _NOTHING = sql.SQL("")
 
@@ -50,12 +50,12 @@ _LIMITS = (
     (140000, "client_connection_check_interval"),
     (170000, "transaction_timeout"),
 )
-"""What would end a long statement, and since which version."""
+"""Settings that would abort a long statement, with the version that introduced each."""
 
 
 @contextmanager
 def closing_on_error(connection: psycopg.Connection[TupleRow]) -> Iterator[None]:
-    """Close the connection if what is done inside fails."""
+    """Close the connection if the block raises."""
     try:
         yield
     except BaseException:
@@ -72,7 +72,7 @@ class Connection(psycopg.Connection[TupleRow]):
     presence: Presence
     standby: bool
     extensions: dict[str, Available]
-    """What the server was seen to offer."""
+    """Cache of the extensions that the server offers."""
     while_waiting: Callable[[], None] | None = None
     """Called every second while a response is outstanding."""
 
@@ -88,10 +88,10 @@ class Connection(psycopg.Connection[TupleRow]):
         require_auth: str,
         server_version: int = 0,
     ) -> Self:
-        """Log in within so many seconds, and make sure that nothing sits between us and the server.
+        """Connect within `seconds`, and verify that there is no pooler in between.
 
         Raises:
-            EffectError: of the class that fits the stage which failed.
+            EffectError: the subclass depends on the stage that failed.
         """
         if not login.username or not login.password:
             raise Refused(SYSTEM, "cannot log in: the user name or the password is empty")
@@ -104,7 +104,7 @@ class Connection(psycopg.Connection[TupleRow]):
         )
         spare = deadline.left() - seconds
         try:
-            pgconn = shake_hands(target, left=lambda: deadline.left() - spare)
+            pgconn = handshake(target, left=lambda: deadline.left() - spare)
         except HandshakeFailed as failure:
             raise _explain(failure, endpoint, deadline, ca_file) from None
         connection = cls(pgconn)
@@ -114,24 +114,24 @@ class Connection(psycopg.Connection[TupleRow]):
         connection.extensions = {}
         connection.autocommit = True
         connection.prepare_threshold = None
-        connection.add_notice_handler(connection._hear)
+        connection.add_notice_handler(connection._record_warning)
         with closing_on_error(connection):
-            connection.presence, connection.standby = connection._look_around()
+            connection.presence, connection.standby = connection._read_session_info()
             return connection
 
     def rows(self, query: QueryNoTemplate, values: Values = ()) -> list[TupleRow]:
-        """Run one statement and return its rows; none begins with too little time left."""
+        """Run one statement and return its rows; raise OutOfTime if the deadline is too close."""
         self.deadline.timeout(SYSTEM)
         cursor = self.execute(query, values or None)
         return cursor.fetchall() if cursor.description else []
 
     def prepared(self, query: QueryNoTemplate, values: Values) -> list[TupleRow]:
-        """Run a statement that every request needs: the server plans it once a session."""
+        """Run a frequent statement, which the server plans once per session."""
         self.prepare_threshold = 0
         try:
             return self.rows(query, values)
         finally:
-            self.prepare_threshold = None  # else psycopg forgets all that is prepared at an ALTER
+            self.prepare_threshold = None  # or psycopg deallocates all statements after an ALTER
 
     def changed(self, query: QueryNoTemplate, values: Values = ()) -> int:
         """Run one INSERT, UPDATE or DELETE and return how many rows it touched."""
@@ -149,9 +149,9 @@ class Connection(psycopg.Connection[TupleRow]):
 
     @contextmanager
     def atomic(self, first: sql.Composable = _NOTHING) -> Iterator[None]:
-        """Make a transaction of what is run inside; the first statement is sent with its BEGIN.
+        """Run the block in a transaction; `first` is sent together with BEGIN.
 
-        psycopg's own block logs the user's name when a roll-back fails.
+        psycopg's own transaction block logs the username when a rollback fails.
         """
         try:
             self.rows(sql.SQL("BEGIN; ") + first)
@@ -162,14 +162,14 @@ class Connection(psycopg.Connection[TupleRow]):
             raise
         try:
             self.execute("COMMIT")
-        except psycopg.errors.InternalError_ as refusal:  # collisions are told before
+        except psycopg.errors.InternalError_ as refusal:  # collisions are raised before COMMIT
             raise RefusedAtCommit from refusal
 
     def run_to_the_end(self, statement: QueryNoTemplate) -> None:
-        """Run a statement without a time limit on the server; we wait until the deadline.
+        """Run a statement without a server-side timeout, and wait until the deadline.
 
         Raises:
-            OutOfTime: the server goes on with it, and holds the session's locks until it is done.
+            OutOfTime: the statement is still running, and holds the session's locks.
         """
         version = self.pgconn.server_version
         self.rows("; ".join(f"SET {name} = 0" for since, name in _LIMITS if version >= since))
@@ -184,8 +184,8 @@ class Connection(psycopg.Connection[TupleRow]):
         self.rows("RESET statement_timeout")
 
     def wait(self, gen: PQGen[RV], interval: float = 0.0, timeout: float | None = None) -> RV:
-        """Drive one exchange with the server, as psycopg asks, until its time is up."""
-        del interval, timeout  # nobody but the deadline wakes us
+        """Override psycopg's wait loop to enforce the deadline."""
+        del interval, timeout  # only the deadline applies
         spare = max(0.0, self.deadline.left() - self.cap)
         try:
             wanted = next(gen)
@@ -209,17 +209,17 @@ class Connection(psycopg.Connection[TupleRow]):
             raise Unavailable(
                 SYSTEM, "no answer in time; what was asked may still be done by the server"
             )
-        # Errors and hang-ups are for libpq to find, in whatever it waited for.
+        # Report errors and hang-ups as readiness, so that libpq detects them.
         readable = Ready.R if found & ~select.POLLOUT else Ready.NONE
         writable = Ready.W if found & ~select.POLLIN else Ready.NONE
         return (readable | writable) & wanted
 
-    def _hear(self, notice: psycopg.errors.Diagnostic) -> None:
+    def _record_warning(self, notice: psycopg.errors.Diagnostic) -> None:
         if notice.sqlstate and notice.sqlstate.startswith("01"):
             self.warnings.append(notice.sqlstate)
 
-    def _look_around(self) -> tuple[Presence, bool]:
-        """See where we are; a pooler has a process id of its own, or drops our startup options."""
+    def _read_session_info(self) -> tuple[Presence, bool]:
+        """Read the session info. A pooler reports another pid, or drops the startup options."""
         with translating("cannot look at the database"):
             rows = self.rows(
                 "SELECT pg_backend_pid(), current_setting('search_path'), current_user::text,"
@@ -235,7 +235,7 @@ class Connection(psycopg.Connection[TupleRow]):
 def _explain(
     failure: HandshakeFailed, endpoint: Endpoint, deadline: Deadline, ca_file: Path | None
 ) -> EffectError:
-    """Say why there is no session; where the server gave no code, by trying the stages apart."""
+    """Translate a failed handshake; without a SQLSTATE, test TLS separately."""
     if failure.code:
         return of_login(failure.code, failure.raised_by)
     if failure.timed_out:

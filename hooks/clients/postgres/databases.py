@@ -1,4 +1,4 @@
-"""Databases and extensions: read, made, closed to strangers and dropped."""
+"""Read, create, secure and drop databases, and list the available extensions."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from hooks.clients.postgres.values import Available, Database
 from hooks.core import ways_out
 from hooks.core.errors import Blocked, Denied, Taken
 
-# The server says so and succeeds, having done nothing.
+# Warnings of a GRANT or REVOKE that had no effect.
 _NO_EFFECT = {"01006", "01007"}
 
 
-# A role that we made is no keeper, whatever its name is. The comment tells that of a login, whose
-# table an earlier version of the registry does not have.
+# A managed role never retains CONNECT, whatever its name. A login's role is recognized by its
+# comment, because older registries have no table of logins.
 DATABASES = """
     SELECT d.oid::int8, d.datdba::int8 AS owner_oid, d.datallowconn AS allows_connections,
         d.datconnlimit AS connection_limit, d.datistemplate AS is_template,
@@ -34,9 +34,8 @@ DATABASES = """
     FROM pg_database d WHERE
 """
 
-# Whoever is connected to a database, but for the server's own processes, which have no user and are
-# ended by DROP DATABASE itself. Who reads a replication slot keeps the database: the slot would go
-# with it unnoticed.
+# Client sessions in a database; DROP DATABASE itself stops background workers. Consumers of a
+# replication slot are excluded, so that they block the drop instead of silently losing the slot.
 _SESSIONS = """
     SELECT a.pid, CASE WHEN r.rolsuper THEN 'a superuser'
         ELSE 'role ' || quote_literal(r.rolname) END
@@ -45,7 +44,7 @@ _SESSIONS = """
         AND a.pid <> ALL (SELECT active_pid FROM pg_replication_slots WHERE active)
 """
 
-# What keeps a database besides sessions, and how that is ended.
+# What blocks DROP DATABASE other than sessions, with the fix.
 _IN_USE = """
     SELECT CASE
         WHEN EXISTS (SELECT FROM pg_prepared_xacts x WHERE x.database = d.datname)
@@ -76,10 +75,10 @@ class Databases:
 
     @translating("cannot read the extensions that the server has")
     def available(self, extensions: frozenset[str]) -> list[Available]:
-        """Read which of these extensions the server can install, and who may do it.
+        """Read which of these extensions the server offers, and who can install them.
 
-        For the answer the server reads the files of all extensions, so a session remembers those
-        that were there. One that it does not have is answered by those that it may be meant for.
+        The query reads every control file, so the session caches its result. For an unknown name,
+        extensions with a similar spelling are returned.
         """
         known = self._connection.extensions
         if not extensions <= known.keys():
@@ -100,9 +99,9 @@ class Databases:
 
     @translating("cannot create the database")
     def create_database(self, name: str, *, owner: str) -> Database | None:
-        """Run CREATE DATABASE from template0, which nobody uses and nobody has added to.
+        """Create a database from template0, which has no sessions and no local additions.
 
-        A new database lets everybody in, and a session that has begun outlives any REVOKE.
+        Connections stay disabled: PUBLIC has CONNECT at first, and a session outlives a REVOKE.
         """
         statement = "CREATE DATABASE {} OWNER {} TEMPLATE template0 ALLOW_CONNECTIONS false"
         self._connection.run_to_the_end(
@@ -112,7 +111,7 @@ class Databases:
 
     @translating("cannot take the rights on the database away from PUBLIC")
     def secure_database(self, uid: str, name: str) -> None:
-        """Take PUBLIC's rights away and record the database's OID in the row."""
+        """Revoke PUBLIC's privileges, and record the database's OID in the row."""
 
         def secure() -> None:
             self._connection.warnings.clear()
@@ -127,7 +126,7 @@ class Databases:
             if _NO_EFFECT & set(self._connection.warnings):
                 raise Denied(SYSTEM, "the admin role does not inherit the rights of the owner")
             changes = "COMMENT ON DATABASE {database} IS 'made by database-hooks'"
-            # An earlier release let the owner in before there was a database.
+            # An earlier release enabled LOGIN before it created the database.
             closed = (
                 "SELECT uid FROM {table} WHERE uid = %s AND (NOT opened OR database_oid IS NULL)"
             )
@@ -150,17 +149,17 @@ class Databases:
 
     @translating("cannot drop the database", DROPS)
     def drop_database(self, name: str, *, oid: int) -> None:
-        """Drop the database, ending its sessions, if it still has this OID; gone is success.
+        """Terminate the sessions and drop the database, if it exists and has this OID.
 
-        WITH (FORCE) would fail while autovacuum works there, whose processes only a superuser may
-        end. DROP DATABASE itself ends them.
+        WITH (FORCE) fails while autovacuum is running there, because only a superuser can terminate
+        its workers. A plain DROP DATABASE stops them itself.
         """
         if self._is_template(name, oid):
             self._on_database("ALTER DATABASE {database} IS_TEMPLATE false", name)
         for pid, _who in self._connection.rows(_SESSIONS, [oid]):
             with suppress(psycopg.errors.InsufficientPrivilege):
                 self._connection.rows("SELECT pg_terminate_backend(%s)", [pid])
-        # DROP DATABASE goes by name; the window after this look cannot be closed.
+        # DROP DATABASE takes a name, so a short race after this check is unavoidable.
         if self._is_template(name, oid) is None:
             return
         try:
@@ -171,7 +170,7 @@ class Databases:
             raise self._in_use(name, oid) from error
 
     def _in_use(self, name: str, oid: int) -> Blocked:
-        """Say what keeps the database, and how that is ended."""
+        """Return an error that names what is using the database, and the fix."""
         [found] = next(iter(self._connection.rows(_IN_USE, [oid])), [None])
         who = ways_out.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
         if who and not found:
@@ -185,7 +184,7 @@ class Databases:
         )
 
     def _is_template(self, name: str, oid: int) -> bool | None:
-        """Look whether it is the recorded one, and a template; None when it is gone."""
+        """Verify the OID and return whether it is a template; None if it does not exist."""
         rows = self._connection.rows(
             "SELECT oid, datistemplate FROM pg_database WHERE datname = %s", [name]
         )

@@ -1,7 +1,7 @@
-"""PostgreSQL's errors, translated once into classes that a condition can show.
+"""Translate PostgreSQL errors into errors that a condition can show.
 
-A SQLSTATE decides; the server's sentences are never shown, since they name roles and addresses
-and come in the server's language. Failures to connect have a SQLSTATE too, see `libpq`.
+The SQLSTATE selects the message. Server messages are never shown: they are localized, and contain
+role names and addresses. Connection failures have a SQLSTATE too; see `libpq`.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ from hooks.core.errors import (
 
 SYSTEM = "PostgreSQL"
 
-NOT_LET_IN = "28000"
-"""SQLSTATE invalid_authorization_specification: pg_hba.conf keeps the role out, or NOLOGIN does."""
+NOT_AUTHORIZED = "28000"
+"""SQLSTATE invalid_authorization_specification: rejected by pg_hba.conf, or NOLOGIN."""
 
 UNKNOWN_SETTING = "42704"
 
@@ -75,15 +75,15 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "XX000": (Blocked, "it collided with another change, or the server has an internal problem"),
 }
 
-_IN_THE_WAY: Meaning = (Blocked, "an object in the database has the name of one that it makes")
+_NAME_CLASH: Meaning = (Blocked, "an object in the database has the name of one that it makes")
 
 EXTENSIONS: Mapping[str, Meaning] = {
     "0A000": (Blocked, "the server does not have it, or not in a usable form"),
     "3F000": (Blocked, "schema public does not exist in the database"),
     "42501": (Denied, "it is not a trusted extension, or requires one that is not"),
-    "42710": _IN_THE_WAY,
-    "42723": _IN_THE_WAY,
-    "42P07": _IN_THE_WAY,
+    "42710": _NAME_CLASH,
+    "42723": _NAME_CLASH,
+    "42P07": _NAME_CLASH,
     "58P01": (Blocked, "the server does not have it, or not in a usable form"),
     "P0001": (Misconfigured, "its own script refuses it: it may belong in another database"),
 }
@@ -129,7 +129,7 @@ _LOGINS: Mapping[str, Meaning] = {
 }
 
 
-# PostgreSQL looks at these two limits after the password, and at the server's own before it.
+# PostgreSQL checks these two limits after authentication, and max_connections before it.
 _LIMITS: Mapping[str, Literal["role", "database"]] = {
     "InitializeSessionUserId": "role",
     "CheckMyDatabase": "database",
@@ -137,17 +137,17 @@ _LIMITS: Mapping[str, Literal["role", "database"]] = {
 
 
 class RefusedAtCommit(psycopg.DatabaseError):
-    """The statements were accepted, and their COMMIT was not: a provider's own code refused it."""
+    """The statements succeeded, but a provider's hook rejected the COMMIT."""
 
     sqlstate = "XX000"
 
 
 class NotByPassword(Refused):
-    """The server wants another proof than a hashed password, or asks somebody else about it."""
+    """The server requires another authentication method, or verifies passwords externally."""
 
 
 class LimitReached(Unavailable):
-    """The password was accepted, but the role or the database has all sessions that it may have."""
+    """The password was accepted, but the role or database is at its connection limit."""
 
     of: Literal["role", "database"] = "role"
 
@@ -160,11 +160,11 @@ COLLATION = (
 
 @contextmanager
 def translating(doing: str, special: Mapping[str, Meaning] | None = None) -> Iterator[None]:
-    """Turn psycopg's errors into ours; also a decorator.
+    """Translate psycopg errors into EffectErrors; also usable as a decorator.
 
     Args:
-        doing: the beginning of the sentence.
-        special: what codes mean for this statement, where they mean something else for others.
+        doing: the prefix of the message.
+        special: meanings of SQLSTATEs that are specific to this statement.
     """
     try:
         yield
@@ -173,13 +173,13 @@ def translating(doing: str, special: Mapping[str, Meaning] | None = None) -> Ite
 
 
 def of_login(code: str, raised_by: str = "") -> EffectError:
-    """Translate the SQLSTATE with which a server, in this function, refused a connection."""
+    """Translate a rejected connection, given its SQLSTATE and the function that raised it."""
     if code == "53300" and raised_by in _LIMITS:
         text = f"cannot log in: all connections that the {_LIMITS[raised_by]} may have are in use"
         reached = LimitReached(SYSTEM, text, code=code)
         reached.of = _LIMITS[raised_by]
         return reached
-    if code == NOT_LET_IN and raised_by == "auth_failed":  # so it was asked for one
+    if code == NOT_AUTHORIZED and raised_by == "auth_failed":  # so it was asked for one
         return NotByPassword(SYSTEM, UNCHECKED, code=code)
     return _known(code, "cannot log in", _LOGINS)
 
@@ -198,13 +198,13 @@ def _of_statement(error: psycopg.Error, doing: str, table: Mapping[str, Meaning]
 
 
 def _lacks_preload(error: psycopg.Error) -> bool:
-    """Say whether an extension misses its library, or a setting that only the library has.
+    """Return whether an extension failed because its library is not preloaded.
 
-    Each extension has a code of its own for it, but the name of the setting is in no language.
+    The SQLSTATE differs by extension, but the name of the setting is never localized.
     """
-    told = f"{error.diag.message_primary} {error.diag.message_hint}"
+    text = f"{error.diag.message_primary} {error.diag.message_hint}"
     setting = error.sqlstate == "42704" and error.diag.source_file == "guc.c"
-    return setting or "shared_preload_libraries" in told
+    return setting or "shared_preload_libraries" in text
 
 
 def _of_client(error: psycopg.Error, doing: str) -> EffectError:

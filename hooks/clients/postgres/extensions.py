@@ -1,4 +1,4 @@
-"""How an extension gets into a database, and what a provider wants for it."""
+"""Install extensions, with provider-specific advice if that is denied."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from hooks.core.errors import Denied, EffectError
 
 _ATTEMPTS = 3
 
-# Whose members may install more than what is trusted, and the parameter that lists what. On RDS the
-# first one is there since 13.16, 14.13, 15.8 and 16.4.
+# Provider roles that can install untrusted extensions, and the parameter with the allowlist.
+# rds_extension exists since 13.16, 14.13, 15.8 and 16.4.
 _PROVIDERS = {
     "rds_extension": "rds.allowed_delegated_extensions",
     "rds_superuser": "",
@@ -24,7 +24,7 @@ _PROVIDERS = {
 }
 _FOR_A_PROVIDER = frozenset({"0A000", "42501"})
 
-# What an owner may install is installed as the owner, whom a grant to the admin does not help.
+# Trusted extensions are installed as the owner, so a grant to the admin role would not help.
 _MISSING = """
     SELECT r.rolname::text,
         u.rolname = session_user AND u.rolcreaterole AND NOT pg_has_role(r.oid, 'MEMBER')
@@ -38,7 +38,7 @@ def manual_install(extension: str, database: str) -> str:
 
 
 def create(connection: Connection, extension: str) -> None:
-    """Run CREATE EXTENSION, again when a racer was first: then it exists, or the racer gave up."""
+    """Run CREATE EXTENSION, and retry if it collides with a concurrent one."""
     # Without SCHEMA the pinned search_path would choose pg_catalog; an extension with a schema of
     # its own keeps it, because of CASCADE.
     statement = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA public CASCADE")
@@ -54,13 +54,13 @@ def create(connection: Connection, extension: str) -> None:
             steps = [manual_install(extension, connection.presence.database)]
         if not steps:
             raise
-        told = f"{error.detail}: {', and '.join(steps)}"
-        raise type(error)(SYSTEM, told, code=error.code) from error
+        detail = f"{error.detail}: {', and '.join(steps)}"
+        raise type(error)(SYSTEM, detail, code=error.code) from error
 
 
 @translating("cannot look whose service it is")
 def _steps(connection: Connection) -> list[str]:
-    """Say what lets the admin install it on this provider's server; nothing on any other."""
+    """Return the steps that a managed service requires; none on other servers."""
     found: dict[str, bool] = dict(connection.rows(_MISSING, [list(_PROVIDERS)]))
     for role, setting in _PROVIDERS.items():
         if role in found:

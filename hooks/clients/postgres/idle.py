@@ -1,8 +1,8 @@
-"""Admin sessions between two requests: clean, young, few, and proved before they are used again.
+"""A small pool of admin sessions, reset after use and checked before reuse.
 
-Logging in takes longer than all questions of an idle sync. A session is kept for one endpoint and
-one login, so a server that was moved, or a password that was changed in its Secret, is met by a new
-one. Only sessions to `endpoint.database` come here; one whose statement was cut off is closed.
+Connecting takes longer than all queries of an idle sync. Sessions are keyed by endpoint and
+credentials, so a change of either opens a new one. Only sessions to `endpoint.database` are pooled,
+and one whose statement was interrupted is closed.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from hooks.core.errors import EffectError
 
 MOST = 8
 LIFE_SECONDS = 60.0
-"""After this, what was changed on the server alone counts again: a password, pg_hba.conf."""
+"""Maximum session age, after which a changed password or pg_hba.conf takes effect."""
 PROOF_SECONDS = 1.0
-"""For an answer of a session that was idle; a network that went silent gives none."""
+"""Timeout of the liveness check before reuse."""
 
-# What DISCARD ALL does, but for prepared statements: they are the same for every request, and are
-# planned ten times as long as they run.
+# Like DISCARD ALL, but keeps prepared statements: every request uses the same ones, and planning
+# them takes ten times as long as running them.
 _CLEAN = """
     CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; UNLISTEN *;
     SELECT pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES
@@ -35,14 +35,14 @@ _Key = tuple[Endpoint, Login]
 
 
 class IdleSessions:
-    """Sessions that nobody uses now, shared by all threads."""
+    """Idle sessions, shared by all threads."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._idle: list[tuple[_Key, float, Connection]] = []
 
     def take(self, key: _Key, deadline: Deadline) -> tuple[Connection, float] | None:
-        """Return a session that answers, and when it began; None when there is none."""
+        """Return a live session and its start time, or None."""
         while (found := self._pop(key)) is not None:
             connection, began = found
             try:
@@ -56,7 +56,7 @@ class IdleSessions:
         return None
 
     def give(self, key: _Key, connection: Connection, began: float) -> None:
-        """Keep a session for the next request, without anything that this one left in it."""
+        """Reset a session and return it to the pool."""
         try:
             connection.rows(_CLEAN)
             clean = connection.info.transaction_status == TransactionStatus.IDLE
@@ -73,7 +73,7 @@ class IdleSessions:
             each.close()
 
     def _pop(self, key: _Key) -> tuple[Connection, float] | None:
-        """Take out the youngest session of this key, and close all that are old."""
+        """Remove and return the newest session for this key, and close expired ones."""
         oldest = time.monotonic() - LIFE_SECONDS
         with self._lock:
             old = [entry for entry in self._idle if entry[1] < oldest]
@@ -85,7 +85,7 @@ class IdleSessions:
         return None if found is None else (found[2], found[1])
 
     def close(self) -> None:
-        """Close what is left: psycopg warns of a connection that is forgotten."""
+        """Close all sessions; psycopg warns about connections that are left open."""
         with self._lock:
             idle, self._idle = self._idle, []
         for _, _, connection in idle:

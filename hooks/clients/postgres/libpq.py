@@ -1,13 +1,12 @@
-"""The handshake with a server, on libpq itself.
+"""Connect through libpq directly.
 
-psycopg's own `connect` cannot be used: it knows whole seconds only, throws away which stage
-failed, and has no SQLSTATE for a refused login. libpq knows that code, and where in the server's
-source it was raised, but prints them only in an error verbosity that psycopg does not offer, so
-that one function is called through ctypes. After the handshake libpq tells every error as a bare
-code, and no text of the server gets into an exception.
+psycopg's `connect` has whole-second timeouts, hides which stage failed, and has no SQLSTATE for a
+rejected login. libpq reports the SQLSTATE and its source location only at an error verbosity that
+psycopg does not expose, so that one function is called through ctypes. After the handshake, errors
+are reduced to their code, so no server text reaches an exception.
 
-Nothing is taken from PG* variables or files in the home directory, with one exception: libpq
-reads PGSERVICE before all else and fails if there is no such service.
+PG* variables and files in the home directory are ignored, except PGSERVICE: libpq reads it first,
+and fails if the service does not exist.
 """
 
 from __future__ import annotations
@@ -29,10 +28,10 @@ from hooks.clients.postgres.session_settings import startup_options
 from hooks.clients.postgres.values import Endpoint, Login
 from hooks.core.errors import Misconfigured, Refused
 
-# Below verify-ca a root certificate that happens to exist would be checked after all.
+# Even with sslmode=require, libpq verifies against a root certificate if it finds one.
 _NO_FILE = "/dev/null/none"
 
-# What "unset" has to be called, where an empty value is not allowed.
+# Defaults for parameters that cannot be empty.
 _UNSET = {b"min_protocol_version": "3.0", b"max_protocol_version": "3.0"}
 
 _PQERRORS_VERBOSE = 2
@@ -42,15 +41,14 @@ _RAISED_BY = re.compile(rb"\nLOCATION:  (\w+), [\w.]+:\d+\n\Z")
 
 
 class HandshakeFailed(Exception):
-    """The handshake ended without a session; what is known is in the attributes.
+    """The connection attempt failed.
 
     Attributes:
-        code: the server's SQLSTATE, if it said one.
-        raised_by: the function of the server's source that did so; empty if that is not known.
+        code: the server's SQLSTATE, if it sent one.
+        raised_by: the server function that raised the error, if known.
         encrypted: TLS was established.
-        method_refused: the server did not ask for the password in an acceptable way.
-        no_channel_binding: SCRAM knows no digest for the signature of the server's certificate.
-        timed_out: the time was spent.
+        method_refused: the server requested an authentication method that is not allowed.
+        no_channel_binding: SCRAM has no digest for the signature of the server's certificate.
     """
 
     def __init__(self, pgconn: pq.abc.PGconn, *, timed_out: bool = False) -> None:
@@ -61,7 +59,7 @@ class HandshakeFailed(Exception):
         raised = _RAISED_BY.search(message)
         self.raised_by = raised[1].decode() if raised else ""
         self.encrypted = pgconn.ssl_in_use
-        # Said by libpq, not by the server, and the wheels of libpq have no translations.
+        # These messages come from libpq, which is not localized in the wheels.
         self.method_refused = b"authentication method requirement" in message
         self.no_channel_binding = b"could not find digest for NID" in message
         self.timed_out = timed_out
@@ -109,7 +107,7 @@ def conninfo(
     return make_conninfo("", **_defaults() | ours).encode()
 
 
-def shake_hands(conninfo: bytes, *, left: Callable[[], float]) -> pq.abc.PGconn:
+def handshake(conninfo: bytes, *, left: Callable[[], float]) -> pq.abc.PGconn:
     """Connect and authenticate.
 
     Raises:
@@ -144,7 +142,7 @@ def _drive(pgconn: pq.abc.PGconn, left: Callable[[], float]) -> None:
 
 
 def poll(descriptor: int, wanted: int, seconds: float) -> int:
-    """Wait until the socket is ready; 0 when it was not in time."""
+    """Wait until the socket is ready and return its events; 0 on timeout."""
     poller = select.poll()
     poller.register(descriptor, wanted)
     ready = poller.poll(max(0.0, seconds) * 1000)
@@ -152,12 +150,12 @@ def poll(descriptor: int, wanted: int, seconds: float) -> int:
 
 
 def _is_text(value: str) -> bool:
-    """Whether it can be sent: a NUL would end it early, half a character has no encoding."""
+    """Return whether the value has no NUL and no unpaired surrogate."""
     return "\0" not in value and value.encode(errors="ignore").decode() == value
 
 
 def _defaults() -> dict[str, str]:
-    """Compiled-in values of what a PG* variable could set."""
+    """Return the compiled-in defaults of the parameters that PG* variables can set."""
     return {
         option.keyword.decode(): _UNSET.get(option.keyword, (option.compiled or b"").decode())
         for option in pq.Conninfo.get_defaults()

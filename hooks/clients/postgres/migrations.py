@@ -1,10 +1,10 @@
-"""The tables of the ownership registry, and how those of an earlier version become them.
+"""The tables of the ownership registry, and their migrations.
 
-Programs of several versions use the tables at once during an upgrade, and one may be put back. So a
-version only adds, and what it adds has a default with which the rows of earlier programs are right.
-`min_code` is the lowest version that a program must know to use the tables.
+Several releases use the tables at once during an upgrade or a rollback. So a migration only adds,
+with defaults that are correct for rows written by older releases. `min_code` is the lowest registry
+version that a release must support to use the tables.
 
-1: either `approvals` or `opened` in `tenant`, as the release was that made it.
+1: `tenant` has either `approvals` or `opened`, depending on the release.
 2: both.
 3: the table `login`.
 """
@@ -44,9 +44,9 @@ TABLES = """
 """
 
 COLUMNS = ("tenant.approvals", "tenant.opened", "login.access", "login.rights_in")
-"""What version 3 has and version 1 lacks."""
+"""The columns that were added after version 1."""
 
-# A program that does not know `opened` lets the owner in at once, so true is right for its rows.
+# Releases without `opened` enable LOGIN immediately, so true is correct for their rows.
 TO_VERSION_2 = """
     ALTER TABLE {schema}.tenant
         ADD COLUMN IF NOT EXISTS approvals text[] NOT NULL DEFAULT '{{}}',
@@ -56,10 +56,9 @@ TO_VERSION_2 = """
     UPDATE {schema}.meta SET schema_version = 2
 """
 
-# The columns are those of `tenant`, so that the same statements serve both. By `database_oid` the
-# program knows which database it may drop, so a login has none. Who may write the one table may
-# write the other: a superuser may have made both for the admin role, in a database where others may
-# have made functions of these names.
+# `login` has the columns of `tenant`, so the same statements serve both. `database_oid` permits
+# dropping a database, so a login has none. Grants are copied from `tenant`, because a superuser may
+# own both tables. Functions are qualified, because that superuser may run this by hand.
 TO_VERSION_3 = """
     CREATE TABLE IF NOT EXISTS {schema}.login (
         LIKE {schema}.tenant INCLUDING DEFAULTS INCLUDING CONSTRAINTS,
@@ -84,4 +83,4 @@ TO_VERSION_3 = """
 """
 
 TO_CURRENT = f"{TO_VERSION_2};{TO_VERSION_3}"
-"""From any earlier version; what is there already stays."""
+"""Migrates from any earlier version; idempotent."""

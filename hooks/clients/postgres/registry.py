@@ -20,7 +20,7 @@ _MADE_BY_ANOTHER = (
     psycopg.errors.DuplicateTable,
 )
 
-# Rights are checked before rows are looked for, so nothing is written and nothing locked.
+# Checks the privileges without matching a row, so nothing is written or locked.
 _PROBE = """
     WITH a AS (INSERT INTO {schema}.tenant (uid) SELECT uid FROM {schema}.tenant WHERE false),
          b AS (UPDATE {schema}.tenant SET state = state WHERE false),
@@ -68,10 +68,10 @@ class Registry:
 
     @translating("cannot create the ownership registry")
     def create(self) -> None:
-        """Create the tables, unless they are there or somebody else creates them just now."""
+        """Create the tables, unless they exist or are being created concurrently."""
         with suppress(*_MADE_BY_ANOTHER), self._connection.atomic():
-            # An administrator may have made the schema. IF NOT EXISTS would ask for CREATE on the
-            # database all the same.
+            # An administrator may have created the schema. IF NOT EXISTS would still require CREATE
+            # on the database.
             schema = "SELECT oid FROM pg_namespace WHERE nspname = %s"
             if not self._connection.rows(schema, [self._table.schema]):
                 self._table.read("CREATE SCHEMA {schema}")
@@ -79,11 +79,11 @@ class Registry:
 
     @translating("cannot change its tables")
     def migrate(self) -> None:
-        """Bring the tables of an earlier version up to date, all or nothing."""
+        """Migrate the tables to the current version, in one transaction."""
         with self._connection.atomic():
-            # Everybody who reads the registry waits behind an ALTER TABLE that waits.
+            # A waiting ALTER TABLE blocks all readers of the registry.
             self._table.read("SET LOCAL lock_timeout = '1s'")
-            # One at a time; whoever comes second finds nothing to do.
+            # Serializes concurrent migrations.
             self._table.read("SELECT FROM {schema}.meta FOR UPDATE")
             if self._outdated():
                 self._table.read(migrations.TO_CURRENT)
@@ -94,7 +94,7 @@ class Registry:
         self._table.change("UPDATE {schema}.meta SET swept_at = now()")
 
     def _outdated(self) -> bool:
-        """Say whether the tables lack something of our version; newer ones do not."""
+        """Return whether the tables need a migration; newer versions do not."""
         query = """
             SELECT schema_version < %s OR schema_version = %s AND %s <> (
                 SELECT count(*) FROM pg_attribute a
@@ -108,7 +108,7 @@ class Registry:
         return bool(self._table.read(query, values)[0][0])
 
     def _owned(self) -> bool:
-        """Say whether the admin role has the rights of the tables' owner."""
+        """Return whether the admin role has the privileges of the tables' owner."""
         query = """
             SELECT pg_has_role(c.relowner, 'USAGE')
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -117,7 +117,7 @@ class Registry:
         return self._connection.rows(query, [self._table.schema]) == [(True,)]
 
     def _migration_by_hand(self) -> str:
-        """Return in one line what brings the tables up to date."""
+        """Return the migration as one line of SQL."""
         return " ".join(self._table.compose(migrations.TO_CURRENT).as_string().split())
 
     def _writable(self, probe: str) -> bool:

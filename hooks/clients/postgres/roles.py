@@ -42,7 +42,7 @@ _GRANTED = """
     WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = %s::int8::oid
         AND s.classid = 'pg_database'::regclass AND s.deptype = 'a'
 """
-_RIGHTS_IN = """
+_DEPENDENT_DATABASES = """
     SELECT DISTINCT CASE dbid WHEN 0 THEN objid ELSE dbid END::int8 FROM pg_shdepend
     WHERE refclassid = 'pg_authid'::regclass AND refobjid = %s::int8::oid
         AND (dbid <> 0 OR classid = 'pg_database'::regclass)
@@ -54,9 +54,9 @@ _INSIDE = """
     WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = %s::int8::oid ORDER BY 1
 """
 
-# Sessions that hold a lock on a role: its own, which may be changing it, and those that are
-# granting something to it. Only those of roles that we made are ended. For each session the view
-# pg_stat_activity would look through all memberships of the admin, one for each tenant.
+# A role's own sessions, which may be altering it, and sessions that lock it by granting to it. Only
+# sessions of registered roles are terminated. pg_stat_activity would scan the admin role's
+# memberships, one per tenant, for every session.
 _HOLDERS = """
     SELECT a.pid FROM (
         SELECT pg_stat_get_backend_pid(b) AS pid, pg_stat_get_backend_userid(b) AS role
@@ -68,8 +68,8 @@ _HOLDERS = """
 """
 
 
-# Since 16 a role may be administered by who made it, and by those who were given that right.
-_STRANGERS = """
+# Since 16, altering a role requires ADMIN OPTION, which only its creator gets automatically.
+_NOT_ADMINISTERED = """
     SELECT t.role_oid FROM {registered} t
     JOIN pg_roles r ON (r.oid, r.rolname) = (t.role_oid, t.role_name)
     WHERE t.instance_uid = %s AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)
@@ -77,7 +77,7 @@ _STRANGERS = """
             WHERE m.roleid = r.oid AND m.admin_option AND pg_has_role(m.member, 'USAGE'))
     LIMIT 1
 """
-# A superuser runs it in a database where others may have made functions of these names.
+# Functions are qualified, because a superuser runs this with an unknown search_path.
 _HAND_OVER = """
     DO $$ BEGIN EXECUTE (
     SELECT 'GRANT ' || pg_catalog.string_agg(pg_catalog.quote_ident(rolname), ', ')
@@ -86,7 +86,7 @@ _HAND_OVER = """
     WHERE instance_uid = {instance} ); END $$
 """
 
-_ELSEWHERE = """
+_FOREIGN_LOGINS = """
     SELECT role_name FROM {schema}.login
     WHERE database_name = %s AND namespace <> %s AND role_oid IS NOT NULL
 """
@@ -130,7 +130,7 @@ class Roles:
         verifier = scram.verifier(login)
 
         def create() -> int:
-            # The comment is a hint for people; proof of ownership is the registry's row alone.
+            # The comment is informational; only the registry row records ownership.
             self._with_verifier(
                 "CREATE ROLE %1$I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
                 " PASSWORD %2$L; COMMENT ON ROLE %1$I IS 'made by database-hooks'",
@@ -164,15 +164,15 @@ class Roles:
 
     @translating("cannot read who made the tenants' roles")
     def hand_over(self, instance_uid: str) -> str:
-        """Return the statement that lets us administer roles of Tenants which another one made.
+        """Return the statement that grants the admin role ADMIN OPTION on all registered roles.
 
-        Empty when there are none. Whoever made them may run it, or a superuser.
+        Empty if it is not needed. The roles' creator or a superuser can run it.
         """
         if not self._table.since(V16):
             return ""
         registered = self._table.registered()
-        strangers = self._table.compose(_STRANGERS, registered=registered)
-        if not self._connection.rows(strangers, [instance_uid]):
+        query = self._table.compose(_NOT_ADMINISTERED, registered=registered)
+        if not self._connection.rows(query, [instance_uid]):
             return ""
         statement = self._table.compose(
             _HAND_OVER, instance=sql.Literal(instance_uid), registered=registered
@@ -181,19 +181,19 @@ class Roles:
 
     @translating("cannot grant the role to the admin role")
     def administer_role(self, name: str) -> None:
-        """Make the admin a member with INHERIT and SET."""
+        """Grant the role to the admin role."""
         self._change(name, lambda: self._grant_to_admin(name))
 
     @translating("cannot set the role's password", PASSWORDS)
     def set_password(self, login: Login) -> None:
-        """Give the role this password, as a SCRAM verifier."""
+        """Set the role's password, as a SCRAM verifier."""
         name, verifier = login.username, scram.verifier(login)
         alter = "ALTER ROLE %I PASSWORD %L"
         self._change(name, lambda: self._with_verifier(alter, name, verifier))
 
     @translating("cannot let the role log in")
     def open(self, uid: str, role: str, *, extensions: frozenset[str] = frozenset()) -> None:
-        """Let the role log in, and record that and what its database has, in one transaction."""
+        """Set LOGIN, and record that and the installed extensions, in one transaction."""
 
         def alter() -> None:
             self._alter("ALTER ROLE {role} LOGIN", role)
@@ -210,25 +210,25 @@ class Roles:
 
     @translating("cannot forbid the role to log in")
     def forbid_login(self, name: str) -> None:
-        """Set NOLOGIN and end the role's sessions; no role is success."""
+        """Set NOLOGIN and terminate the role's sessions, if the role exists."""
         oid = self._role_oid(name)
         if oid is not None:
-            self._unhindered(oid, name, lambda: self._alter("ALTER ROLE {role} NOLOGIN", name))
+            self._force_change(oid, name, lambda: self._alter("ALTER ROLE {role} NOLOGIN", name))
             self._end_sessions(oid)
 
     @translating("cannot forbid the logins of other namespaces")
     def forbid_logins_elsewhere(self, database: str, namespace: str) -> None:
-        """Shut the logins out that other namespaces have in a database."""
+        """Disable the PostgreSQLLogins that other namespaces have in a database."""
         if self._table.has_logins():
-            for (name,) in self._table.read(_ELSEWHERE, [database, namespace]):
+            for (name,) in self._table.read(_FOREIGN_LOGINS, [database, namespace]):
                 self.forbid_login(name)
 
     @translating("cannot drop the role")
     def drop_role(self, name: str, *, oid: int) -> None:
-        """Drop the role if it still has this OID; gone is success.
+        """Drop the role, if it exists and has this OID.
 
-        Rights on databases that others granted to it go with it. What lies inside of other
-        databases cannot be reached from here and is named.
+        Its privileges on databases are revoked first. Dependencies inside other databases cannot be
+        removed from this session, and are reported.
         """
 
         def drop() -> None:
@@ -246,17 +246,19 @@ class Roles:
         if found != oid:
             raise Taken(SYSTEM, "a role of this name exists that is not the recorded one")
         try:
-            self._unhindered(oid, name, drop)
+            self._force_change(oid, name, drop)
         except psycopg.errors.DependentObjectsStillExist as error:
             raise self._depended_on(name, oid) from error
 
     @translating("cannot read where the role has rights")
     def rights_in(self, oid: int) -> frozenset[int]:
-        """Return the OIDs of the databases in which something belongs, or was granted, to it."""
-        return frozenset(database for (database,) in self._connection.rows(_RIGHTS_IN, [oid]))
+        """Return the OIDs of the databases in which the role has objects or privileges."""
+        return frozenset(
+            database for (database,) in self._connection.rows(_DEPENDENT_DATABASES, [oid])
+        )
 
     def _depended_on(self, name: str, oid: int) -> Blocked:
-        """Name the databases that belong to the role, or those in which something does."""
+        """Return an error that names the databases that depend on the role."""
         keep = f'have a superuser run REASSIGN OWNED BY "{name}" TO CURRENT_USER'
         for (database,) in self._connection.rows(_OWNED, [oid]):
             why = (
@@ -294,8 +296,8 @@ class Roles:
                 raise
             raise Denied(SYSTEM, advice, code=error.sqlstate) from error
 
-    def _unhindered(self, oid: int, name: str, change: Callable[[], None]) -> None:
-        """Change a role although tenants hold locks on it, by ending their sessions."""
+    def _force_change(self, oid: int, name: str, change: Callable[[], None]) -> None:
+        """Change a role, terminating the tenants' sessions that hold locks on it."""
         for _ in range(ATTEMPTS - 1):
             self._end_sessions(oid)
             try:
@@ -305,7 +307,7 @@ class Roles:
         return self._change(name, change)
 
     def _end_sessions(self, oid: int) -> None:
-        """End the sessions of our roles that hold a lock on this one; its own among them."""
+        """Terminate the role's sessions, and those of registered roles that lock it."""
         holders = self._table.compose(_HOLDERS, registered=self._table.registered())
         for (pid,) in self._connection.rows(holders, [oid, oid]):
             self._connection.rows("SELECT pg_terminate_backend(%s)", [pid])
@@ -325,11 +327,10 @@ class Roles:
         self._connection.rows(composed)
 
     def _with_verifier(self, statement: str, role: str, verifier: str) -> None:
-        """Run a statement with a verifier that no log of the server shows.
+        """Run a statement without exposing the verifier in the server log.
 
-        Where log_statement says so, the server logs statements and their parameters, but neither
-        what COPY brings nor what a block executes. An error in the block would quote the statement
-        that failed, so another one is raised in its place.
+        log_statement logs statements and parameters, but neither COPY data nor dynamic SQL in a DO
+        block. An error would quote the failed statement, so the block replaces it.
         """
         handoff = sql.Identifier(self._table.schema, "handoff")
         self._connection.send(handoff, verifier)

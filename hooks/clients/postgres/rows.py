@@ -18,8 +18,8 @@ from hooks.clients.postgres.values import (
 )
 from hooks.core.errors import Taken
 
-# Columns are named as the fields of Row, since they are returned as JSON. Tables of version 1 may
-# lack `opened`, and their Tenants are served all the same; `access` is only in the table of logins.
+# Columns are named after the fields of Row. They are read through JSON where they may be absent:
+# `opened` in version 1, and `access` and `rights_in` in the table of Tenants.
 ROWS = """
     SELECT uid::text, instance_uid::text, instance_name, namespace, name,
         database_name AS database, role_name AS role, kv_path, secret_name, state,
@@ -47,7 +47,7 @@ class Rows:
 
     @translating("cannot read the ownership registry")
     def row(self, uid: str) -> Row | None:
-        """Read one tenant's row."""
+        """Read the row with this UID."""
         rows = self._rows("uid = %s", [uid])
         return rows[0] if rows else None
 
@@ -84,7 +84,7 @@ class Rows:
 
     @translating("cannot remove an unused row from the ownership registry")
     def discard_row(self, uid: str) -> None:
-        """Delete a row of which no role was made."""
+        """Delete a row for which no role was created."""
         self._table.write(_DISCARD, [uid])
 
     @translating("cannot change the tenant's state in the ownership registry")
@@ -102,7 +102,7 @@ class Rows:
 
     @translating("cannot remove the tenant from the ownership registry")
     def delete_row(self, uid: str) -> None:
-        """Forget a row in state deleting; no row is success."""
+        """Delete a row in state deleting, if it exists."""
         statement = "DELETE FROM {table} WHERE uid = %s AND state = 'deleting'"
         if not self._table.change(statement, [uid]) and self._rows("uid = %s", [uid]):
             raise Taken(SYSTEM, "the tenant's row in the registry is not being deleted")
@@ -126,7 +126,7 @@ class TenantRows(Rows):
 
     @translating("cannot read the ownership registry")
     def candidates(self, instance_uid: str, *, older_than: float) -> list[Row]:
-        """Read rows of an Instance, planned or managed, unchanged for so many seconds."""
+        """Read an Instance's planned or managed rows, unchanged for `older_than` seconds."""
         return self._rows(
             "instance_uid = %s AND state IN ('planned', 'managed')"
             " AND updated_at < now() - make_interval(secs => %s)",
@@ -135,10 +135,9 @@ class TenantRows(Rows):
 
     @translating("cannot read the ownership registry")
     def inherited(self, instance: str, uid: str) -> frozenset[tuple[str, str]]:
-        """Return the Tenants, by namespace and name, of another Instance of this name.
+        """Return namespace and name of the Tenants of another Instance with this name.
 
-        Those that have a database of this one too are not meant: there are two of them, in two
-        clusters.
+        Tenants that also have a row for this Instance are excluded: they exist in two clusters.
         """
         rows = self._table.read(
             "SELECT namespace, name FROM {schema}.tenant"
@@ -150,13 +149,13 @@ class TenantRows(Rows):
 
     @translating("cannot record in the ownership registry that the database stays")
     def retain(self, uid: str) -> None:
-        """Let what a Tenant left behind go its own way; a row without a role is deleted."""
+        """Set the row to unmanaged, or delete it if no role was created."""
         if not self._table.change(_DISCARD, [uid]):
             self.mark(uid, state="unmanaged", was=frozenset({"planned", "managed"}))
 
     @translating("cannot record the extensions in the ownership registry")
     def record_extensions(self, uid: str, extensions: frozenset[str]) -> None:
-        """Record the extensions that are there, in the place of those that were."""
+        """Replace the recorded extensions."""
         self._table.write(
             "UPDATE {table} SET extensions = %s::text[], updated_at = now() WHERE uid = %s",
             [sorted(extensions), uid],
@@ -164,12 +163,12 @@ class TenantRows(Rows):
 
     @translating("cannot record in the ownership registry what was adopted")
     def adopt(self, row: Row, *, former: str) -> None:
-        """Write a row as an administrator vouches for it, in the place of an earlier one."""
+        """Write a row whose adoption an administrator approved, replacing the row `former`."""
         with self._connection.atomic():
             if former:
                 self._table.change("DELETE FROM {table} WHERE uid = %s", [former])
             self.insert_row(row)
-            if self._table.has_logins():  # they are where the database is
+            if self._table.has_logins():  # logins move with their database
                 statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
                 self._table.change(statement, [row.instance_uid, row.database])
 
@@ -184,7 +183,7 @@ class LoginRows(Rows):
 
     @translating("cannot record the login's rights in the ownership registry")
     def record_access(self, uid: str, access: LoginAccess | None, *, database: int | None) -> None:
-        """Record what a login may do, and in which database; None while that changes."""
+        """Record the applied access level and its database; `access` is None during a change."""
         self._table.write(
             """
             UPDATE {schema}.login SET
@@ -205,7 +204,7 @@ class LoginRows(Rows):
 
     @translating("cannot read the logins in the ownership registry")
     def restored_logins(self, database: str, namespace: str) -> tuple[str, ...]:
-        """Return the roles of a namespace's logins there that are not the recorded ones."""
+        """Return the roles of a namespace's logins whose OIDs differ from the recorded ones."""
         if not self._table.has_logins():
             return ()
         query = """
@@ -217,7 +216,7 @@ class LoginRows(Rows):
 
     @translating("cannot record the logins in the ownership registry")
     def adopt_logins(self, roles: Sequence[str]) -> None:
-        """Record the roles of these names as those of their logins; one without is made anew."""
+        """Record the current OIDs of these roles; a missing role is recreated later."""
         statement = """
             UPDATE {schema}.login SET
                 role_oid = (SELECT oid FROM pg_roles WHERE rolname = role_name), updated_at = now()

@@ -1,8 +1,7 @@
-"""The owner's password as PostgreSQL holds it: a SCRAM verifier with our own salt and count.
+"""SCRAM verifiers and keys, with a salt and an iteration count that the controller chooses.
 
-An owner may give its role a verifier with any number of iterations, and a client that believes the
-server computes them, for minutes if need be. So the keys of a login are computed here from what we
-chose ourselves: a role whose verifier is another is refused by the server at once.
+An owner can set a verifier with any iteration count, and keep a client that trusts the server busy
+for minutes. So the keys are computed here, and any other verifier fails authentication at once.
 """
 
 from __future__ import annotations
@@ -17,22 +16,22 @@ from hooks.clients.postgres.values import Login
 from hooks.core.errors import Refused
 
 ITERATIONS = 4096
-"""PostgreSQL's own default, which every driver takes."""
+"""PostgreSQL's default, which every driver accepts."""
 
 _HASH = "sha256"
 
 
 def verifier(login: Login) -> str:
-    """Return what the server stores; nobody can log in with it."""
+    """Return the verifier that the server stores; it cannot be used to log in."""
     client, server = _keys(login)
     stored = hashlib.new(_HASH, client).digest()
     return f"SCRAM-SHA-256${ITERATIONS}:{_text(login.salt)}${_text(stored)}:{_text(server)}"
 
 
 def proof(login: Login) -> dict[str, str]:
-    """Return the parameters with which libpq logs in without computing anything.
+    """Return the libpq parameters for logging in with precomputed keys.
 
-    Without a password, which it does not use then, it would look for one in a file.
+    The password is unused, but without one libpq would read a password file.
     """
     client, server = _keys(login)
     keys = {"scram_client_key": _text(client), "scram_server_key": _text(server)}

@@ -1,4 +1,4 @@
-"""PostgreSQL servers as one request sees them."""
+"""Connections to PostgreSQL servers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from psycopg import sql
 from hooks.clients.postgres import addresses, certificate, extensions
 from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.connection import Connection, closing_on_error
-from hooks.clients.postgres.errors import NOT_LET_IN, SYSTEM, UNKNOWN_SETTING, translating
+from hooks.clients.postgres.errors import NOT_AUTHORIZED, SYSTEM, UNKNOWN_SETTING, translating
 from hooks.clients.postgres.idle import IdleSessions
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.privileges import catalog
@@ -32,18 +32,18 @@ from hooks.core.errors import Denied, Misconfigured, Refused, read_or_error
 
 _SCRAM = "scram-sha-256"
 
-# What an administrator's login may use besides.
+# Additional authentication methods for the admin role.
 _HASHED = f"{_SCRAM},md5"
 _ANY = f"{_HASHED},password"
 
 
 class PostgresServers:
-    """How servers are reached; the same for all requests.
+    """Connection settings and caches, shared by all requests.
 
     Args:
-        ca_file: the authorities that verify-ca and verify-full trust.
+        ca_file: the CA certificates for verify-ca and verify-full.
         schema: the schema of the ownership registry.
-        keepers: roles that keep CONNECT on tenants' databases.
+        keepers: roles that retain CONNECT on tenants' databases.
     """
 
     def __init__(
@@ -58,26 +58,26 @@ class PostgresServers:
         self.keepers = keepers
         self.idle = IdleSessions()
         self.versions: dict[tuple[str, int], int] = {}  # last seen, by host and port
-        self.fit = Recent()  # servers whose new databases need nothing before their owners come
+        self.fit = Recent()  # servers whose new databases need no preparation
 
     def bind(self, deadline: Deadline) -> Postgres:
-        """Return the servers for a request that ends then."""
+        """Return a client for a request with this deadline."""
         return Postgres(self, deadline)
 
 
 class Postgres:
-    """Connections to PostgreSQL servers, made for one request."""
+    """The PostgreSQL client of one request."""
 
     def __init__(self, servers: PostgresServers, deadline: Deadline) -> None:
         self._servers = servers
         self._deadline = deadline
 
     def certificate(self, endpoint: Endpoint) -> CertificateNames:
-        """Shake hands and read the server's names; the chain is verified against our CA.
+        """Verify the server's certificate against the CA, and return which names it covers.
 
         Raises:
             Refused: the server has no TLS, or its certificate is not trusted.
-            Unavailable: nobody answers.
+            Unavailable: the server does not respond.
         """
         return certificate.read(endpoint, self._deadline, ca_file=self._servers.ca_file)
 
@@ -85,13 +85,13 @@ class Postgres:
     def administer(
         self, endpoint: Endpoint, login: Login, *, proved: bool = False
     ) -> Iterator[Admin]:
-        """Open an admin session; leaving it frees its locks.
+        """Open an admin session; leaving it releases its locks.
 
-        Where the Instance has proved this login, an idle session of the last minute will do.
+        If the Instance has verified these credentials, a pooled session may be reused.
         """
         idle, key = self._servers.idle, (endpoint, login)
         connection, began = (proved and idle.take(key, self._deadline)) or (
-            self._open(endpoint, login, require_auth=_admins(endpoint)),
+            self._open(endpoint, login, require_auth=_admin_auth(endpoint)),
             time.monotonic(),
         )
         with closing_on_error(connection):
@@ -113,41 +113,38 @@ class Postgres:
             return replace(presence, privileges=found)
 
     def create_extension(self, endpoint: Endpoint, login: Login, *names: str) -> Presence:
-        """Install extensions in endpoint.database with the rights of `login`, and say what it saw.
-
-        The session is one that the database's settings cannot steer.
-        """
-        require_auth = _SCRAM if login.salt else _admins(endpoint)
+        """Install extensions in endpoint.database as `login`, and return the session info."""
+        require_auth = _SCRAM if login.salt else _admin_auth(endpoint)
         with closing(self._open(endpoint, login, require_auth=require_auth)) as connection:
             for name in names:
                 extensions.create(connection, name)
-            there = connection.presence.extensions.union(names)
-            return replace(connection.presence, extensions=there)
+            installed = connection.presence.extensions.union(names)
+            return replace(connection.presence, extensions=installed)
 
     @contextmanager
     def owner(
         self, endpoint: Endpoint, owner: Login, role: str, blockers: Blockers
     ) -> Iterator[OwnerSession]:
-        """Log in to endpoint.database as its owner, to change the rights of a login there."""
+        """Connect to endpoint.database as its owner, to manage the privileges of `role`."""
         with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
             yield OwnerSession(connection, role, blockers)
 
     def prepare(
         self, endpoint: Endpoint, admin: Login, wanted: Sequence[Available], *, owner: str
     ) -> None:
-        """Make a database that nobody has been in yet fit for its owner, and install extensions.
+        """Prepare a database that no tenant has connected to yet, and install extensions.
 
-        What its owner may install is the owner's afterwards, as if it had done so itself.
+        Trusted extensions are installed as the owner, so that it owns them.
         """
         try:
-            session = self._open(endpoint, admin, require_auth=_admins(endpoint))
+            session = self._open(endpoint, admin, require_auth=_admin_auth(endpoint))
         except Refused as refused:
-            # Who writes pg_hba.conf may keep the admin out, and has no provider's template0.
-            if refused.code == NOT_LET_IN and not wanted:
+            # pg_hba.conf may exclude the admin role. Such a server has a standard template0.
+            if refused.code == NOT_AUTHORIZED and not wanted:
                 return
             raise
         with closing(session) as connection:
-            if not _let_create(connection, owner):
+            if not _grant_public_schema(connection, owner):
                 self._servers.fit.add(replace(endpoint, database=""))
             for extension in wanted:
                 role = sql.Identifier(owner) if extension.by_owner else sql.SQL("NONE")
@@ -156,9 +153,9 @@ class Postgres:
                 extensions.create(connection, extension.name)
 
     def is_fit(self, endpoint: Endpoint) -> bool:
-        """Return whether a new database there is fit for its owner as it comes.
+        """Return whether new databases on this server need no preparation.
 
-        `prepare` saw it of another one in the last minute, and all are copies of one template.
+        That holds if `prepare` found so in the last minute, because all copy one template.
         """
         return replace(endpoint, database="") in self._servers.fit
 
@@ -191,15 +188,15 @@ class Postgres:
         return connection
 
 
-def _admins(endpoint: Endpoint) -> str:
-    """Return the ways in which an admin may log in: in clear only to a server with its name.
+def _admin_auth(endpoint: Endpoint) -> str:
+    """Return the admin role's authentication methods; cleartext requires verify-full.
 
-    With verify-ca it is any server that the CA has signed, which may be one for everybody.
+    verify-ca accepts any server that the CA has signed, and the CA may be shared.
     """
     return _ANY if endpoint.ssl_mode == "verify-full" else _HASHED
 
 
-# In a database that was made from a provider's template0 the schema may be the provider's.
+# On a managed service, schema public in template0 may belong to a provider role.
 _CLOSED_SCHEMA = """
     SELECT pg_get_userbyid(nspowner)::text FROM pg_namespace
     WHERE nspname = 'public' AND NOT (has_schema_privilege(%(owner)s, oid, 'CREATE')
@@ -207,7 +204,7 @@ _CLOSED_SCHEMA = """
 """
 
 
-# Whether the owner's rights there come from a GRANT, of this attempt or of an earlier one.
+# Whether the owner has an explicit grant, from this attempt or an earlier one.
 _GRANTED = """
     SELECT true FROM pg_namespace n CROSS JOIN aclexplode(n.nspacl) a
     WHERE n.nspname = 'public' AND pg_get_userbyid(a.grantee) = %(owner)s
@@ -215,17 +212,17 @@ _GRANTED = """
 
 
 @translating("cannot let the owner create tables in schema public")
-def _let_create(connection: Connection, owner: str) -> bool:
-    """Let the owner of the database use its schema public; return whether that took a GRANT."""
+def _grant_public_schema(connection: Connection, owner: str) -> bool:
+    """Ensure that the owner can use schema public; return whether that requires a GRANT."""
     values = {"owner": owner}
     if connection.rows(_CLOSED_SCHEMA, values):
         grant = sql.SQL("GRANT ALL ON SCHEMA public TO {} WITH GRANT OPTION")
         with suppress(psycopg.errors.InsufficientPrivilege):  # or it warns, and has done nothing
             connection.rows(grant.format(sql.Identifier(owner)))
-        for (keeper,) in connection.rows(_CLOSED_SCHEMA, values):
+        for (holder,) in connection.rows(_CLOSED_SCHEMA, values):
             raise Denied(
                 SYSTEM,
-                f"schema public belongs to {keeper}, so the owner of the database could create no"
-                f' tables there: have an administrator run GRANT "{keeper}" TO <admin role>',
+                f"schema public belongs to {holder}, so the owner of the database could create no"
+                f' tables there: have an administrator run GRANT "{holder}" TO <admin role>',
             )
     return bool(connection.rows(_GRANTED, values))

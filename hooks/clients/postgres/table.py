@@ -33,7 +33,7 @@ _TENANTS_AND_LOGINS = """
 
 
 def from_json(kind: type[T], found: Mapping[str, Any]) -> T:
-    """Make a value of a JSON object; our values have sets where JSON has lists."""
+    """Build a dataclass from a JSON object, converting lists to sets."""
     fields = {
         name: frozenset(value) if isinstance(value, list) else value
         for name, value in found.items()
@@ -42,21 +42,21 @@ def from_json(kind: type[T], found: Mapping[str, Any]) -> T:
 
 
 def row_changed() -> Taken:
-    """Return the error for a change that found no row which it fits."""
+    """Return the error for a write that matched no row."""
     return Taken(SYSTEM, "the tenant's row in the registry is gone or in another state")
 
 
 def composed(
     statement: str, schema: str, table: str = "tenant", **parts: sql.Composable
 ) -> sql.Composed:
-    """Return a statement with the registry's schema, the table, and other parts in their places."""
+    """Fill in the registry's schema, the table and other parts of a statement."""
     return sql.SQL(statement).format(
         schema=sql.Identifier(schema), table=sql.Identifier(schema, table), **parts
     )
 
 
 @lru_cache(200)
-def _written(statement: str, schema: str, table: str) -> bytes:
+def _rendered(statement: str, schema: str, table: str) -> bytes:
     return composed(statement, schema, table).as_bytes(None)
 
 
@@ -74,7 +74,7 @@ class Table:
 
     def read(self, query: str, values: Values = ()) -> list[TupleRow]:
         """Run a statement and return its rows."""
-        return self.connection.rows(_written(query, self.schema, self.name), values)
+        return self.connection.rows(_rendered(query, self.schema, self.name), values)
 
     def found(self, kind: type[T], query: sql.Composable, values: Values) -> list[T]:
         """Run a query whose columns are named after the fields of `kind`."""
@@ -83,7 +83,7 @@ class Table:
 
     def change(self, statement: str, values: Values = ()) -> int:
         """Run a statement and return the number of rows that it changed."""
-        return self.connection.changed(_written(statement, self.schema, self.name), values)
+        return self.connection.changed(_rendered(statement, self.schema, self.name), values)
 
     def write(self, statement: str, values: Values) -> None:
         """Change one row, or raise Taken."""

@@ -1,4 +1,4 @@
-"""What is read of a PostgreSQL server, as values."""
+"""The values that the PostgreSQL client takes and returns."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ REGISTRY_VERSION = 3
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """Where a server is and how it is trusted; the fields of spec.endpoint.
+    """The fields of spec.endpoint.
 
     Attributes:
-        hostaddr: its address; the unspecified one, 0.0.0.0 or ::, for whatever `host` leads to.
+        hostaddr: the IP address; 0.0.0.0 or :: to resolve `host` instead.
     """
 
     host: str
@@ -32,22 +32,21 @@ class Endpoint:
 
     @property
     def verified(self) -> bool:
-        """Say whether the server has to prove who it is, by a certificate of our CA."""
+        """Whether the server's certificate is verified against the CA."""
         return self.ssl_mode in {"verify-ca", "verify-full"}
 
     @property
     def follows_host(self) -> bool:
-        """Say whether `host` is looked up for each new connection."""
+        """Whether `host` is resolved for each new connection."""
         return ip_address(self.hostaddr).is_unspecified
 
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """A user name and password.
+    """A username and password.
 
     Attributes:
-        salt: of the SCRAM verifier that we gave the role; empty for a role of somebody else, whose
-            server says which salt and how many iterations there are.
+        salt: of the SCRAM verifier that the controller set; empty to use the server's parameters.
     """
 
     username: str = field(repr=False)
@@ -57,7 +56,7 @@ class Login:
 
 @dataclass(frozen=True, slots=True)
 class CertificateNames:
-    """Whether the certificate that a server showed has the names by which we reach it."""
+    """Whether the server's certificate covers the names in the endpoint."""
 
     covers_host: bool
     covers_hostaddr: bool
@@ -65,16 +64,14 @@ class CertificateNames:
 
 @dataclass(frozen=True, slots=True)
 class ServerInfo:
-    """What a server says of itself and of the admin role that asks.
+    """The state of a server and of its admin role.
 
     Attributes:
-        version: as the server prints it, "17.10".
-        version_num: server_version_num, 170010.
-        standby: in recovery.
-        read_only: writes would fail, although the session asks for read-write.
+        version, version_num: such as "17.10" and 170010.
+        read_only: writes would fail, although the session requests read-write.
         superuser, createdb, createrole, inherit: attributes of the admin role.
-        registry_creatable: the registry schema may be created, or is there and ours.
-        registry_schema: the name of the registry schema when it is there, otherwise empty.
+        registry_creatable: the admin role can create the registry schema, or use the existing one.
+        registry_schema: the name of that schema; empty if it does not exist.
     """
 
     version: str
@@ -91,14 +88,14 @@ class ServerInfo:
 
 @dataclass(frozen=True, slots=True)
 class RegistryInfo:
-    """The ownership registry's own state.
+    """The state of the ownership registry.
 
     Attributes:
-        min_code: the lowest REGISTRY_VERSION of code that may use these tables.
-        sweep_age: seconds since the last sweep ended, by the server's clock, or None.
-        writable: a write probe inside a rolled-back transaction passed.
-        outdated: the tables are of an earlier version, or lack something of this one.
-        migration: the statements that bring them up to date, when they are another role's.
+        min_code: the lowest REGISTRY_VERSION that may use these tables.
+        sweep_age: seconds since the last sweep ended, by the server's clock.
+        writable: the admin role has the privileges to write the tables.
+        outdated: the tables need a migration.
+        migration: the SQL to run by hand, if another role owns the tables.
     """
 
     min_code: int
@@ -109,20 +106,20 @@ class RegistryInfo:
 
     @property
     def usable(self) -> bool:
-        """Say whether this code knows enough to use the tables."""
+        """Whether this release may use the tables."""
         return self.min_code <= REGISTRY_VERSION
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One Tenant, or one more login, in the ownership registry.
+    """The registry row of a PostgreSQLTenant or PostgreSQLLogin.
 
     Attributes:
-        database_oid: of the database that was made for a Tenant; None for a login, which has none.
-        opened: the owner was allowed to log in. Until then nobody can have put anything into the
-            database, so the admin may work inside it; from then on it never does.
-        access: what a login was given in its Tenant's database; None while that changes.
-        rights_in: the OID of the database in which it was given.
+        database_oid: of the database that was created for a Tenant; None for a login.
+        opened: LOGIN was enabled. From then on the database may contain a tenant's code, so the
+            admin role never connects to it.
+        access: the access level last applied to a login; None during a change.
+        rights_in: the OID of the database in which it was applied.
     """
 
     uid: str
@@ -144,7 +141,7 @@ class Row:
 
     @property
     def connects_to(self) -> int | None:
-        """Return the OID of the database that the role was made for."""
+        """The OID of the database that the role was created for."""
         return self.database_oid or self.rights_in
 
 
@@ -201,9 +198,9 @@ class Database:
     """A database as pg_database shows it.
 
     Attributes:
-        connection_limit: -1 none, -2 an interrupted DROP left it invalid.
-        public_privileges: what PUBLIC may do, read from datacl ("CONNECT", "TEMPORARY").
-        keepers_missing: roles of the setting "roles that keep CONNECT" which exist and lack it.
+        connection_limit: -1 for none; -2 if an interrupted DROP left the database invalid.
+        public_privileges: those of PUBLIC, such as CONNECT.
+        keepers_missing: existing roles that should retain CONNECT and lack it.
     """
 
     oid: int
@@ -217,15 +214,13 @@ class Database:
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """What a server and its registry hold under a Tenant's names, all of one moment.
+    """A consistent snapshot of the registry and the catalog, for one account.
 
     Attributes:
-        row: the registry's row of the Tenant's UID.
-        conflicts: other rows that name the same database, role or Secret, or are of an earlier
-            Tenant of this name.
-        role, database: by the names of the row, or of the spec when there is no row.
-        admin_role: the admin's own name, which no tenant may use.
-        renamed_role, renamed_database: the name that a recorded OID has now, if it is another one.
+        conflicts: other rows with the same database, role, Secret or object name.
+        role, database: found by the names in the row, or in the spec if there is no row.
+        admin_role: its name, which no tenant may use.
+        renamed_role, renamed_database: the current name of a recorded OID, if it differs.
     """
 
     row: Row | None
@@ -239,11 +234,11 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class Available:
-    """An extension that the server can install.
+    """An extension that the server offers.
 
     Attributes:
-        by_owner: the owner of a database may install it there.
-        requires: it needs others, which the owner may not be allowed to install.
+        by_owner: a database owner can install it.
+        requires: it depends on others, which may be untrusted.
     """
 
     name: str
@@ -251,22 +246,22 @@ class Available:
     requires: bool = False
 
     def resembles(self, name: str) -> bool:
-        """Say whether the name is this one but for capitals and hyphens."""
-        return _spelled(self.name) == _spelled(name)
+        """Return whether the name matches, ignoring case and hyphens versus underscores."""
+        return _normalized(self.name) == _normalized(name)
 
 
-def _spelled(name: str) -> str:
+def _normalized(name: str) -> str:
     return name.lower().replace("-", "_")
 
 
 @dataclass(frozen=True, slots=True)
 class Presence:
-    """What a login into a database saw: proof that it works.
+    """The session info of a successful login.
 
     Attributes:
         role: current_user.
         database: current_database().
-        extensions: names in pg_extension.
+        extensions: the names in pg_extension.
         privileges: the role's, if they were requested.
     """
 
