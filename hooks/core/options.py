@@ -1,0 +1,81 @@
+"""Options of an object, set by annotations and declared as the fields of one dataclass per kind."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, fields
+from difflib import get_close_matches
+from typing import Any, Self, TypeVar
+
+from hooks.core import manifests
+from hooks.core.manifests import Manifest
+
+T = TypeVar("T")
+
+PREFIX = "database.ddupan.top/"
+MAX_VALUE = 16 * 1024
+"""Characters in the value of an annotation."""
+MAX_UNKNOWN = 5
+"""Unknown annotations that are reported at once."""
+
+
+def option(parse: Callable[[str], T], *, limit: int = MAX_VALUE) -> T | None:
+    """Declare an option, which is None if its annotation is absent or invalid.
+
+    The annotation has the field's name, with hyphens. `parse` raises ValueError with the fix.
+    """
+    return field(default=None, metadata={"parse": parse, "limit": limit})
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """The base of a kind's options.
+
+    Attributes:
+        problems: a message for each invalid value and unknown name.
+        invalid: the fields whose annotation is invalid or misspelt. The user did not unset these,
+            so whatever they configured before must be left as it is.
+    """
+
+    problems: tuple[str, ...] = ()
+    invalid: frozenset[str] = frozenset()
+
+    @classmethod
+    def declared(cls) -> dict[str, Mapping[str, Any]]:
+        """Return the declarations by annotation name, without the prefix."""
+        return {each.name.replace("_", "-"): each.metadata for each in fields(cls) if each.metadata}
+
+    @classmethod
+    def of(cls, manifest: Manifest) -> Self:
+        """Parse the annotations of an object."""
+        declared, given = cls.declared(), manifests.annotations(manifest)
+        values, problems, invalid = {}, [], set()
+        for name in filter(lambda name: PREFIX + name in given, declared):
+            try:
+                values[name.replace("-", "_")] = _parse(given[PREFIX + name], **declared[name])
+            except ValueError as error:
+                problems.append(f"annotation {PREFIX}{name} is invalid: {error}")
+                invalid.add(name.replace("-", "_"))
+        for key in sorted(key for key in given if _is_unknown(key, declared))[:MAX_UNKNOWN]:
+            meant = get_close_matches(key.rpartition("/")[2].lower(), declared, n=1, cutoff=0.7)
+            fix = "remove it; docs/annotations.md lists those of each kind"
+            if meant and PREFIX + meant[0] not in given:
+                fix = f"rename it to {PREFIX}{meant[0]}"
+                invalid.add(meant[0].replace("-", "_"))
+            problems.append(f"annotation {key} is unknown: {fix}")
+        return cls(tuple(problems), frozenset(invalid), **values)
+
+
+def _parse(text: str, parse: Callable[[str], T], limit: int) -> T:
+    if len(text) > limit:
+        raise ValueError(f"shorten it to {limit} characters")
+    return parse(text.strip())
+
+
+def _is_unknown(key: str, declared: Mapping[str, object]) -> bool:
+    """Return whether a key is meant for this controller, but its name or its prefix is wrong."""
+    prefix, _, name = key.rpartition("/")
+    if key.startswith(PREFIX):
+        return key.removeprefix(PREFIX) not in declared
+    return name in declared and re.search(r"^database\.d|dupan", prefix.lower()) is not None
