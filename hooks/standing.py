@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Literal
 
@@ -38,6 +38,7 @@ class Standing:
         steps: the checks in order; empty if they can only run in the controller's pod.
         said: notes on the condition, such as what the next sync will do.
         more: a note on the diagnosis itself.
+        details: further facts, by their key in the JSON output.
     """
 
     ready: Condition
@@ -45,6 +46,7 @@ class Standing:
     said: tuple[str, ...] = ()
     more: str = ""
     remedy: Remedy | None = None
+    details: Mapping[str, str] = field(default_factory=dict)
 
     def next_step(self, *, conflict: Remedy = Remedy.EDIT) -> Remedy:
         """Return the verdict's remedy, or the reason's usual one if there is only a status."""

@@ -41,7 +41,8 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
 
 def _content(facts: AccountFacts, credential: Credential) -> Verdict[Provision]:
     row = facts.row
-    if credential.login is not None and credential.login.username == row.role:
+    accepted = (row.role,) if row.role_oid is None else row.usernames
+    if credential.login is not None and credential.login.username in accepted:
         return Met()
     if row.role_oid is None:  # no password is in use yet
         store = StoreCredential(row.kv_path, row.role, credential.version)

@@ -42,6 +42,7 @@ class DeletionFacts:
     Attributes:
         kv_path: from the row, or derived from the object's name if there is none.
         instance_name: from the credential's metadata, or else from the object.
+        members: the recorded roles that still exist, if the account has slots.
     """
 
     identity: Identity
@@ -53,6 +54,7 @@ class DeletionFacts:
     instance: Instance | EffectError | None = None
     server: Snapshot | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
+    members: tuple[Role, ...] = ()
 
     @property
     def begun(self) -> bool:
@@ -97,6 +99,13 @@ def observe(
     row = facts.row
     if row is None:
         return facts
+    if row.rotation.slots:
+        found = read_or_error(lambda: session.accounts().slots.members(row))
+        if isinstance(found, EffectError):
+            return replace(facts, server=found)
+        facts = replace(
+            facts, members=tuple(each.role for each in found.values() if each.is_recorded)
+        )
     if row.kv_path != facts.kv_path:
         credential = read_or_error(lambda: store.read(row.kv_path))
     child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
@@ -208,7 +217,7 @@ def role_disabled(facts: DeletionFacts) -> Verdict[Removal]:
         return oid_mismatch(facts, f"role {row.role!r}")
     if not role.administered:
         return Act(RegainRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
-    if not role.can_login:
+    if not any(each.can_login for each in (role, *facts.members)):
         return Met()
     return Act(ForbidLogin(row.role), PROVISIONING_FAILED, f"setting role {row.role!r} to NOLOGIN")
 
@@ -216,7 +225,7 @@ def role_disabled(facts: DeletionFacts) -> Verdict[Removal]:
 def role_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     """The role is dropped; objects it owns elsewhere are reported, not dropped."""
     row = facts.row
-    if row is None or row.role_oid is None or facts.role is None:
+    if row is None or row.role_oid is None or not (facts.role or facts.members):
         return Met()
     return Act(DropRole(row.role, row.role_oid), PROVISIONING_FAILED, f"dropping role {row.role!r}")
 

@@ -24,7 +24,13 @@ _PGPASS_ESCAPED = r"""{{ .password | replace "\\" "\\\\" | replace ":" "\\:" }}"
 
 
 def render(
-    spec: AccountSpec, endpoint: Endpoint, credential: Credential, store: str, before: object = None
+    spec: AccountSpec,
+    endpoint: Endpoint,
+    credential: Credential,
+    store: str,
+    before: object = None,
+    *,
+    rotating: bool = False,
 ) -> Manifest:
     """Return the desired ExternalSecret; `before` is the observed one, if any.
 
@@ -62,7 +68,7 @@ def render(
                     "data": data,
                 },
             },
-            "data": [_remote(key, spec, observed) for key in ("username", "password")],
+            **_source(spec, observed, rotating=rotating),
         },
     }
 
@@ -74,7 +80,7 @@ def following_role(child: Manifest, credential: Credential, *, is_accepted: bool
     """
     stamped = re.match(r"v(\d{1,18})\b", manifests.annotations(child).get(FORCE_SYNC, ""))
     child = deepcopy(child)
-    references = [item.get("remoteRef", {}) for item in child.get("spec", {}).get("data", ())]
+    references = _references(child)
     if is_accepted:
         child["metadata"].setdefault("annotations", {})[FORCE_SYNC] = credential.stamp
         for reference in references:
@@ -110,23 +116,26 @@ def _values(
     }
 
 
-def _remote(key: str, spec: AccountSpec, before: Manifest) -> Manifest:
+def _source(spec: AccountSpec, before: Manifest, *, rotating: bool) -> Manifest:
     # Metacontroller replaces the whole list, so defaults that a newer External Secrets adds must be
     # sent back. A version is not a default: it would pin an old password.
-    defaults = {
-        name: value
-        for item in (before.get("spec") or {}).get("data") or ()
-        if item.get("secretKey") == key
-        for name, value in (item.get("remoteRef") or {}).items()
-        if name != "version"
-    }
+    observed = next(iter(_references(before)), {})
+    defaults = {key: value for key, value in observed.items() if key not in ("version", "property")}
     # External Secrets strips the mount's name from a path that starts with it.
     ambiguous = spec.kv_path.startswith(f"{spec.config.mount}/")
-    reference = {
+    reference = defaults | {
         "key": f"/{spec.kv_path}" if ambiguous else spec.kv_path,
-        "property": key,
         "conversionStrategy": "Default",
         "decodingStrategy": "None",
         "metadataPolicy": "None",
     }
-    return {"secretKey": key, "remoteRef": defaults | reference}
+    if rotating:  # one read, or the username and the password could be of different versions
+        return {"dataFrom": [{"extract": reference}]}
+    keys = ("username", "password")
+    return {"data": [{"secretKey": k, "remoteRef": reference | {"property": k}} for k in keys]}
+
+
+def _references(child: Manifest) -> list[Manifest]:
+    spec = child.get("spec") or {}
+    items = (*(spec.get("data") or ()), *(spec.get("dataFrom") or ()))
+    return [item.get("remoteRef") or item.get("extract") or {} for item in items]

@@ -6,11 +6,12 @@ earlier read failed; the gate of that earlier read then stops the evaluation.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import TypeGuard
 
 from hooks.account import stores
+from hooks.account.policy import InstanceOptions
 from hooks.account.session import AccountSession
 from hooks.account.spec import AccountSpec, Identity
 from hooks.clients import (
@@ -18,18 +19,16 @@ from hooks.clients import (
     Credential,
     Endpoint,
     Login,
+    Member,
     Presence,
     Row,
     Secret,
     Snapshot,
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
-from hooks.core import manifests
+from hooks.core import manifests, report
 from hooks.core.errors import EffectError, Refused, Unavailable, read_or_error
 from hooks.core.manifests import Manifest
-
-ALLOWED_NAMESPACES = "database.ddupan.top/allowed-namespaces"
-"""Annotation of an Instance: the namespaces that may create Tenants on it, comma-separated."""
 
 FORCE_SYNC = "force-sync"
 """Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
@@ -42,7 +41,7 @@ class Instance:
     Attributes:
         usable: Ready for its current generation, and not being deleted.
         edited: Ready for a previous generation, and not reconciled since.
-        namespaces: shell patterns of the allowed namespaces; None allows all.
+        failed: its Ready condition is False for its current generation.
     """
 
     uid: str
@@ -51,7 +50,8 @@ class Instance:
     deleting: bool
     usable: bool
     edited: bool = False
-    namespaces: tuple[str, ...] | None = None
+    failed: bool = False
+    options: InstanceOptions = field(default_factory=InstanceOptions)
 
     @classmethod
     def of(cls, manifest: Manifest) -> Instance:
@@ -59,7 +59,6 @@ class Instance:
         deleting = manifests.deleting(manifest)
         ready = not deleting and manifests.condition(manifest, "Ready").get("status") == "True"
         current = condition_is_current(manifest)
-        allowed = manifests.annotations(manifest).get(ALLOWED_NAMESPACES)
         return cls(
             uid=manifests.uid(manifest),
             name=manifests.name(manifest),
@@ -67,7 +66,8 @@ class Instance:
             deleting=deleting,
             usable=ready and current,
             edited=ready and not current,
-            namespaces=None if allowed is None else tuple(map(str.strip, allowed.split(","))),
+            failed=report.has_failed(manifest),
+            options=InstanceOptions.of(manifest),
         )
 
 
@@ -100,6 +100,7 @@ class AccountFacts:
         probe: the result of logging in with the credential; None if that was not attempted.
         store: the store for the ExternalSecret, read once the role can log in.
         live: the object exists and is not being deleted; only read if it has no managed row.
+        members: the original role and its slots, by name; only read if rotation is in use.
     """
 
     spec: AccountSpec
@@ -113,6 +114,7 @@ class AccountFacts:
     probe: Presence | EffectError | None = None
     live: bool | EffectError | None = None
     store: str | EffectError | None = None
+    members: Mapping[str, Member] = field(default_factory=dict)
 
     @property
     def row(self) -> Row:
@@ -138,8 +140,28 @@ class AccountFacts:
         found = self.credential
         if not (self.has_verified_role and self.spec.identity.owns(found) and found.login):
             return None
-        is_recorded = (self.spec.kv_path, found.login.username) == (self.row.kv_path, self.row.role)
-        return found if is_recorded else None
+        is_recorded = (self.spec.kv_path, found.login.username) == (self.row.kv_path, self.username)
+        is_foreign = self.username in self.members and not self.members[self.username].is_recorded
+        return found if is_recorded and not is_foreign else None
+
+    @property
+    def username(self) -> str:
+        """The role that applications log in with: the original one, unless rotation is in use."""
+        found = current_credentials(self)
+        return found.username if found and found.username in self.row.usernames else self.row.role
+
+    @property
+    def slots(self) -> dict[str, Member]:
+        """The slots that have their recorded OIDs."""
+        found = sorted(self.members.items())
+        return {name: each for name, each in found if each.is_recorded and name != self.row.role}
+
+    @property
+    def is_rotating(self) -> bool:
+        """Whether there is a schedule, or the return to the original role is not complete."""
+        state = self.row.rotation
+        traces = state.since or state.slots or self.username != self.row.role
+        return bool(self.spec.options.rotate_every or traces)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -210,6 +232,10 @@ def _observe_secret(facts: AccountFacts, session: AccountSession) -> AccountFact
     if isinstance(child, dict) or (child is None and row is not None and row.opened):
         store = read_or_error(lambda: stores.choose(spec, child, session.services))
         facts = replace(facts, store=store)
+    if facts.has_verified_role and (
+        facts.is_rotating or spec.options.rotate_now or facts.row.rotation.revoked_before
+    ):
+        facts = replace(facts, members=session.accounts().slots.members(facts.row))
     return facts if secret is None else with_probe(facts, session)
 
 
@@ -266,6 +292,10 @@ def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectErr
     row, role, database = facts.server.row, facts.server.role, facts.server.database
     if row is None or role is None or database is None or database.oid != row.connects_to:
         return None
+    if facts.username != row.role:
+        if facts.username not in facts.slots:
+            return None
+        role = facts.slots[facts.username].role
     connectable = database.allows_connections and database.connection_limit not in (0, -2)
     credentials = current_credentials(facts)
     if credentials is None or not role.can_login or role.expired or not connectable:
@@ -283,7 +313,7 @@ def current_credentials(facts: AccountFacts) -> Login | None:
         found = facts.credential.login
     elif isinstance(facts.credential, EffectError) and isinstance(facts.secret, Secret):
         found = secret_credentials(facts.secret)
-    return found and replace(found, salt=facts.spec.identity.uid.encode())
+    return found and facts.row.credentials(found)
 
 
 def secret_credentials(secret: Secret) -> Login | None:

@@ -14,6 +14,11 @@ from hooks.core.errors import EffectError
 
 F = TypeVar("F", bound=Observed)
 
+APPLY_SECONDS = 10
+"""How long a new object waits for a dependency that may be applied together with it."""
+PROGRESS_SECONDS = 300
+"""How long it waits for a dependency that is still being reconciled."""
+
 
 def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
     """Check the Instance and its server. One that is being deleted still serves its accounts."""
@@ -22,13 +27,14 @@ def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
         return Wait.on(instance, reason=DEPENDENCY_UNAVAILABLE)
     if instance is None:
         message = f"{subject} does not exist: create it, or correct spec.instanceRef"
-        return Wait(INSTANCE_NOT_READY, message, inconclusive=True)
+        return Wait(INSTANCE_NOT_READY, message, inconclusive=True, grace=APPLY_SECONDS)
     if instance.edited:
         message = f"{subject} was edited, and is being checked again"
         return Wait(RECONCILING, message, inconclusive=True)
     if not (instance.usable or instance.deleting):
         message = f"{subject} is not Ready: see its status"
-        return Wait(INSTANCE_NOT_READY, message, inconclusive=True)
+        grace = 0 if instance.failed else PROGRESS_SECONDS
+        return Wait(INSTANCE_NOT_READY, message, inconclusive=True, grace=grace)
     if isinstance(facts.observation, EffectError):
         failed = Wait.on(facts.observation, reason=INSTANCE_NOT_READY, subject=subject)
         return replace(failed, remedy=None)  # the remedy is for the administrator of the Instance

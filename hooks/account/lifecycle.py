@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from typing import Generic, TypeVar
 
 from hooks import standing
-from hooks.account import external_secret, role, secret, status
+from hooks.account import external_secret, role, rotation, rotation_status, secret, status
 from hooks.account.deletion import Removal
 from hooks.account.facts import Provision
 from hooks.account.gates import F, evaluate
 from hooks.account.reasons import INVALID_SPEC
+from hooks.account.rotation_status import ROTATED
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING
 from hooks.clients import Credential, Presence, Services
@@ -29,7 +30,7 @@ from hooks.core.conditions import (
     backoff,
 )
 from hooks.core.contract import Request, Response
-from hooks.core.decision import Act, Decision, Gate, Met, Stuck
+from hooks.core.decision import Act, Decision, Gate, Met, Stuck, decide
 from hooks.core.errors import EffectError, OutOfTime, Taken, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
@@ -40,6 +41,7 @@ D = TypeVar("D")
 READY_RECHECK = 600
 READY_SPREAD = 120
 
+_ROTATION_GATES = frozenset(gate.name for gate in rotation.GATES)
 _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
 
@@ -109,32 +111,60 @@ class Provisioner(Generic[F]):
                 writes_expected=writes_expected,
             )
         )
-        parent, now = request.parent, session.services.now
-        if result.busy and manifests.condition(parent, READY):
-            return _busy(request, now)
-        decision = result.decision.told(session.services.credentials.named)
-        reported = status.present(self.fields(result.facts), decision, parent, self.phases, now)
-        reported["conditions"] += status.others(self.conditions(result.facts), parent, now)
-        children = _children(result) or _kept_children(result, request)
+        if result.busy and report.is_current(request.parent):
+            return _busy(request, session.services.now)
+        return self._respond(request, result, session.services)
+
+    def _respond(
+        self, request: Request, result: ReconcileResult[F, Provision], services: Services
+    ) -> Response:
+        parent, facts, now = request.parent, result.facts, services.now
+        last = decision = result.decision.told(services.credentials.named)
+        if last.gate in _ROTATION_GATES:  # they never affect Ready
+            decision = evaluate(self.gates, facts)
+        others: dict[str, Condition | None] = {each.type: each for each in self.conditions(facts)}
+        if facts.row and facts.row.opened and not result.busy:
+            others[ROTATED] = rotation_status.condition(facts.account, last.verdict)
+        reported = status.present(self.fields(facts), decision, parent, self.phases, now)
+        reported["conditions"] += status.others(others, parent, now)
+        children = _children(replace(result, decision=decision)) or _kept_children(result, request)
         if not isinstance(decision.verdict, Met):
             return Response(reported, children, report.recheck(decision, reported, now))
         # The UID spreads the resyncs of Ready objects over time.
         offset = zlib.crc32(manifests.uid(parent).encode()) % (2 * READY_SPREAD + 1) - READY_SPREAD
-        return Response(reported, children, float(READY_RECHECK + offset))
+        recheck = float(READY_RECHECK + offset)
+        if facts.account.is_rotating:
+            recheck = min(recheck, rotation_status.recheck(facts.account, last.verdict))
+        return Response(reported, children, recheck)
 
     def explain(self, facts: F, found: Manifest, services: Services) -> Standing:
         """Diagnose an object without changing anything."""
         decision = evaluate(self.gates, facts).told(services.credentials.named)
-        return standing.judged(self.gates, decision, found, services.now)
+        diagnosis = standing.judged(self.gates, decision, found, services.now)
+        if facts.row is None:
+            return diagnosis
+        details = rotation_status.summary(facts.row.rotation, found, services.now)
+        return replace(diagnosis, details=details)
 
     def _decide(self, facts: F) -> Decision[Provision]:
+        """Prefer a revocation, then the gates, then urgent actions, then a rotation."""
         decision = evaluate(self.gates, facts)
-        if decision.action is not None:
-            return decision
-        return replace(decision, verdict=next(iter(self.urgent(facts)), decision.verdict))
+        if facts.row and (revocation := rotation.revocation(facts.account)):
+            return replace(decision, verdict=revocation)
+        if decision.action is None:
+            decision = replace(decision, verdict=next(self._urgent(facts), decision.verdict))
+        if isinstance(decision.verdict, Met) and facts.account.is_rotating:
+            step = decide(rotation.GATES, facts.account)
+            return step if step.gate else decision
+        return decision
+
+    def _urgent(self, facts: F) -> Iterator[Act[Provision]]:
+        yield from self.urgent(facts)
+        if facts.row is not None:
+            yield from rotation.repairs(facts.account)
 
     def _run_urgent(self, facts: F, session: AccountSession, *, failed: Provision) -> None:
-        for action in (each.action for each in self.urgent(facts) if each.action != failed):
+        for action in (each.action for each in self._urgent(facts) if each.action != failed):
             result = read_or_error(partial(action, facts.account, session))
             has_failed = isinstance(result, EffectError)
             self.on_effect(action, type(result).__name__ if has_failed else "ok")
@@ -169,7 +199,16 @@ def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:
         or not isinstance(store, str)
     ):
         return None
-    return (external_secret.render(facts.spec, facts.instance.endpoint, credential, store, before),)
+    return (
+        external_secret.render(
+            facts.spec,
+            facts.instance.endpoint,
+            credential,
+            store,
+            before,
+            rotating=facts.is_rotating,
+        ),
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,10 +21,10 @@ _ADMIN_ATTRIBUTES = frozenset({"CREATEDB", "CREATEROLE"})
 
 
 def name_allowed(facts: AccountFacts) -> Verdict[Provision]:
-    """The role is not the admin role."""
+    """The role is not the admin role. Mistakes in annotations are only noted."""
     if facts.spec.role == facts.server.admin_role:
         return Stuck(INVALID_SPEC, "spec.loginRole: this name is reserved here: choose another")
-    return Met()
+    return Met("; ".join(facts.spec.options.problems))
 
 
 def role_ready(facts: AccountFacts) -> Verdict[Provision]:
@@ -36,7 +36,13 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
         return spec.recovery.role_replaced.conflict(
             f"role {row.role!r} is not the one that was created for this {spec.identity.kind.noun}:"
         )
-    return _fault(role, row) or _password(facts, role, row)
+    roles = {row.role: role} | {name: slot.role for name, slot in facts.slots.items()}
+    if facts.username not in roles:
+        return spec.recovery.role_replaced.conflict(
+            f"role {facts.username!r} is not the one that was created for rotation:"
+        )
+    faults = (_fault(facts, name, each) for name, each in roles.items())
+    return next(filter(None, faults), None) or _password(facts, role, row)
 
 
 def _missing(facts: AccountFacts) -> Verdict[Provision]:
@@ -49,15 +55,15 @@ def _missing(facts: AccountFacts) -> Verdict[Provision]:
     return facts.spec.recovery.data_lost.conflict(f"role {name!r} was dropped: restore it; or")
 
 
-def _fault(role: Role, row: Row) -> Stuck | None:
-    alter = f'ALTER ROLE "{row.role}"'
+def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
+    alter = f'ALTER ROLE "{name}"'
     if role.attributes:
         names = sorted(role.attributes)
         cause = f"has the disallowed attribute {' and '.join(names)}"
         fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=role.attributes <= _ADMIN_ATTRIBUTES)
     elif role.memberships:
-        cause, fix = describe_memberships(role.memberships, row.role)
-    elif not role.can_login and row.opened:
+        cause, fix = describe_memberships(role.memberships, name)
+    elif not role.can_login and facts.row.opened and name == facts.username:
         cause, fix = "is set to NOLOGIN", _run(f"{alter} LOGIN")
     elif role.expired:
         cause, fix = "has expired (VALID UNTIL)", _run(f"{alter} VALID UNTIL 'infinity'")
@@ -65,7 +71,7 @@ def _fault(role: Role, row: Row) -> Stuck | None:
         cause, fix = "has CONNECTION LIMIT 0", _run(f"{alter} CONNECTION LIMIT -1")
     else:
         return None
-    return Stuck(PROVISIONING_FAILED, f"role {row.role!r} {cause}: {fix}")
+    return Stuck(PROVISIONING_FAILED, f"role {name!r} {cause}: {fix}")
 
 
 def describe_memberships(memberships: frozenset[Membership], member: str) -> tuple[str, str]:
@@ -92,7 +98,7 @@ def is_password_rejected(facts: AccountFacts) -> bool:
 def password_change(facts: Observed) -> Iterator[Act[Provision]]:
     """Yield a pending password change. It is urgent, because the Secret refreshes regardless."""
     if facts.row and facts.account.verified_credential and is_password_rejected(facts.account):
-        yield _set_password(facts.row.role)
+        yield _set_password(facts.account.username)
 
 
 def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
@@ -101,8 +107,8 @@ def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     if not isinstance(facts.probe, Refused):
         return Met()
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
-        return Wait.on(facts.probe, reason=PROVISIONING_FAILED, subject=f"role {row.role!r}")
-    return _set_password(row.role)
+        return Wait.on(facts.probe, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}")
+    return _set_password(facts.username)
 
 
 def _set_password(role: str) -> Act[Provision]:

@@ -9,6 +9,7 @@ from typing import Literal, TypeGuard
 from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 
+from hooks.account.options import AccountOptions
 from hooks.account.reasons import CONFLICT
 from hooks.clients import Admin, Credential, Endpoint, Login, Postgres, Presence, Resource, Row
 from hooks.clients.postgres.admin import Accounts
@@ -144,6 +145,7 @@ class AccountSpec:
     kv_path: str
     recovery: Recovery
     config: Config
+    options: AccountOptions
 
 
 class Model(BaseModel):

@@ -5,7 +5,7 @@ The phase stays while the state cannot be read, and moves back only if something
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -39,11 +39,15 @@ def present(
     return report.write(fields | {"phase": phase}, current, parent, now)
 
 
-def others(current: Sequence[Condition], parent: Manifest, now: datetime) -> list[Manifest]:
-    """Return the conditions other than Ready; the previous ones if none was evaluated."""
+def others(
+    evaluated: Mapping[str, Condition | None], parent: Manifest, now: datetime
+) -> list[Manifest]:
+    """Return the conditions other than Ready. None removes one; types not evaluated are kept."""
     before = (parent.get("status") or {}).get("conditions") or ()
+    current = filter(None, evaluated.values())
     updated = set_conditions(before, current, generation=manifests.generation(parent), now=now)
-    return updated or [each for each in before if each.get("type") != READY]
+    kept = [each for each in before if each.get("type") not in (READY, *evaluated)]
+    return sorted(updated + kept, key=lambda each: str(each.get("type")))
 
 
 def names(source: Row | AccountSpec, config: Config) -> Manifest:

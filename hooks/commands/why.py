@@ -81,12 +81,21 @@ def text(kind: Kind, found: Manifest, why: Standing, controller_namespace: str) 
             "Next:",
             *(f"  {_shown(each)}" for each in _commands(kind, found, why, controller_namespace)),
         ]
+    lines += _details(why)
     observed = (found.get("status") or {}).get("observedGeneration")
     late = kind is not CLUSTER and observed != manifests.generation(found)
     if (not known or late) and ready.reason != NOT_CALLED:
         lines += ["", *_wrapped("", BEHIND)]
     lines += ["", why.more] if why.more else []
     return "\n".join(lines) + "\n"
+
+
+def _details(why: Standing) -> list[str]:
+    lines = [""] if why.details else []
+    for key, value in why.details.items():
+        label = telemetry.snake_case(key[0].upper() + key[1:]).replace("_", " ").capitalize()
+        lines += _wrapped(f"{label}: ", value)
+    return lines
 
 
 def _commands(
@@ -234,6 +243,7 @@ def _document(kind: Kind, found: Manifest, why: Standing, controller_namespace: 
         "message": why.ready.message,
         "gates": [{"name": step.name, "state": step.state} for step in why.steps],
         "next": list(_commands(kind, found, why, controller_namespace)),
+        **why.details,
     }
 
 

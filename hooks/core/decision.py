@@ -49,6 +49,7 @@ class Wait:
         inconclusive: nothing is known to have changed, usually because a read failed.
         recheck: the initial seconds until the next sync; None for the usual backoff.
         overdue: the reason to report once the wait is overdue; empty if it never is.
+        grace: for how many seconds a new object reports this as progress instead of a failure.
     """
 
     reason: str
@@ -57,6 +58,7 @@ class Wait:
     recheck: float | None = None
     overdue: str = ""
     remedy: Remedy | None = None
+    grace: float = 0
 
     @classmethod
     def on(cls, error: EffectError, *, reason: str | None = None, subject: str = "") -> Wait:

@@ -71,7 +71,7 @@ def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
 
 def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
     """Report no result: the lock's holder was writing while these facts were read."""
-    held = Wait(RECONCILING, "another request is reconciling this object")
+    held = Wait(RECONCILING, "another request is reconciling this object", inconclusive=True)
     return ReconcileResult(facts, replace(parts.decide(facts), verdict=held), busy=True)
 
 

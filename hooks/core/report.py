@@ -31,6 +31,8 @@ def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -
             return replace(ready_from_status(before), conclusive=False)
         case Act(message=message):
             current = Condition(READY, "Unknown", RECONCILING, message)
+        case Wait(grace=grace, message=message) if _is_new(before, grace, now):
+            current = Condition(READY, "Unknown", RECONCILING, message)
         case Wait(overdue=reason, message=message) if reason and _overdue(before, now):
             current = Condition(
                 READY,
@@ -42,6 +44,36 @@ def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -
             in_flight = reason == RECONCILING
             current = Condition(READY, "Unknown" if in_flight else "False", reason, message)
     return current.or_last_failure(before, decision.reasons)
+
+
+def _is_new(before: Manifest, seconds: float, now: datetime) -> bool:
+    """Return whether an object has been in progress since its creation, for less than this."""
+    in_progress = before.get("status", "Unknown") == "Unknown"
+    return (
+        in_progress
+        and "observedGeneration" not in before
+        and 0 <= lasted(before, now=now) < seconds
+    )
+
+
+def is_current(found: Manifest) -> bool:
+    """Return whether an object's Ready condition can be repeated for its current generation.
+
+    Metacontroller updates status.observedGeneration with every response, so kstatus would take a
+    missing or an outdated Ready=True for success.
+    """
+    current = condition(found, READY)
+    is_outdated = current.get("observedGeneration") != generation(found)
+    return bool(current) and not (is_outdated and current.get("status") == "True")
+
+
+def has_failed(found: Manifest) -> bool:
+    """Return whether an object is Ready=False for its current generation."""
+    current = condition(found, READY)
+    return (current.get("status"), current.get("observedGeneration")) == (
+        "False",
+        generation(found),
+    )
 
 
 def _overdue(before: Manifest, now: datetime) -> bool:
@@ -78,6 +110,8 @@ def write(fields: Manifest, current: Condition, parent: Manifest, now: datetime)
     to the response.
     """
     before = parent.get("status") or {}
+    if not current.conclusive and not is_current(parent):
+        current = Condition(READY, "Unknown", RECONCILING, "the edited spec is not reconciled yet")
     conditions = set_conditions(
         before.get("conditions") or (), [current], generation=generation(parent), now=now
     )

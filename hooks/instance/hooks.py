@@ -15,7 +15,7 @@ from hooks.core.decision import Met
 from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
-from hooks.core.report import recheck
+from hooks.core.report import is_current, recheck
 from hooks.instance import explain, facts, status
 from hooks.instance.facts import Facts
 from hooks.instance.gates import evaluate, ready_despite_sweep
@@ -58,7 +58,7 @@ class InstanceHooks:
         if was_ready and outcome.decision.inconclusive:
             outcome = self._probe(spec, parent, services)
         previous = parent.get("status") or {}
-        if outcome.busy and previous.get("conditions"):
+        if outcome.busy and is_current(parent):
             return Response(previous, recheck=MIN_RECHECK)
         decision = ready_despite_sweep(outcome.decision)
         reported = status.present(

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
+from hooks.account.policy import InstanceOptions
 from hooks.clients import RegistryInfo, ServerInfo
 from hooks.core import report, ways_out
 from hooks.core.conditions import READY, RECONCILING, Condition
@@ -23,7 +24,7 @@ def present(
     facts: Facts, decision: Decision[Action], parent: Manifest, adopt: str, now: datetime
 ) -> Manifest:
     """Return the status of a live Instance; `adopt` is the command that hands databases over."""
-    notes = _notes(facts, decision, adopt)
+    notes = [*InstanceOptions.of(parent).problems, *_notes(facts, decision, adopt)]
     message = "; ".join(["the server is reachable and its registry is usable", *notes])
     decision = ready_despite_sweep(decision)
     previous = (parent.get("status") or {}).get("phase")

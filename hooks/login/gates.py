@@ -15,7 +15,7 @@ from hooks.account.reasons import (
     TENANT_NOT_READY,
 )
 from hooks.account.spec import identifier_problems
-from hooks.core import manifests
+from hooks.core import manifests, report
 from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.login.facts import LoginFacts
@@ -32,7 +32,8 @@ def tenant_found(facts: LoginFacts) -> Verdict[Provision]:
         return Met()
     return _not_ready(
         f"PostgreSQLTenant {facts.spec.tenant} does not exist in this namespace, or is being"
-        " deleted: create it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong"
+        " deleted: create it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong",
+        grace=gates.APPLY_SECONDS,
     )
 
 
@@ -51,7 +52,9 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
             f" database {facts.owner.database!r}:"
         )
     if facts.tenant_row is None or not facts.owner.opened or facts.owner.state != "managed":
-        return _not_ready(f"{tenant} has no database yet: see its status")
+        failed = isinstance(facts.tenant, dict) and report.has_failed(facts.tenant)
+        grace = 0 if failed else gates.PROGRESS_SECONDS
+        return _not_ready(f"{tenant} has no database yet: see its status", grace=grace)
     database = facts.account.server.database
     if database is None:
         return _not_ready(f"the database of {tenant} was dropped or renamed: see its status")
@@ -60,8 +63,10 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     return Met()
 
 
-def _not_ready(message: str) -> Wait:
-    return Wait(TENANT_NOT_READY, f"{message}. An existing Secret is kept", inconclusive=True)
+def _not_ready(message: str, *, grace: float = 0) -> Wait:
+    return Wait(
+        TENANT_NOT_READY, f"{message}. An existing Secret is kept", inconclusive=True, grace=grace
+    )
 
 
 def name_allowed(facts: LoginFacts) -> Verdict[Provision]:

@@ -19,9 +19,9 @@ def owner_credentials(tenant: Row, session: AccountSession) -> Login | None:
     credential = session.services.credentials.read(tenant.kv_path)
     if credential is None or credential.owner.get("tenant-uid") != tenant.uid:
         return None
-    if credential.login is None or credential.login.username != tenant.role:
+    if credential.login is None or credential.login.username not in tenant.usernames:
         return None
-    return replace(credential.login, salt=tenant.uid.encode())
+    return tenant.credentials(credential.login)
 
 
 @contextmanager
@@ -40,15 +40,15 @@ def as_owner(
     endpoint = replace(endpoint_of(session.manifest or {}), database=tenant.database)
     with ExitStack() as stack:
         try:
-            with admin.telling_how_to_make_room(tenant.role, tenant.database):
+            with admin.telling_how_to_make_room(credentials.username, tenant.database):
                 opened = stack.enter_context(
                     postgres.owner(endpoint, credentials, role, admin.blockers)
                 )
         except OutOfTime:
             raise
         except EffectError as error:
-            found = admin.tenants.roles.role(tenant.role)
-            raise _explained(error, tenant.role, found, instead) from error
+            found = admin.tenants.roles.role(credentials.username)
+            raise _explained(error, credentials.username, found, instead) from error
         yield opened
 
 

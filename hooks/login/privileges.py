@@ -55,7 +55,7 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
         return _set_access(facts)
     # The token is the row's revision, which the action changes. So a request is handled once, even
     # if the annotation stays or the status is lost.
-    if facts.revision and facts.spec.reapply == facts.revision:
+    if facts.revision and facts.spec.options.reapply_privileges == facts.revision:
         message = f"reapplying the privileges of role {row.role!r}"
         return Act(ReapplyPrivileges(row, access, facts.owner), PROVISIONING_FAILED, message)
     return Met()

@@ -8,6 +8,7 @@ from typing import Annotated
 
 from pydantic import Field, ValidationError
 
+from hooks.account.options import AccountOptions
 from hooks.account.spec import (
     AccountKind,
     AccountSpec,
@@ -23,9 +24,10 @@ from hooks.account.spec import (
     reserved_role_problems,
 )
 from hooks.clients import LOGINS, LoginAccess, Row
-from hooks.core import manifests, ways_out
+from hooks.core import ways_out
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
+from hooks.core.options import option
 
 LOGIN = AccountKind(
     LOGINS,
@@ -43,6 +45,13 @@ RECREATE = Fix("delete and recreate this PostgreSQLLogin, which loses no data", 
 
 
 @dataclass(frozen=True, slots=True)
+class LoginOptions(AccountOptions):
+    """The options of a PostgreSQLLogin; see docs/annotations.md."""
+
+    reapply_privileges: str | None = option(str)
+
+
+@dataclass(frozen=True, slots=True)
 class LoginSpec:
     """A valid PostgreSQLLogin; `role` is None for the default, which depends on the Tenant."""
 
@@ -52,7 +61,7 @@ class LoginSpec:
     role: str | None
     secret_name: str
     config: Config
-    reapply: str | None = None
+    options: LoginOptions
 
     def account(self, tenant_row: Row) -> AccountSpec:
         """Return the account in the Tenant's database."""
@@ -67,6 +76,7 @@ class LoginSpec:
             kv_path=self.config.kv_path(identity.namespace, self.tenant, identity.name),
             recovery=recovery(identity, self.tenant, self.config),
             config=self.config,
+            options=self.options,
         )
 
 
@@ -94,9 +104,9 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
     if role is not None:
         problems += identifier_problems("spec.loginRole", role)
         problems += reserved_role_problems(role, config)
-    reapply = manifests.annotations(parent).get(REAPPLY)
+    options = LoginOptions.of(parent)
     return problems or LoginSpec(
-        identity, model.tenant_ref, model.access, role, secret, config, reapply
+        identity, model.tenant_ref, model.access, role, secret, config, options
     )
 
 

@@ -112,7 +112,8 @@ class RemoveEarlier:
             admin.logins.roles.administer_role(row.role)
             admin.logins.roles.forbid_login(row.role)
             TakeRights(row.role, self.owner)(session)
-            admin.logins.roles.drop_role(row.role, oid=role.oid)
+        if row.role_oid is not None and (role is None or role.oid == row.role_oid):
+            admin.logins.roles.drop_role(row.role, oid=row.role_oid)  # its slots can outlast it
         credential = credentials.read(row.kv_path)
         if credential is not None and credential.owner.get("tenant-uid") == row.uid:
             credentials.destroy(row.kv_path)

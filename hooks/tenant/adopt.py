@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Literal, get_args
 
 from hooks.account.credential import generate
@@ -18,6 +19,8 @@ from hooks.account.session import connect
 from hooks.account.spec import AccountSpec, Config
 from hooks.clients import INSTANCES, LOGINS, TENANTS, Credential, Row, Services, Snapshot
 from hooks.clients.instances import InstanceSession
+from hooks.clients.postgres.admin import Accounts
+from hooks.clients.postgres.rows import Rows
 from hooks.core import manifests
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
@@ -57,6 +60,7 @@ class Plan:
     row: Row | None = None
     former: Row | None = None
     logins: tuple[str, ...] = ()
+    slots: tuple[tuple[Accounts[Rows], Row, dict[str, int]], ...] = ()
 
     def takes(self, *words: Word) -> bool:
         """Say whether one of these steps is needed."""
@@ -82,7 +86,8 @@ def plan(tenant: TenantFacts, living: frozenset[str]) -> Plan:
     before = server.row or _earlier(seen.spec, server) or retained_row(seen)
     row, steps = _row(seen, instance, server, before)
     problems = tuple(_problems(seen, server, before, living))
-    verdict = None if problems or steps else evaluate(PRESENT, tenant).verdict
+    has_restored_slots = any(each.is_restored_slot for each in seen.members.values())
+    verdict = None if problems or steps or has_restored_slots else evaluate(PRESENT, tenant).verdict
     if isinstance(verdict, Stuck):  # nothing to adopt is no answer while something is wrong
         problems = (verdict.message,)
     return Plan(problems) if problems else Plan((), steps, row, before)
@@ -147,7 +152,7 @@ def _made_before(seen: AccountFacts, before: Row | None) -> bool:
 
 def _password(seen: AccountFacts, row: Row) -> str | None:
     login = seen.credential.login if isinstance(seen.credential, Credential) else None
-    return login.password if login is not None and login.username == row.role else None
+    return login.password if login is not None and login.username in row.usernames else None
 
 
 def _problems(
@@ -256,6 +261,7 @@ def _with_logins(decided: Plan, place: tuple[str, str], session: InstanceSession
         place: the database, and the namespace whose logins are meant.
         session: to the server.
     """
+    decided = decided if decided.problems else _with_slots(decided, place, session)
     roles = () if decided.problems else session.admin().logins.rows.restored_logins(*place)
     if not roles:
         return decided
@@ -264,6 +270,20 @@ def _with_logins(decided: Plan, place: tuple[str, str], session: InstanceSession
         " is missing is created again"
     )
     return replace(decided, steps=(*decided.steps, Step("restored", says)), logins=roles)
+
+
+def _with_slots(decided: Plan, place: tuple[str, str], session: InstanceSession) -> Plan:
+    """Add the rotation slots that a restore has given other OIDs."""
+    admin, (database, namespace) = session.admin(), place
+    rows: list[tuple[Accounts[Rows], Row]] = [(admin.tenants, decided.row)] if decided.row else []
+    logins = admin.logins.rows.in_database(database)
+    rows += [(admin.logins, row) for row in logins if row.namespace == namespace]
+    slots = tuple((kind, row, found) for kind, row in rows if (found := kind.slots.unrecorded(row)))
+    if not slots:
+        return decided
+    names = ", ".join(sorted(name for _, _, found in slots for name in found))
+    step = Step("restored", f"credential rotation takes over the roles {names}")
+    return replace(decided, steps=(*decided.steps, step), slots=slots)
 
 
 def _logins_alone(
@@ -277,7 +297,8 @@ def _logins_alone(
             with connect(TENANT, config, services) as session:
                 session.instance(str(reported.get("instance")))
                 decided = _with_logins(Plan(()), (str(reported["database"]), namespace), session)
-                if decided.logins and "restored" in accepted:
+                if decided.steps and "restored" in accepted:
+                    _record_slots(decided)
                     session.admin().logins.rows.adopt_logins(decided.logins)
                 return decided
     raise Misconfigured("Kubernetes", f"PostgreSQLTenant {namespace}/{tenant} is not there")
@@ -308,11 +329,28 @@ def _write(decided: Plan, seen: AccountFacts, session: InstanceSession) -> None:
         old = store.read(former.kv_path)
         if old is not None and old.owner.get("tenant-uid") == former.uid:
             store.destroy(former.kv_path)
-    role = seen.server.role
-    if decided.takes("lost") and role is not None:
+    if decided.takes("lost") and former is not None and former.role_oid is not None:
         # Who is a member of it could enter the new database while it is prepared.
-        session.admin().tenants.roles.drop_role(row.role, oid=role.oid)
+        session.admin().tenants.roles.drop_role(row.role, oid=former.role_oid)
     if decided.logins:
         session.admin().logins.rows.adopt_logins(decided.logins)
     session.admin().logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
+    if former is not None and decided.takes("moved"):
+        row = _without_old_passwords(row, former, session)
     session.admin().tenants.rows.adopt(row, former=former.uid if former else "")
+    _record_slots(decided)
+
+
+def _without_old_passwords(row: Row, former: Row, session: InstanceSession) -> Row:
+    """Retire the slots, whose passwords the previous namespace knows."""
+    slots = session.admin().tenants.slots
+    found = {name: each for name, each in slots.members(row).items() if each.is_member}
+    found = {name: each for name, each in found.items() if name in former.rotation.slots}
+    for name, member in found.items():
+        slots.retire(former, name, member)
+    return replace(row, rotation=replace(row.rotation, retired=row.rotation.retired.union(found)))
+
+
+def _record_slots(decided: Plan) -> None:
+    for accounts, row, found in decided.slots:
+        accounts.slots.record(row, partial(replace, slots={**row.rotation.slots, **found}))

@@ -82,7 +82,7 @@ class CreateExtension:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         endpoint = replace(facts.instance.endpoint, database=self.database)
         postgres = session.services.postgres
-        with session.admin().telling_how_to_make_room(facts.row.role, self.database):
+        with session.admin().telling_how_to_make_room(facts.username, self.database):
             probe = postgres.create_extension(endpoint, stored_credentials(facts), *self.extensions)
         return replace(facts, probe=probe)
 

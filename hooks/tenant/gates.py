@@ -5,8 +5,9 @@ from __future__ import annotations
 from fnmatch import fnmatchcase
 
 from hooks.account import gates, role, secret
-from hooks.account.facts import ALLOWED_NAMESPACES, Provision
+from hooks.account.facts import Provision
 from hooks.account.gates import account_of
+from hooks.account.policy import ALLOWED_NAMESPACES
 from hooks.account.reasons import FAILURES, IMMUTABLE_FIELD, INSTANCE_NOT_READY, INVALID_SPEC
 from hooks.core.decision import Gate, Met, Stuck, Verdict
 from hooks.tenant.database import database_ready
@@ -23,9 +24,10 @@ def instance_ready(facts: TenantFacts) -> Verdict[Provision]:
 def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
     """The Instance accepts Tenants from this namespace, or the Tenant is already registered."""
     instance, namespace = facts.account.instance, facts.spec.account.identity.namespace
-    if facts.row is not None or facts.previous.has_data or instance.namespaces is None:
+    allowed = instance.options.allowed_namespaces
+    if facts.row is not None or facts.previous.has_data or allowed is None:
         return Met()
-    if any(fnmatchcase(namespace, pattern) for pattern in instance.namespaces):
+    if any(fnmatchcase(namespace, pattern) for pattern in allowed):
         return Met()
     return Stuck(
         INVALID_SPEC,

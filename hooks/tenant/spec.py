@@ -10,9 +10,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field, ValidationError
 
+from hooks.account.options import AccountOptions
 from hooks.account.spec import (
-    IDENTIFIER,
-    IDENTIFIER_RULE,
     AccountKind,
     AccountSpec,
     Config,
@@ -30,6 +29,7 @@ from hooks.clients import TENANTS
 from hooks.core import ways_out
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
+from hooks.core.names import IDENTIFIER, IDENTIFIER_RULE
 
 TENANT = AccountKind(
     TENANTS, "Tenant", "database", "database.ddupan.top/tenant", lambda admin: admin.tenants
@@ -76,6 +76,7 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         kv_path=config.kv_path(identity.namespace, identity.name),
         recovery=recovery(identity, config),
         config=config,
+        options=AccountOptions.of(parent),
     )
     return list(_problems(account, model)) or TenantSpec(account, frozenset(model.extensions))
 

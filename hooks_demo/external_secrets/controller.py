@@ -189,6 +189,8 @@ class Projector:
 
     def _values(self, es: Manifest) -> dict[str, str]:
         values: dict[str, str] = {}
+        for source in (each["extract"] for each in es["spec"].get("dataFrom") or ()):
+            values |= self._store.read(source["key"], str(source.get("version") or ""))
         for entry in es["spec"].get("data") or ():
             reference = entry["remoteRef"]
             found: Any = self._store.read(reference["key"], str(reference.get("version") or ""))

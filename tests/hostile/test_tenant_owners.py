@@ -11,7 +11,7 @@ import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.account.facts import ALLOWED_NAMESPACES
+from hooks.account.policy import ALLOWED_NAMESPACES
 from hooks_demo.servers.postgres import Login
 from metalocal.cluster.kinds import ApiError
 from tests.demo.test_life import TEAM, TENANTS, Live, shared, tenant

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from hooks.account.credential import ReserveCredential, StoreCredential
-from hooks.account.facts import ALLOWED_NAMESPACES, Instance, Previous, intent
+from hooks.account.facts import Instance, Previous, intent
+from hooks.account.policy import ALLOWED_NAMESPACES
 from hooks.account.registration import InsertRow, ReviveRow, RewriteRow
 from hooks.account.role import AdministerRole, CreateRole, SetPassword
 from hooks.clients import Available, Credential, Login, Membership, Presence, Row, Snapshot

@@ -51,6 +51,9 @@ class Troubled:
         if "database" not in spec or self.world.asked(role, self.world.name):
             self.world.force(**spec)
 
+    def schedule(self, interval: str | None) -> None:
+        self.world.annotate(rotate_every=interval)
+
     def forget(self, _how: None) -> None:
         self.world.lose_status()
 
@@ -138,3 +141,37 @@ def test_whatever_happens_the_world_ends_the_same(
             life.seal(None)
     ends = life.ends()
     assert ends == undisturbed[-len(ends) :]
+
+
+ROTATION_STEPS: list[tuple[str, Any]] = [
+    *(("sync", (fault, at)) for fault in FAULTS for at in range(6)),
+    *[("project", None), ("sync", None), ("wait", 3600.0)] * 8,
+    *(("schedule", interval) for interval in ("1h", None, "a mistake")),
+    ("forget", None),
+    ("late", None),
+    ("crash", None),
+]
+
+
+@settings(deadline=None, derandomize=True, database=None)
+@given(steps=st.lists(st.sampled_from(ROTATION_STEPS), min_size=6, max_size=14))
+def test_whatever_happens_during_rotation_the_secret_logs_in(
+    town: Scene, undisturbed: list[str], steps: list[tuple[str, Any]]
+) -> None:
+    life = Troubled(town)
+    town.settle()
+    life.schedule("1h")
+    town.sync()
+    town.project()
+    town.wait(3600)
+    for what, how in steps:
+        getattr(life, what)(how)
+        secret = town.secret()
+        for login in (Login(secret["username"], secret["password"]), town.login()):
+            found = town.postgres.sql("SELECT current_user", database=town.name, login=login)
+            assert found == [(town.name,)]
+    life.delete(None)
+    assert life.ends() == undisturbed[-1:]
+    assert (
+        town.asked("SELECT rolname FROM pg_roles WHERE starts_with(rolname, %s)", town.name) == []
+    )

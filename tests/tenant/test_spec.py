@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from hooks.account.options import AccountOptions
 from hooks.account.spec import AccountSpec, Identity
 from hooks.core.manifests import Manifest
 from hooks.tenant.spec import TENANT, TenantSpec, parse, recovery
@@ -33,6 +34,7 @@ def test_omitted_names_are_derived() -> None:
         kv_path="postgresql/team-a/orders",
         recovery=recovery(identity, CONFIG),
         config=CONFIG,
+        options=AccountOptions(),
     )
     assert parse(tenant(), CONFIG) == TenantSpec(account, extensions=frozenset())
 

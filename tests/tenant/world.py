@@ -27,6 +27,7 @@ from hooks.core import manifests
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
 from hooks.core.manifests import LAST_APPLIED, Manifest
+from hooks.core.options import PREFIX
 from hooks.instance.hooks import InstanceHooks
 from hooks.instance.spec import Config as InstanceConfig
 from hooks.login.hooks import LoginHooks
@@ -198,6 +199,13 @@ class TenantWorld:
         parent = self.tenant(name)
         return self.cluster.replace(merged(parent, {"spec": spec}))
 
+    def annotate(self, name: str = "", *, kind: Kind = TENANTS, **options: str | None) -> None:
+        """Set annotations, such as rotate_every="30d"; None removes one."""
+        found = self.get(kind, name or self.name, NAMESPACE if kind.namespaced else None)
+        changes = {PREFIX + key.replace("_", "-"): value for key, value in options.items()}
+        found["metadata"]["annotations"] = merged(dict(manifests.annotations(found)), changes)
+        self.cluster.replace(found)
+
     def tenant(self, name: str = "") -> Manifest:
         """Return a Tenant as it is now."""
         return self.get(TENANTS, name or self.name, NAMESPACE)
@@ -303,7 +311,8 @@ class TenantWorld:
         if live is None:
             self.cluster.create(made)
         elif manifests.controller_uid(live) == manifests.uid(parent):
-            self.cluster.replace(merged(live, made))
+            applied = json.loads(manifests.annotations(live).get(LAST_APPLIED, "{}"))
+            self.cluster.replace(merged(merged(live, _removed(applied, child)), made))
 
     def _write_status(self, parent: Manifest, response: Response) -> None:
         live = self.cluster.get(
@@ -313,6 +322,13 @@ class TenantWorld:
         )
         if live is not None and manifests.uid(live) == manifests.uid(parent):
             self.cluster.replace_status(live | {"status": response.status})
+
+
+def _removed(before: Manifest, after: Manifest) -> Manifest:
+    """Return the merge patch that removes the fields that a hook no longer sends."""
+    nested = (key for key in before.keys() & after.keys() if isinstance(before[key], dict))
+    patches = {key: _removed(before[key], after[key]) for key in nested}
+    return dict.fromkeys(before.keys() - after.keys()) | {k: v for k, v in patches.items() if v}
 
 
 def _patience(tenant: Manifest) -> int:

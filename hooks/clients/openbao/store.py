@@ -37,6 +37,8 @@ class Credential:
         login: the values, or None when there is no readable version.
         lost: the current version was deleted or destroyed.
         created: when that version was written, in the server's words; empty for none.
+        staged: the credentials that a rotation is about to publish.
+        token: the digest of the rotate-now value for which this version was written, if any.
     """
 
     version: int
@@ -44,6 +46,8 @@ class Credential:
     login: Login | None
     lost: bool = False
     created: str = field(default="", compare=False)
+    staged: Login | None = None
+    token: str = ""
 
     @property
     def stamp(self) -> str:
@@ -157,12 +161,20 @@ class CredentialStore:
         self._write("POST", "metadata", path, envelope)
         self._reassigned[path] = dict(owner)
 
-    def store(self, path: str, login: Login, *, after: int) -> Credential:
+    def store(
+        self, path: str, login: Login, *, after: int, staged: Login | None = None, token: str = ""
+    ) -> Credential:
         """Write the next version."""
         if after and self._transport.is_vault(self._deadline):
             self._finish_reserving(path)
         values = {"username": login.username, "password": login.password}
-        return replace(self._put(path, values, after=after), login=login)
+        if staged is not None:
+            values |= {"next-username": staged.username, "next-password": staged.password}
+        if token:
+            values["rotated-for"] = token
+        return replace(
+            self._put(path, values, after=after), login=login, staged=staged, token=token
+        )
 
     def _finish_reserving(self, path: str) -> None:
         """Write the metadata if that was cut off after the first version."""
@@ -204,6 +216,8 @@ class CredentialStore:
             _owner(metadata) or _reserved(values),
             _login(values),
             lost=values is None,
+            staged=_login(values, prefix="next-"),
+            token=str(_data(data).get("rotated-for") or ""),
             created=str(metadata.get("created_time") or ""),
         )
 
@@ -306,10 +320,10 @@ def _reserved(values: object) -> dict[str, str]:
     return {str(key): str(value) for key, value in values.items()}
 
 
-def _login(values: object) -> Login | None:
+def _login(values: object, prefix: str = "") -> Login | None:
     if not isinstance(values, dict):
         return None
-    username, password = values.get("username"), values.get("password")
+    username, password = values.get(f"{prefix}username"), values.get(f"{prefix}password")
     if isinstance(username, str) and isinstance(password, str) and username and password:
         return Login(username, password)
     return None

@@ -18,6 +18,7 @@ from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.registry import Registry
 from hooks.clients.postgres.roles import Roles, role_query
 from hooks.clients.postgres.rows import ROWS, LoginRows, Rows, TenantRows
+from hooks.clients.postgres.slots import Slots
 from hooks.clients.postgres.table import Table, composed, from_json
 from hooks.clients.postgres.values import (
     Database,
@@ -89,6 +90,7 @@ class Accounts(Generic[R_co]):
     def __init__(self, table: Table, rows: type[R_co], keepers: list[str]) -> None:
         self.rows = rows(table)
         self.roles = Roles(table)
+        self.slots = Slots(table, self.roles)
         self._table = table
         self._keeper_names = keepers
 
@@ -112,8 +114,8 @@ class Accounts(Generic[R_co]):
         row, conflicts, role, database, admin_role, other_name = found
         renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)
         return Snapshot(
-            row=row and from_json(Row, row),
-            conflicts=tuple(from_json(Row, each) for each in conflicts),
+            row=row and from_json(Row.load, row),
+            conflicts=tuple(from_json(Row.load, each) for each in conflicts),
             role=role and self.roles.load(role),
             database=database and from_json(Database, database),
             admin_role=admin_role,

@@ -95,7 +95,7 @@ def conninfo(
         "target_session_attrs": "any",
         "application_name": "database-hooks",
         "client_encoding": "UTF8",
-        "options": startup_options(server_version),
+        "options": startup_options(server_version, login.role),
         "keepalives": "1",
         "keepalives_idle": "30",
         "keepalives_interval": "10",

@@ -9,6 +9,7 @@ import psycopg
 
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.values import slot_names
 from hooks.core.errors import Blocked
 
 # Any role that can connect to a database can take any advisory lock in it. A prepared transaction
@@ -29,7 +30,7 @@ _BLOCKING = """
         UNION SELECT unnest(pg_blocking_pids(pid)) FROM blocking
     )
     SELECT b.pid FROM blocking b, pg_stat_get_activity(b.pid) a
-    WHERE pg_get_userbyid(a.usesysid) = %s
+    WHERE pg_get_userbyid(a.usesysid) = ANY(%s) AND pg_has_role(a.usesysid, %s::name, 'MEMBER')
 """
 
 
@@ -42,7 +43,8 @@ class Blockers:
     @translating("cannot find the blocking sessions")
     def find(self, pid: int, role: str) -> set[int]:
         """Return the role's sessions that a backend is waiting for, directly or through others."""
-        return {blocker for (blocker,) in self._connection.rows(_BLOCKING, [pid, role])}
+        values = [pid, [role, *slot_names(role)], role]
+        return {blocker for (blocker,) in self._connection.rows(_BLOCKING, values)}
 
     @translating("cannot terminate a blocking session")
     def terminate(self, pid: int) -> bool:

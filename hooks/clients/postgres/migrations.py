@@ -7,6 +7,7 @@ version that a release must support to use the tables.
 1: `tenant` has either `approvals` or `opened`, depending on the release.
 2: both.
 3: the table `login`.
+4: `salt` and `rotation` in both tables.
 """
 
 from __future__ import annotations
@@ -43,7 +44,16 @@ TABLES = """
     INSERT INTO {schema}.meta (schema_version, min_code) VALUES (1, 1);
 """
 
-COLUMNS = ("tenant.approvals", "tenant.opened", "login.access", "login.rights_in")
+COLUMNS = (
+    "tenant.approvals",
+    "tenant.opened",
+    "login.access",
+    "login.rights_in",
+    "tenant.salt",
+    "tenant.rotation",
+    "login.salt",
+    "login.rotation",
+)
 """The columns that were added after version 1."""
 
 # Releases without `opened` enable LOGIN immediately, so true is correct for their rows.
@@ -82,5 +92,13 @@ TO_VERSION_3 = """
     UPDATE {schema}.meta SET schema_version = 3
 """
 
-TO_CURRENT = f"{TO_VERSION_2};{TO_VERSION_3}"
+TO_VERSION_4 = """
+    ALTER TABLE {schema}.tenant
+        ADD COLUMN IF NOT EXISTS salt text, ADD COLUMN IF NOT EXISTS rotation jsonb;
+    ALTER TABLE {schema}.login
+        ADD COLUMN IF NOT EXISTS salt text, ADD COLUMN IF NOT EXISTS rotation jsonb;
+    UPDATE {schema}.meta SET schema_version = 4
+"""
+
+TO_CURRENT = f"{TO_VERSION_2};{TO_VERSION_3};{TO_VERSION_4}"
 """Migrates from any earlier version; idempotent."""

@@ -86,6 +86,12 @@ _HAND_OVER = """
     WHERE instance_uid = {instance} ); END $$
 """
 
+# The slots of a role that have their recorded OIDs. They are disabled and dropped with it.
+_SLOTS = """
+    SELECT r.rolname, r.oid FROM {table} t, jsonb_each_text(to_jsonb(t) #> '{{rotation,slots}}') s
+    JOIN pg_roles r ON r.oid = s.value::oid AND r.rolname = s.key WHERE t.role_name = %s
+"""
+
 _FOREIGN_LOGINS = """
     SELECT role_name FROM {schema}.login
     WHERE database_name = %s AND namespace <> %s AND role_oid IS NOT NULL
@@ -131,13 +137,13 @@ class Roles:
 
         def create() -> int:
             # The comment is informational; only the registry row records ownership.
-            self._with_verifier(
+            self.with_verifier(
                 "CREATE ROLE %1$I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
                 " PASSWORD %2$L; COMMENT ON ROLE %1$I IS 'made by database-hooks'",
                 login.username,
                 verifier,
             )
-            self._grant_to_admin(login.username)
+            self.grant_to_admin(login.username)
             recorded = self._table.read(
                 """
                 UPDATE {table} SET
@@ -182,14 +188,14 @@ class Roles:
     @translating("cannot grant the role to the admin role")
     def administer_role(self, name: str) -> None:
         """Grant the role to the admin role."""
-        self._change(name, lambda: self._grant_to_admin(name))
+        self.change(name, lambda: self.grant_to_admin(name))
 
     @translating("cannot set the role's password", PASSWORDS)
     def set_password(self, login: Login) -> None:
         """Set the role's password, as a SCRAM verifier."""
         name, verifier = login.username, scram.verifier(login)
         alter = "ALTER ROLE %I PASSWORD %L"
-        self._change(name, lambda: self._with_verifier(alter, name, verifier))
+        self.change(name, lambda: self.with_verifier(alter, name, verifier))
 
     @translating("cannot let the role log in")
     def open(self, uid: str, role: str, *, extensions: frozenset[str] = frozenset()) -> None:
@@ -211,9 +217,13 @@ class Roles:
     @translating("cannot forbid the role to log in")
     def forbid_login(self, name: str) -> None:
         """Set NOLOGIN and terminate the role's sessions, if the role exists."""
+        for slot, _ in self._table.read(_SLOTS, [name]):
+            self.forbid_login(slot)
         oid = self._role_oid(name)
         if oid is not None:
-            self._force_change(oid, name, lambda: self._alter("ALTER ROLE {role} NOLOGIN", name))
+            self.change_despite_locks(
+                oid, name, lambda: self._alter("ALTER ROLE {role} NOLOGIN", name)
+            )
             self._end_sessions(oid)
 
     @translating("cannot forbid the logins of other namespaces")
@@ -240,13 +250,16 @@ class Roles:
                 )
             self._alter("DROP ROLE IF EXISTS {role}", name)
 
+        for slot, slot_oid in self._table.read(_SLOTS, [name]):
+            self.forbid_login(slot)
+            self.drop_role(slot, oid=slot_oid)
         found = self._role_oid(name)
         if found is None:
             return
         if found != oid:
             raise Taken(SYSTEM, "a role of this name exists that is not the recorded one")
         try:
-            self._force_change(oid, name, drop)
+            self.change_despite_locks(oid, name, drop)
         except psycopg.errors.DependentObjectsStillExist as error:
             raise self._depended_on(name, oid) from error
 
@@ -275,7 +288,7 @@ class Roles:
             code="2BP01",
         )
 
-    def _change(self, name: str, change: Callable[[], None]) -> None:
+    def change(self, name: str, change: Callable[[], None]) -> None:
         """Change an existing role; if that is denied, name the cause and the fix."""
         try:
             self._table.retry(name, change)
@@ -296,15 +309,15 @@ class Roles:
                 raise
             raise Denied(SYSTEM, advice, code=error.sqlstate) from error
 
-    def _force_change(self, oid: int, name: str, change: Callable[[], None]) -> None:
+    def change_despite_locks(self, oid: int, name: str, change: Callable[[], None]) -> None:
         """Change a role, terminating the tenants' sessions that hold locks on it."""
         for _ in range(ATTEMPTS - 1):
             self._end_sessions(oid)
             try:
-                return self._change(name, change)
+                return self.change(name, change)
             except psycopg.errors.LockNotAvailable:
                 continue
-        return self._change(name, change)
+        return self.change(name, change)
 
     def _end_sessions(self, oid: int) -> None:
         """Terminate the role's sessions, and those of registered roles that lock it."""
@@ -316,7 +329,8 @@ class Roles:
         rows = self._connection.rows("SELECT oid FROM pg_roles WHERE rolname = %s", [name])
         return rows[0][0] if rows else None
 
-    def _grant_to_admin(self, name: str) -> None:
+    def grant_to_admin(self, name: str) -> None:
+        """Make the admin role a member, within the caller's transaction."""
         # Since 16, a plain GRANT keeps INHERIT FALSE, and a role's creator gets the ADMIN OPTION
         # that altering it requires. Older servers need it granted, for a later pg_upgrade.
         options = "INHERIT TRUE, SET TRUE" if self._table.since(V16) else "ADMIN OPTION"
@@ -326,7 +340,7 @@ class Roles:
         composed = sql.SQL(statement).format(role=sql.Identifier(role), **parts)
         self._connection.rows(composed)
 
-    def _with_verifier(self, statement: str, role: str, verifier: str) -> None:
+    def with_verifier(self, statement: str, role: str, verifier: str) -> None:
         """Run a statement without exposing the verifier in the server log.
 
         log_statement logs statements and parameters, but neither COPY data nor dynamic SQL in a DO

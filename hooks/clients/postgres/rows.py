@@ -25,7 +25,8 @@ ROWS = """
         database_name AS database, role_name AS role, kv_path, secret_name, state,
         database_oid::int8, role_oid::int8, extensions,
         coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS opened,
-        to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in
+        to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in,
+        to_jsonb(r) ->> 'salt' AS salt, to_jsonb(r) -> 'rotation' AS rotation
     FROM {table} r WHERE
 """
 
@@ -108,7 +109,7 @@ class Rows:
             raise Taken(SYSTEM, "the tenant's row in the registry is not being deleted")
 
     def _rows(self, condition: str, values: Values) -> list[Row]:
-        return self._table.found(Row, self._table.compose(ROWS + condition), values)
+        return self._table.found(Row.load, self._table.compose(ROWS + condition), values)
 
 
 class TenantRows(Rows):
@@ -168,6 +169,9 @@ class TenantRows(Rows):
             if former:
                 self._table.change("DELETE FROM {table} WHERE uid = %s", [former])
             self.insert_row(row)
+            if row.salt or row.rotation.dump():  # other rows also fit a registry before version 4
+                statement = "UPDATE {table} SET salt = %s, rotation = %s::jsonb WHERE uid = %s"
+                self._table.write(statement, [row.salt, row.rotation.dump(), row.uid])
             if self._table.has_logins():  # logins move with their database
                 statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
                 self._table.change(statement, [row.instance_uid, row.database])
@@ -201,6 +205,12 @@ class LoginRows(Rows):
             FROM {table} WHERE uid = %s
         """
         return "".join(token for (token,) in self._table.read(query, [uid]))
+
+    @translating("cannot read the ownership registry")
+    def in_database(self, database: str) -> list[Row]:
+        """Read the rows of all logins in a database."""
+        found = self._table.has_logins()
+        return self._rows("database_name = %s ORDER BY role_name", [database]) if found else []
 
     @translating("cannot read the logins in the ownership registry")
     def restored_logins(self, database: str, namespace: str) -> tuple[str, ...]:

@@ -112,6 +112,15 @@ class Postgres:
             found = read_or_error(lambda: catalog.read(connection, presence.role))
             return replace(presence, privileges=found)
 
+    @translating("cannot reset the session")
+    def default_role(self, endpoint: Endpoint, login: Login) -> str:
+        """Log in as an application does, and return current_user after a pooler's reset query."""
+        with closing(
+            self._open(endpoint, replace(login, role=None), require_auth=_SCRAM)
+        ) as opened:
+            opened.rows("DISCARD ALL")
+            return str(opened.rows("SELECT current_user")[0][0])
+
     def create_extension(self, endpoint: Endpoint, login: Login, *names: str) -> Presence:
         """Install extensions in endpoint.database as `login`, and return the session info."""
         require_auth = _SCRAM if login.salt else _admin_auth(endpoint)

@@ -13,7 +13,6 @@ IDLE_MILLISECONDS = 15000
 
 _ALWAYS = (
     f"search_path={SEARCH_PATH}",
-    "role=none",
     "default_transaction_read_only=off",
     r"default_transaction_isolation=read\ committed",
     f"statement_timeout={STATEMENT_MILLISECONDS}",
@@ -32,7 +31,8 @@ _ALWAYS = (
 _SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
 
 
-def startup_options(server_version: int) -> str:
+def startup_options(server_version: int, role: str | None) -> str:
     """Return libpq's `options`; a server rejects settings that are newer than it is."""
     newer = [setting for since, setting in _SINCE.items() if server_version >= since]
-    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *newer))
+    switch = [] if role is None else [f"role={role}"]
+    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *newer, *switch))

@@ -20,19 +20,22 @@ T = TypeVar("T")
 ATTEMPTS = 5
 
 _AS_JSON = sql.SQL("SELECT to_json(t) FROM ({}) t")
-_HAS_LOGINS = """
-    SELECT true FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+_LOGIN_TABLE = """
+    SELECT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attname = 'rotation')
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE n.nspname = %s AND c.relname = 'login'
 """
 
-_TENANTS = "{schema}.tenant"
-_TENANTS_AND_LOGINS = """
-    (SELECT role_oid, role_name, instance_uid FROM {schema}.tenant
-    UNION ALL SELECT role_oid, role_name, instance_uid FROM {schema}.login)
+_TENANTS = "SELECT role_oid, role_name, instance_uid FROM {schema}.tenant"
+_LOGINS = "SELECT role_oid, role_name, instance_uid FROM {schema}.login"
+_SLOTS = """
+    SELECT value::oid, key, instance_uid FROM (SELECT rotation, instance_uid FROM {schema}.tenant
+        UNION ALL SELECT rotation, instance_uid FROM {schema}.login) r,
+        pg_catalog.jsonb_each_text(rotation -> 'slots'::text) WHERE rotation IS NOT NULL
 """
 
 
-def from_json(kind: type[T], found: Mapping[str, Any]) -> T:
+def from_json(kind: Callable[..., T], found: Mapping[str, Any]) -> T:
     """Build a dataclass from a JSON object, converting lists to sets."""
     fields = {
         name: frozenset(value) if isinstance(value, list) else value
@@ -76,7 +79,7 @@ class Table:
         """Run a statement and return its rows."""
         return self.connection.rows(_rendered(query, self.schema, self.name), values)
 
-    def found(self, kind: type[T], query: sql.Composable, values: Values) -> list[T]:
+    def found(self, kind: Callable[..., T], query: sql.Composable, values: Values) -> list[T]:
         """Run a query whose columns are named after the fields of `kind`."""
         rows = self.connection.rows(_AS_JSON.format(query), values)
         return [from_json(kind, found) for (found,) in rows]
@@ -106,11 +109,14 @@ class Table:
 
     def has_logins(self) -> bool:
         """Return whether the table `login` exists; it does from version 3."""
-        return bool(self.connection.rows(_HAS_LOGINS, [self.schema]))
+        return bool(self.connection.rows(_LOGIN_TABLE, [self.schema]))
 
     def registered(self) -> sql.Composed:
         """Return a relation of all registered roles."""
-        return self.compose(_TENANTS_AND_LOGINS if self.has_logins() else _TENANTS)
+        parts = [_TENANTS]
+        for (has_slots,) in self.connection.rows(_LOGIN_TABLE, [self.schema]):
+            parts += [_LOGINS, _SLOTS] if has_slots else [_LOGINS]
+        return self.compose(f"({' UNION ALL '.join(parts)})")
 
     def since(self, version: int) -> bool:
         """Return whether the server has at least this server_version_num."""

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+import base64
+import hashlib
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, fields, replace
 from ipaddress import ip_address
-from typing import Literal
+from typing import Any, Literal
 
 from hooks.clients.postgres.privileges.model import LoginAccess, Privileges, quote
 from hooks.core.errors import EffectError
@@ -12,7 +16,9 @@ from hooks.core.errors import EffectError
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]
 RowState = Literal["planned", "managed", "deleting", "unmanaged"]
 
-REGISTRY_VERSION = 3
+_MAX_IDENTIFIER = 63
+
+REGISTRY_VERSION = 4
 """The version of the registry's tables that this code was written for."""
 
 
@@ -47,11 +53,13 @@ class Login:
 
     Attributes:
         salt: of the SCRAM verifier that the controller set; empty to use the server's parameters.
+        role: the role that the session switches to; None leaves that to the role's own settings.
     """
 
     username: str = field(repr=False)
     password: str = field(repr=False)
     salt: bytes = field(default=b"", repr=False)
+    role: str | None = field(default="none", repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +118,46 @@ class RegistryInfo:
         return self.min_code <= REGISTRY_VERSION
 
 
+def slot_names(role: str) -> tuple[str, str]:
+    """Return the names of a role's slots; a digest keeps shortened names distinct."""
+    if len(role) > _MAX_IDENTIFIER - len("_a"):
+        role = f"{role[:52]}_{hashlib.sha256(role.encode()).hexdigest()[:8]}"
+    return f"{role}_a", f"{role}_b"
+
+
+@dataclass(frozen=True, slots=True)
+class Rotation:
+    """The registry's record of an account's credential rotation.
+
+    Attributes:
+        slots: their OIDs, by name.
+        retired: the roles that the controller, not an administrator, has set to NOLOGIN.
+        interval: the seconds of the latest schedule.
+        since, stamp: when the current interval began, and with which credential.
+        tokens: digests of the rotate-now values that were handled.
+        revoked_before: the stamp of the oldest credential that was not revoked.
+    """
+
+    slots: Mapping[str, int] = field(default_factory=dict, hash=False)
+    retired: frozenset[str] = frozenset()
+    interval: int | None = None
+    since: float | None = None
+    stamp: str = ""
+    tokens: tuple[str, ...] = ()
+    revoked_before: str = ""
+
+    @classmethod
+    def load(cls, stored: Mapping[str, Any] | None) -> Rotation:
+        """Read the column `rotation`, ignoring keys of newer releases."""
+        known = {each.name for each in fields(cls)}
+        found = cls(**{key: value for key, value in (stored or {}).items() if key in known})
+        return replace(found, retired=frozenset(found.retired), tokens=tuple(found.tokens))
+
+    def dump(self) -> str | None:
+        """Return the value of the column."""
+        return None if self == Rotation() else json.dumps(asdict(self), default=sorted)
+
+
 @dataclass(frozen=True, slots=True)
 class Row:
     """The registry row of a PostgreSQLTenant or PostgreSQLLogin.
@@ -120,6 +168,7 @@ class Row:
             admin role never connects to it.
         access: the access level last applied to a login; None during a change.
         rights_in: the OID of the database in which it was applied.
+        salt: of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
     """
 
     uid: str
@@ -138,6 +187,25 @@ class Row:
     opened: bool = False
     access: LoginAccess | None = None
     rights_in: int | None = None
+    salt: str | None = field(default=None, repr=False)
+    rotation: Rotation = field(default_factory=Rotation, repr=False)
+
+    @classmethod
+    def load(cls, **columns: Any) -> Row:  # noqa: ANN401  JSON values
+        """Build a row from its columns."""
+        return cls(rotation=Rotation.load(columns.pop("rotation")), **columns)
+
+    @property
+    def usernames(self) -> tuple[str, str, str]:
+        """Return the roles that the credential may name: the original one, and its slots."""
+        return self.role, *slot_names(self.role)
+
+    def credentials(self, stored: Login) -> Login:
+        """Complete a stored username and password for a session of this account."""
+        salt = self.uid.encode() if self.salt is None else base64.b64decode(self.salt)
+        return replace(
+            stored, salt=salt, role="none" if stored.username == self.role else self.role
+        )
 
     @property
     def connects_to(self) -> int | None:
@@ -191,6 +259,33 @@ class Role:
     administered: bool
     attributes: frozenset[str] = frozenset()
     memberships: frozenset[Membership] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """The original role of an account, or a role that has the name of one of its slots.
+
+    Attributes:
+        is_recorded: the registry has its OID.
+        is_member, sets_role: it is a member of the original role; its sessions start as that role.
+        settings: by whether they apply only to the account's database, and by name. None if there
+            are too many to read.
+        owns_objects, has_grants: what depends on it; not read for the original role.
+    """
+
+    role: Role
+    is_recorded: bool
+    is_member: bool
+    sets_role: bool
+    settings: Mapping[tuple[bool, str], tuple[str, ...]] | None = field(repr=False)
+    owns_objects: bool
+    has_grants: bool
+    has_sessions: bool
+
+    @property
+    def is_restored_slot(self) -> bool:
+        """Return whether it is set up as a slot, but does not have a recorded OID."""
+        return self.is_member and self.sets_role and not self.is_recorded
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,34 @@
+"""The annotations that every kind with an account supports."""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+
+from hooks.core import durations
+from hooks.core.options import Options, option
+
+_SHORTEST_INTERVAL, _LONGEST_INTERVAL = 5, 3650 * 86400
+
+
+def _interval(text: str) -> int:
+    seconds = durations.parse(text)
+    if seconds is None or not _SHORTEST_INTERVAL <= seconds <= _LONGEST_INTERVAL:
+        raise ValueError(
+            "use a duration from 5s to 3650d with the units d, h, m and s, such as 30d"
+        )
+    return seconds
+
+
+def _token_digest(text: str) -> str:
+    if not text:
+        raise ValueError("use any text that you have not used before, such as a ticket number")
+    return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:16]
+
+
+@dataclass(frozen=True, slots=True)
+class AccountOptions(Options):
+    """The options of an account; see docs/annotations.md."""
+
+    rotate_every: int | None = option(_interval)
+    rotate_now: str | None = option(_token_digest)

@@ -1,0 +1,25 @@
+"""Durations such as 30d or 1h30m."""
+
+from __future__ import annotations
+
+import re
+
+_UNITS = {"d": 86400, "h": 3600, "m": 60, "s": 1}
+_DURATION = re.compile("".join(f"(?:([0-9]{{1,10}}){unit})?" for unit in _UNITS))
+
+
+def parse(text: str) -> int | None:
+    """Return the seconds, or None if the text is not a duration."""
+    found = _DURATION.fullmatch(text) if text else None
+    if found is None:
+        return None
+    return sum(int(n) * size for n, size in zip(found.groups("0"), _UNITS.values(), strict=True))
+
+
+def describe(seconds: float, *, units: int = len(_UNITS)) -> str:
+    """Format a duration, with at most so many units."""
+    parts, rest = [], max(0, int(seconds))
+    for unit, size in _UNITS.items():
+        count, rest = divmod(rest, size)
+        parts += [f"{count}{unit}"] if count else []
+    return "".join(parts[:units]) or "0s"

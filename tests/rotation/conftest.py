@@ -1,0 +1,3 @@
+from tests.login.conftest import house, street
+
+__all__ = ["house", "street"]
