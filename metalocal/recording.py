@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import base64
 import binascii
+import difflib
 import hashlib
 import json
 import re
@@ -46,6 +47,7 @@ _CREDENTIALS = (
     re.compile(r"Bearer ([\w.~+/-]+=*)"),
     re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----(.+?)-----END", re.DOTALL),
 )
+_TEMPLATE = re.compile(r"\{\{ *\.\w+ *\}\}")
 _SHORTEST_INSIDE = 4
 """Of a secret value to be looked for inside of longer texts."""
 
@@ -80,6 +82,17 @@ class Recording:
         moved: Manifest = _moved(self.request, lambda time: now + (time - _MOMENT))
         return moved
 
+    def diff(self, other: Recording, mask: Callable[[str], str]) -> str:
+        """Return a unified diff from this response to another, after masking both."""
+
+        def lines(recording: Recording) -> list[str]:
+            document = {"status": recording.status, "answer": recording.answer}
+            text = json.dumps(document, indent=2, sort_keys=True, ensure_ascii=False)
+            return mask(text).splitlines()
+
+        before, after = lines(self), lines(other)
+        return "\n".join(difflib.unified_diff(before, after, "recorded", "answered", lineterm=""))
+
     def text(self) -> str:
         """Return what stands in the file."""
         status = {} if self.status == _OK else {"status": self.status}
@@ -105,6 +118,8 @@ def read(path: Path) -> Recording:
         found["path"] = f"/{found['resource']}/{found['hook']}"  # the form of release 0.1
     if not str(found.get("path")).startswith("/"):
         raise BadRecording("its path does not begin with /")
+    if not str(found.get("status", _OK)).isdecimal():
+        raise BadRecording("its status is not an HTTP status code")
     return Recording(
         found["path"], found["request"], found["answer"], int(found.get("status", _OK))
     )
@@ -147,8 +162,11 @@ def _digest(request: Manifest) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
 
-def cleaned(call: Manifest, *, now: datetime) -> Manifest:
-    """Return a copy of a call without noise and secrets, and with times as they are in a file."""
+def cleaned(call: Manifest, *, now: datetime, keep_templates: bool = False) -> Manifest:
+    """Return a copy of a call without noise and secrets, and with times as they are in a file.
+
+    With `keep_templates`, a reference such as `{{ .password }}` does not count as a secret.
+    """
     call = _moved(call, _in_file(now))
     for obj in _objects(call):
         meta = obj["metadata"]
@@ -157,7 +175,7 @@ def cleaned(call: Manifest, *, now: datetime) -> Manifest:
             meta["resourceVersion"] = "1"
         if isinstance(meta.get("annotations"), dict):
             meta["annotations"].pop(_NOISE, None)
-    _replace_secrets(call)
+    _replace_secrets(call, keep_templates=keep_templates)
     return call
 
 
@@ -185,11 +203,12 @@ def _changed(value: Any, change: Callable[[str], str]) -> Any:  # noqa: ANN401 -
 # Secrets
 
 
-def _replace_secrets(call: Manifest) -> None:
+def _replace_secrets(call: Manifest, *, keep_templates: bool) -> None:
     """Put a placeholder in the place of each secret value, the same one wherever it occurs."""
     found: dict[str, str] = {}
     for text in _secret_texts(call):
-        found.setdefault(text, f"replaced-{len(found) + 1}")
+        if not (keep_templates and _TEMPLATE.fullmatch(text)):
+            found.setdefault(text, f"replaced-{len(found) + 1}")
     encoded = {_encoded(text): _encoded(new) for text, new in found.items()}
     # The longest first: one may be a part of another.
     known = sorted((found | encoded).items(), key=lambda pair: -len(pair[0]))

@@ -6,10 +6,9 @@ related objects; besides that the objects and CRDs of the YAML files that are gi
 
 from __future__ import annotations
 
-import difflib
 import json
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -32,18 +31,19 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What became of one recording; without a difference the answer was the same."""
+    """The result of replaying one file.
+
+    Attributes:
+        route: the path of the hook.
+        difference: a diff from the recorded response to the new one; empty if they match.
+        error: why the file could not be replayed.
+    """
 
     path: Path
-    recording: Recording
-    answered: Recording
-    seconds: float
-
-    @property
-    def difference(self) -> str:
-        """Return a diff from the recorded answer to this one."""
-        before, after = (_lines(each) for each in (self.recording, self.answered))
-        return "\n".join(difflib.unified_diff(before, after, "recorded", "answered", lineterm=""))
+    route: str = ""
+    difference: str = ""
+    error: str = ""
+    seconds: float = 0.0
 
 
 def replay(
@@ -69,65 +69,78 @@ def replay(
     if not found:
         say("there is no recorded call in these files")
         return 2
-    outcomes = list(_outcomes(found, files, connection, command, update=update))
-    if junit:
-        junit.write_bytes(_report(outcomes))
-    differ = sum(bool(outcome.difference) for outcome in outcomes)
-    broken = len(found) - len(outcomes)
-    counts = [f"{len(outcomes)} calls", f"{differ} answered otherwise{' and updated' * update}"]
-    say(", ".join(counts + [f"{broken} cannot be replayed"] * bool(broken)))
-    return 1 if broken or (differ and not update) else 0
-
-
-def _outcomes(
-    found: list[Path], files: Files, connection: Connection, command: str, *, update: bool
-) -> Iterator[Outcome]:
-    """Post the calls one after the other, tell what comes of each, and yield it."""
     base = MemoryCluster([], now)
     apply(Session(base, files))
     with tempfile.TemporaryDirectory(prefix="metalocal-") as directory:
         server = ApiServer(base)
         kubeconfig = server.kubeconfig(Path(directory) / "kubeconfig")
         with server, hook.reached(connection, command, kubeconfig) as reached:
-            for path in found:
-                try:
-                    recording = read(path)
-                    request = recording.sent(now())
-                    server.serve(_world(request, base))
-                except BadRecording as error:
-                    say(f"{path}: cannot be replayed: {error}")
-                    continue
-                outcome = _ask(path, recording, request, reached)
-                _tell(outcome, update=update)
-                yield outcome
+
+            def rerun(recording: Recording) -> Recording:
+                request = recording.sent(now())
+                server.serve(_world(request, base))
+                return _post(recording.path, request, reached)
+
+            return compare(found, rerun, update=update, junit=junit)
 
 
-def _ask(path: Path, recording: Recording, request: Manifest, connection: Connection) -> Outcome:
+def compare(
+    paths: Sequence[Path],
+    rerun: Callable[[Recording], Recording],
+    mask: Callable[[str], str] = str,
+    *,
+    update: bool,
+    junit: Path | None,
+) -> int:
+    """Rerun recorded calls, print how the responses differ, and return the exit code.
+
+    Args:
+        paths: the files of the recordings.
+        rerun: returns a recording with the new response, or raises BadRecording.
+        mask: removes what is not to be compared from a response, given as indented JSON.
+        update: overwrite the recordings that differ.
+        junit: where to write a JUnit report.
+    """
+    outcomes = [_compare_file(path, rerun, mask, update=update) for path in paths]
+    if junit:
+        junit.write_bytes(_report(outcomes))
+    differ = sum(bool(outcome.difference) for outcome in outcomes)
+    broken = sum(bool(outcome.error) for outcome in outcomes)
+    counts = [
+        f"{len(paths) - broken} calls",
+        f"{differ} answered otherwise{' and updated' * update}",
+    ]
+    say(", ".join(counts + [f"{broken} cannot be replayed"] * bool(broken)))
+    return 1 if broken or (differ and not update) else 0
+
+
+def _compare_file(
+    path: Path, rerun: Callable[[Recording], Recording], mask: Callable[[str], str], *, update: bool
+) -> Outcome:
     began = now()
-    url = connection.base_url.rstrip("/") + recording.path
-    answer = connection.post(url, json.dumps(request).encode())
-    seconds = (now() - began).total_seconds()
-    answered = Recording.of(recording.path, request, answer.status_code, answer.content, now=now())
-    return Outcome(path, recording, answered, seconds)
-
-
-def _tell(outcome: Outcome, *, update: bool) -> None:
-    difference = outcome.difference
-    say(f"{outcome.path}: {'another answer' if difference else 'the same answer'}")
+    try:
+        recording = read(path)
+        actual = rerun(recording)
+    except BadRecording as error:
+        say(f"{path}: cannot be replayed: {error}")
+        return Outcome(path, error=str(error))
+    difference = recording.diff(actual, mask)
+    say(f"{path}: {'another answer' if difference else 'the same answer'}")
     if difference and update:
-        outcome.path.write_text(outcome.answered.text())
+        path.write_text(actual.text(), encoding="utf-8")
     elif difference:
-        print(difference, flush=True)  # noqa: T201  it is what people see
+        print(difference, flush=True)  # noqa: T201  command output
+    return Outcome(path, recording.path, difference, seconds=(now() - began).total_seconds())
 
 
-def _lines(recording: Recording) -> list[str]:
-    document = {"status": recording.status, "answer": recording.answer}
-    return json.dumps(document, indent=2, sort_keys=True, ensure_ascii=False).splitlines()
+def _post(route: str, request: Manifest, connection: Connection) -> Recording:
+    answer = connection.post(connection.base_url.rstrip("/") + route, json.dumps(request).encode())
+    return Recording.of(route, request, answer.status_code, answer.content, now=now())
 
 
 def _report(outcomes: list[Outcome]) -> bytes:
     """Return the outcomes in the XML that CI servers read."""
-    failures = sum(bool(outcome.difference) for outcome in outcomes)
+    failures = sum(bool(outcome.difference or outcome.error) for outcome in outcomes)
     suite = ET.Element(
         "testsuite", name="metalocal replay", tests=str(len(outcomes)), failures=str(failures)
     )
@@ -135,13 +148,15 @@ def _report(outcomes: list[Outcome]) -> bytes:
         case = ET.SubElement(
             suite,
             "testcase",
-            classname=outcome.recording.path,
+            classname=outcome.route,
             name=outcome.path.stem,
             time=f"{outcome.seconds:.3f}",
         )
         if outcome.difference:
             failure = ET.SubElement(case, "failure", message="another answer than recorded")
             failure.text = outcome.difference
+        elif outcome.error:
+            ET.SubElement(case, "failure", message="cannot be replayed").text = outcome.error
     report: bytes = ET.tostring(suite, encoding="utf-8", xml_declaration=True)
     return report
 
