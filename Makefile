@@ -12,11 +12,10 @@ NODE := tests/e2e/node
 NODE_PACKAGES := containerd containernetworking-plugins debootstrap nftables runc
 POSTGRES := tests/e2e/postgres
 CALLS := tests/fixtures/calls
-HOOK := --start "$(BIN)/python -m hooks serve" --token-file $(CALLS)/hook-token
 CHROMIUM := /usr/bin/chromium
 
 .PHONY: help demo test check format e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-monitoring e2e-node \
-	e2e-package e2e-postgres bench pictures recordings clean
+	e2e-package e2e-postgres bench pictures replay recordings clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -91,15 +90,12 @@ e2e-faults: $(STAMP) ## Run 200 random sequences of faults instead of 20
 bench: $(STAMP) ## Measure, side by side with bare calls, and print the ratios
 	@$(BIN)/python -m bench
 
-# What a call costs or how old it is may count in an answer: the recordings hold what is answered again.
-recordings: export PYTHONPATH := .
-recordings: $(STAMP) ## Record the calls of tests/fixtures/calls anew
-	@rm -f $(CALLS)/*.json
-	@env $$(grep -v '^#' $(CALLS)/settings.env) $(BIN)/python -m metalocal run --once --record $(CALLS) \
-		$(HOOK) crds crds/init-sql metacontroller/base metacontroller/components/druid \
-		metacontroller/components/init-sql $(CALLS)
-	@env $$(grep -v '^#' $(CALLS)/settings.env) $(BIN)/python -m metalocal replay --update $(HOOK) \
-		crds crds/init-sql $(CALLS)
+replay: $(STAMP) ## Replay tests/fixtures/calls and show differences; part of make test
+	@$(BIN)/python -m hooks test $(CALLS)
+
+recordings: $(STAMP) ## Regenerate tests/fixtures/calls from the current code
+	@$(BIN)/python -m tests.fixtures.scenarios
+	@$(BIN)/python -m hooks test --update $(CALLS)
 
 pictures: $(STAMP) $(CHROMIUM) ## Make the pictures of both README.md anew
 	@$(BIN)/python -m hooks_demo.pictures

@@ -40,11 +40,16 @@ COMMANDS = {
     **{
         hook: Command(
             "answer",
-            f"answer the {hook} request on standard input",
-            f"hooks {hook} tenant < call.json",
+            f"run the {hook} hook on one request and print the response",
+            f"hooks {hook} tenant --local request.json",
         )
         for hook in ("sync", "finalize", "customize")
     },
+    "test": Command(
+        "replay_fixtures",
+        "replay recorded calls locally and compare the responses",
+        "hooks test tests/fixtures/calls",
+    ),
     "onboard": Command(
         "onboard",
         "print a shell script that sets up OpenBao for the program, or a SecretStore for a"

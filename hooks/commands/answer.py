@@ -1,6 +1,6 @@
-"""`hooks sync`, `finalize` and `customize`: answer one call on standard input.
+"""`hooks sync`, `finalize` and `customize`: run a hook on one request and print the response.
 
-That is a request as Metacontroller POSTs it, or a recorded call, which has it as `request`.
+The hook uses the configured cluster and servers. `--local` is implemented in hooks_demo.local.
 """
 
 from __future__ import annotations
@@ -11,33 +11,61 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import cache
+from importlib import import_module
+
+import yaml
 
 from hooks import wiring
 from hooks.clients import Services
-from hooks.commands import NOT_DONE, USAGE, complain
-from hooks.core import contract
-from hooks.core.contract import BadReply, BadRequest
+from hooks.clients.parents import Gone, Unread, live
+from hooks.commands import NOT_DONE, USAGE, complain, request_files
+from hooks.commands.request_files import STDIN, InvalidInput
+from hooks.core import contract, manifests
+from hooks.core.contract import BadReply, BadRequest, Request
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.serving import telemetry
-from hooks.serving.app import Hook, answer
-from hooks.settings import Settings
+from hooks.serving.app import Controller, Hook, answer
+from hooks.settings import Settings, SettingsError
 
 RECORDED_AT = datetime(2000, 1, 1, tzinfo=UTC)
-"""When every recorded call happens: what is in it is as much older as it was."""
+"""The time of every recorded call. Timestamps in a recording are relative to it."""
+
+_USE_LOCAL = "add --local to run the hook without settings or a cluster"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Take the resource."""
+    """Declare the arguments."""
     parser.add_argument(
-        "resource",
-        metavar="RESOURCE",
-        help="first part of the hook's path, such as tenant or ingestion",
+        "resource", metavar="RESOURCE", help="instance, tenant, login, ingestion or initsql"
+    )
+    parser.add_argument(
+        "files",
+        nargs="*",
+        default=[STDIN],
+        metavar="FILE",
+        help="a request, a recorded call or a line of Metacontroller's log; with --local also"
+        " manifests (default: standard input)",
+    )
+    parser.add_argument(
+        "--local",
+        action="store_true",
+        help="use temporary local servers and an in-memory cluster; needs no settings",
+    )
+    parser.add_argument(
+        "-o", "--output", choices=("json", "yaml"), default="json", help="format (default: json)"
+    )
+    parser.add_argument(
+        "--name", help="with --local: select the object [NAMESPACE/]NAME if the input has several"
+    )
+    parser.add_argument(
+        "--record", metavar="FILE", help="with --local: save the call as a fixture for `hooks test`"
     )
 
 
 class NotAnswered(Exception):
-    """The call was refused, or its answer would do harm."""
+    """The hook produced no response."""
 
     def __init__(self, text: str, code: int = USAGE) -> None:
         super().__init__(text)
@@ -45,47 +73,93 @@ class NotAnswered(Exception):
 
 
 def main(arguments: argparse.Namespace) -> int:
-    """Answer the call."""
+    """Run the hook and print its response."""
+    run = import_module("hooks_demo.local.command").run_hook if arguments.local else _run_hook
     try:
-        body = answered(arguments.resource, arguments.command, sys.stdin.buffer.read)
+        body = run(arguments)
     except NotAnswered as error:
         return complain(str(error), code=error.code)
-    sys.stdout.buffer.write(body + b"\n")
+    if arguments.output == "yaml":
+        sys.stdout.write(yaml.safe_dump(json.loads(body), width=sys.maxsize))
+    else:
+        sys.stdout.buffer.write(body + b"\n")
     return 0
 
 
-def answered(resource: str, hook: Hook, read: Callable[[], bytes]) -> bytes:
-    """Answer a request or a recorded call in this process.
+def _run_hook(arguments: argparse.Namespace) -> bytes:
+    path, *others = arguments.files
+    if others or arguments.name or arguments.record:
+        raise NotAnswered("--name, --record and more than one file require --local")
+    prefix = f"{request_files.display_name(path)}: "
+    try:
+        return answered(
+            arguments.resource, arguments.command, lambda: request_files.read(path), prefix
+        )
+    except SettingsError as error:
+        raise NotAnswered(f"missing or invalid settings ({error}); {_USE_LOCAL}") from error
+    except (AttributeError, TypeError, ValueError) as error:  # a field has the wrong type
+        text = f"{prefix}the hook failed with {type(error).__name__}; --local validates the request"
+        raise NotAnswered(text, NOT_DONE) from error
+
+
+def answered(resource: str, hook: Hook, read: Callable[[], bytes], prefix: str = "") -> bytes:
+    """Run a hook with the settings of this process. `prefix` starts messages about the input.
 
     Raises:
-        NotAnswered: there is no answer that Metacontroller would get.
+        NotAnswered: The hook produced no response.
     """
     settings = Settings.from_process()
     telemetry.setup(settings.log_level, stream=sys.stderr)
     effects = telemetry.Effects(telemetry.Metrics())
     known = {each.resource: each for each in wiring.controllers(settings, effects)}
     if resource not in known:
-        raise NotAnswered(f"there is no resource {resource}; there are {', '.join(known)}")
-    body, recorded = _request(read())
+        raise NotAnswered(f"resource {resource} is not served: use one of {', '.join(known)}")
 
+    @cache
     def services() -> Services:
         found = wiring.services(settings)(Deadline(settings.request_seconds))
         return replace(found, now=RECORDED_AT) if recorded else found
 
     try:
-        return answer(known[resource], hook, contract.parse(body), services).body
-    except (BadRequest, EffectError) as error:
-        raise NotAnswered(str(error)) from error
+        request, recorded = _request(read())
+        if hook != "customize" and request.finalizing == (hook == "finalize"):
+            _require_parent(known[resource], request, services())
+        return answer(known[resource], hook, request, services).body
+    except (InvalidInput, BadRequest) as error:
+        raise NotAnswered(f"{prefix}{error}") from error
+    except EffectError as error:
+        raise NotAnswered(f"{error}; or {_USE_LOCAL}") from error
+    except Unread as error:
+        text = f"cannot read from the API server ({error}); {_USE_LOCAL}"
+        raise NotAnswered(text, NOT_DONE) from error
     except BadReply as error:
-        raise NotAnswered(f"the answer would do harm: {error}", NOT_DONE) from error
+        raise NotAnswered(f"the hook returned an unsafe response: {error}", NOT_DONE) from error
 
 
-def _request(given: bytes) -> tuple[bytes, bool]:
-    """Return the request, and whether it was taken out of a recorded call."""
+def _require_parent(controller: Controller, request: Request, services: Services) -> None:
+    """Fail if the cluster lacks the parent, for which the hook would only echo the request."""
+    if controller.decorates:  # a decorator works from the request alone
+        return
     try:
-        found = json.loads(given)
-    except (ValueError, RecursionError):
-        return given, False  # told by who parses it
-    if isinstance(found, dict) and "parent" not in found and isinstance(found.get("request"), dict):
-        return json.dumps(found["request"]).encode(), True
-    return given, False
+        live(request, controller.kind.resource, services.kubernetes)
+    except Gone:
+        name = f"{manifests.namespace(request.parent)}/{manifests.name(request.parent)}".lstrip("/")
+        raise NotAnswered(
+            f"{controller.resource} {name} is not in the cluster with this UID, or is being"
+            f" deleted; {_USE_LOCAL}",
+            NOT_DONE,
+        ) from None
+
+
+def _request(data: bytes) -> tuple[Request, bool]:
+    """Return the request, and whether it comes from a recorded call."""
+    text = request_files.decode(data)
+    if "{" not in text.lstrip().partition("\n")[0] and not request_files.is_log(text):
+        raise InvalidInput("line 1: expected a JSON object; YAML requires --local")
+    document, *others = request_files.parse_json(text)
+    if others:
+        raise InvalidInput("the log has several requests: keep one line, or add --local")
+    request, recorded = request_files.unwrap(document)
+    if isinstance(request, dict) and "kind" in request and not {"parent", "object"} & set(request):
+        raise InvalidInput("expected a request; a manifest requires --local")
+    return contract.parse(json.dumps(request).encode()), recorded

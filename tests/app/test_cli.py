@@ -168,7 +168,7 @@ def test_an_input_that_is_no_request_is_refused(
     assert main(["customize", "tenant"]) == 2
     assert capsys.readouterr() == (
         "",
-        "hooks: parent is missing or not an object with metadata\n",
+        "hooks: <stdin>: parent is missing or not an object with metadata\n",
     )
 
 
@@ -180,7 +180,7 @@ def test_only_resources_that_are_served_are_known(
     monkeypatch.setenv("SERVE_DRUID", "true")
     monkeypatch.setenv("SERVE_INIT_SQL", "true")
     assert main(["sync", "tenant"]) == 2
-    expected = "hooks: there is no resource tenant; there are initsql, initsql-pgo, ingestion\n"
+    expected = "hooks: resource tenant is not served: use one of initsql, initsql-pgo, ingestion\n"
     assert capsys.readouterr().err == expected
 
 
@@ -193,6 +193,46 @@ def test_outside_of_a_cluster_it_says_what_is_missing(
     printed = capsys.readouterr()
     assert printed.out == ""
     assert printed.err.startswith("hooks: Kubernetes: the Pod's ServiceAccount is missing")
+
+
+@pytest.mark.usefixtures("asked")
+def test_missing_settings_are_one_line_that_suggests_local(capsys):
+    assert main(["sync", "tenant"]) == 2
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "CONTROLLER_NAMESPACE" in line
+    assert "--local" in line
+
+
+@pytest.mark.usefixtures("settings")
+def test_a_missing_parent_or_api_server_is_one_line_that_suggests_local(
+    monkeypatch, tmp_path, capsys
+):
+    command = ["sync", "tenant", str(CALLS / "tenant-first-sync.call.json")]
+    with ApiServer(MemoryCluster(crds(), lambda: NOW)) as api:
+        monkeypatch.setenv("KUBECONFIG", str(api.kubeconfig(tmp_path / "kubeconfig")))
+        assert main(command) == 1
+    assert main(command) == 1
+    printed = capsys.readouterr()
+    missing, unreachable = printed.err.splitlines()
+    assert missing.startswith("hooks: tenant team-a/orders is not in the cluster")
+    assert unreachable.startswith("hooks: cannot read from the API server")
+    assert (printed.out, printed.err.count("--local")) == ("", 2)
+
+
+@pytest.mark.usefixtures("settings")
+@pytest.mark.parametrize(
+    ("content", "message"),
+    [
+        ('{\n "parent": oops}', "line 2, column 12: invalid JSON"),
+        ("kind: PostgreSQLTenant", "line 1: expected a JSON object; YAML requires --local"),
+        (json.dumps(TENANT), "expected a request; a manifest requires --local"),
+    ],
+)
+def test_bad_input_names_the_file_and_the_cause(content, message, tmp_path, capsys):
+    file = tmp_path / "request.json"
+    file.write_text(content)
+    assert main(["sync", "tenant", str(file)]) == 2
+    assert capsys.readouterr().err.startswith(f"hooks: {file}: {message}")
 
 
 def test_an_init_sql_job_that_reaches_nothing_says_try_again(

@@ -1,7 +1,9 @@
-"""The recorded calls of the hooks are answered as they were, by the program as it is started."""
+"""The fixtures in tests/fixtures/calls match the responses of the current code."""
 
 from __future__ import annotations
 
+import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -11,11 +13,12 @@ from metalocal.__main__ import main
 from metalocal.processes import free_port
 from metalocal.recording import read
 from tests.app.running import ROOT
+from tests.fixtures.scenarios import SCENARIOS
 
 CALLS = Path("tests/fixtures/calls")
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture
 def settings(monkeypatch: pytest.MonkeyPatch) -> str:
     """Give the settings of the recordings, and return the address of the program."""
     monkeypatch.chdir(ROOT)
@@ -27,12 +30,44 @@ def settings(monkeypatch: pytest.MonkeyPatch) -> str:
     return f"http://{address}"
 
 
-def test_every_recorded_call_is_answered_as_it_was(
+def hooks_test(*arguments, cwd=ROOT):
+    command = [sys.executable, "-m", "hooks", "test", *arguments]
+    environment = {"PYTHONPATH": str(ROOT)}
+    return subprocess.run(
+        command, cwd=cwd, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+def test_all_fixtures_replay_without_a_difference():
+    result = hooks_test(CALLS)
+    assert (result.returncode, result.stderr) == (0, ""), result.stdout
+
+
+def test_a_broken_template_fails_the_replay_with_a_diff(tmp_path):
+    shutil.copytree(ROOT / "hooks", tmp_path / "hooks")
+    for name in ("crds", "metacontroller", "samples"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    for source in (tmp_path / "hooks").rglob("*.py"):
+        if "{{ .password }}" in (text := source.read_text()):
+            source.write_text(text.replace("{{ .password }}", "{{ .pasword }}"))
+    result = hooks_test(ROOT / CALLS / "tenant-first-sync.call.json", cwd=tmp_path)
+    lines = {" ".join(line.split()) for line in result.stdout.splitlines()}
+    assert result.returncode == 1, result.stderr
+    assert {'- "password": "{{ .password }}",', '+ "password": "{{ .pasword }}",'} <= lines
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_each_fixture_shows_its_scenario(name):
+    assert SCENARIOS[name].until(read(ROOT / CALLS / f"{name}.call.json").answer)
+
+
+def test_fixtures_that_need_no_server_also_replay_against_hooks_serve(
     settings: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     start = f"{sys.executable} -m hooks serve"
     reached = ["--hook", settings, "--start", start, "--token-file", str(CALLS / "hook-token")]
-    code = main(["replay", *reached, "crds", "crds/init-sql", str(CALLS)])
+    files = [CALLS / "objects.yaml", *CALLS.glob("*-[0-9].call.json")]
+    code = main(["replay", *reached, "crds", "crds/init-sql", *map(str, files)])
     assert code == 0, capsys.readouterr().out
 
 

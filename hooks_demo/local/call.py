@@ -1,0 +1,171 @@
+"""Run one hook on one fixture."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+from hooks.commands.answer import RECORDED_AT
+from hooks.commands.request_files import InvalidInput
+from hooks.serving.app import Hook
+from hooks_demo.external_secrets import EXTERNAL_SECRET
+from hooks_demo.local import objects
+from hooks_demo.local.environment import Environment
+from hooks_demo.local.fixture import POSTGRES_CLUSTER, Fixture, lookup
+from hooks_demo.local.provision import provision, was_provisioned
+from hooks_demo.local.servers import Servers
+from hooks_demo.local.supply import Dependencies, Report
+from metalocal import manifests
+from metalocal.cluster.kinds import SECRET, ApiError
+from metalocal.cluster.memory import MemoryCluster
+from metalocal.manifests import Manifest
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """A completed hook call. The request includes the supplied objects, but no Secrets."""
+
+    request: Manifest
+    response: Manifest
+    effects: list[str]
+    time: datetime
+
+
+def run(
+    servers: Servers, resource: str, hook: Hook, fixture: Fixture, report: Report = lambda _: None
+) -> Call:
+    """Run a hook. `report` receives a line for each object that is supplied or provisioned.
+
+    Raises:
+        InvalidInput: The fixture cannot be used.
+        NotAnswered: The hook failed.
+    """
+    try:
+        with prepared(servers, hook, fixture, report) as (environment, request):
+            environment.effects.lines.clear()
+            response = environment.call(resource, hook, request)
+            return Call(request, response, environment.effects.lines, environment.now)
+    except ApiError as error:
+        raise InvalidInput(f"the API server would reject this object: {error}") from error
+
+
+@contextmanager
+def prepared(
+    servers: Servers, hook: Hook, fixture: Fixture, report: Report
+) -> Iterator[tuple[Environment, Manifest]]:
+    """Yield an environment in the state that a fixture describes, and the complete request."""
+    now = RECORDED_AT if fixture.is_recorded else datetime.now(UTC)  # noqa: TID251  the clock of the run
+    empty = objects.new_cluster(now)
+    fixture = _admit(fixture, empty, report)
+    parent = fixture.parent
+    if hook == "customize":
+        with Environment(servers, now, []) as environment:
+            yield environment, {"controller": fixture.controller, "parent": parent}
+        return
+    _require_matching_hook(fixture, hook)
+    must_provision = was_provisioned(parent)
+    if hook == "finalize" and _mark_deleted(fixture, now, report):
+        must_provision |= not parent.get("status") and parent["kind"] != POSTGRES_CLUSTER
+    needed = Dependencies(fixture, empty, report)
+    needed.prepare_servers(servers)
+    # An ExternalSecret or Secret from the original cluster would conflict with the new ones.
+    inputs = [each for each in needed.related if not (needed.chain and _is_projection(each))]
+    with Environment(servers, now, [*inputs, *needed.secrets]) as environment:
+        for obj in needed.chain:
+            is_new = obj in needed.related and not obj.get("status")
+            if must_provision or is_new or was_provisioned(obj):
+                _provision(environment, obj, report)
+        if must_provision:
+            _provision(environment, parent, report)
+        children, secrets = _children(fixture, environment.cluster, report)
+        environment.reset_cluster([parent, *needed.related, *children, *secrets, *needed.secrets])
+        yield environment, _request(fixture, hook, children, needed.related)
+
+
+def _admit(fixture: Fixture, empty: MemoryCluster, report: Report) -> Fixture:
+    served = {kind.kind for kind in empty.kinds} - {"CustomResourceDefinition"}
+    for kind in sorted({each["kind"] for each in fixture.related} - served):
+        report(f"ignored objects of kind {kind}")
+    is_named = lookup(fixture.controller, "metadata", "name")
+    return replace(
+        fixture,
+        parent=objects.admit(empty, fixture.parent),
+        children=fixture.children and [objects.admit(empty, each) for each in fixture.children],
+        related=[objects.admit(empty, each) for each in fixture.related if each["kind"] in served],
+        controller=fixture.controller
+        if is_named
+        else objects.controller_of(fixture.parent["kind"]),
+    )
+
+
+def _require_matching_hook(fixture: Fixture, hook: Hook) -> None:
+    is_deleting = manifests.deleting(fixture.parent) and fixture.parent["kind"] != POSTGRES_CLUSTER
+    if hook == "sync" and (fixture.finalizing or is_deleting):
+        raise InvalidInput("the object is being deleted: run `hooks finalize`")
+    if hook == "finalize" and fixture.finalizing is False:
+        raise InvalidInput('"finalizing" is false: set it to true, or run `hooks sync`')
+
+
+def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:
+    """Add the metadata of a deleted object to the parent; return whether it was still live."""
+    metadata = fixture.parent["metadata"]
+    finalizer = f"metacontroller.io/compositecontroller-{manifests.name(fixture.controller or {})}"
+    metadata.setdefault("finalizers", [finalizer])
+    if manifests.deleting(fixture.parent):
+        return False
+    metadata["finalizers"] = sorted({*metadata["finalizers"], finalizer})
+    metadata["deletionTimestamp"] = f"{now:%Y-%m-%dT%H:%M:%SZ}"
+    report(f"supplied the deletionTimestamp of {manifests.title(fixture.parent)}")
+    return True
+
+
+def _provision(environment: Environment, obj: Manifest, report: Report) -> None:
+    """Provision an object. It keeps its own status if it has one."""
+    result = provision(environment, obj)
+    obj["status"] = obj.get("status") or result["status"]
+    if was_provisioned(result):
+        report(f"provisioned {manifests.title(obj)}")
+    else:
+        message = manifests.condition(result, "Ready").get("message")
+        report(f"could not provision {manifests.title(obj)}: {message}")
+
+
+def _children(
+    fixture: Fixture, provisioned: MemoryCluster, report: Report
+) -> tuple[list[Manifest], list[Manifest]]:
+    """Return the children of the parent, and the Secrets of those that report being synced."""
+    uid, children = manifests.uid(fixture.parent), fixture.children
+    if children is None:
+        created = provisioned.list(EXTERNAL_SECRET)
+        children = [each for each in created if manifests.controller_uid(each) == uid]
+        for child in children:
+            report(f"supplied {manifests.title(child)}")
+    secrets = []
+    for child in filter(objects.is_ready, children):
+        name = str(lookup(child, "spec", "target", "name"))
+        secret = provisioned.get(SECRET, manifests.namespace(child), name) or {}
+        if owner := manifests.controller(secret):
+            owner["uid"] = manifests.uid(child)
+            secrets.append(secret)
+            report(f"supplied {manifests.title(secret)}")
+    return children, secrets
+
+
+def _is_projection(obj: Manifest) -> bool:
+    return obj["kind"] in (SECRET.kind, EXTERNAL_SECRET.kind)
+
+
+def _request(
+    fixture: Fixture, hook: Hook, children: list[Manifest], related: list[Manifest]
+) -> Manifest:
+    related = [each for each in related if each["kind"] != SECRET.kind]
+    is_decorated = fixture.parent["kind"] == POSTGRES_CLUSTER
+    return {
+        "object" if is_decorated else "parent": fixture.parent,
+        "attachments" if is_decorated else "children": objects.group(children),
+        "related": {key: {} for key in fixture.absent} | objects.group(related),
+        "finalizing": hook == "finalize",
+        "controller": fixture.controller,
+    }

@@ -1,0 +1,115 @@
+"""The entry points of `hooks sync|finalize|customize --local` and `hooks test`."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import signal
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+from hooks.commands import complain, request_files
+from hooks.commands.answer import NotAnswered
+from hooks.commands.request_files import InvalidInput
+from hooks.serving import telemetry
+from hooks_demo.local import call, fixture, replay
+from hooks_demo.local.servers import Servers
+from hooks_demo.servers.programs import NotDownloaded
+from metalocal.files import CALL, Files
+from metalocal.manifests import Manifest
+from metalocal.processes import ServerFailed
+from metalocal.recording import BadRecording, Recording, cleaned
+from metalocal.replay import compare
+
+_INTERRUPTED = 130
+
+
+def run_hook(arguments: argparse.Namespace) -> bytes:
+    """Run one hook, list its side effects on stderr, and return the response as JSON.
+
+    Raises:
+        NotAnswered: The input is invalid, a server did not start, or the hook failed.
+    """
+    resource, hook = arguments.resource, arguments.command
+    if resource not in fixture.KINDS:
+        raise NotAnswered(f"unknown resource {resource}: use one of {', '.join(fixture.KINDS)}")
+    if arguments.record and not arguments.record.endswith(CALL):
+        raise NotAnswered(f"--record: the file name must end with {CALL}")
+    entries: list[fixture.Fixture | Manifest] = []
+    for path in arguments.files:
+        with _naming(path):
+            entries += fixture.parse(request_files.read(path))
+    with _naming(*arguments.files), _servers() as servers:
+        selected = fixture.select(entries, resource, hook, arguments.name or "")
+        result = call.run(servers, resource, hook, selected, partial(_report, "setup"))
+        for line in result.effects or ["none"]:
+            _report("effect", line)
+        if arguments.record:
+            _record(servers, f"/{resource}/{hook}", result, Path(arguments.record))
+    return json.dumps(result.response, indent=2).encode()
+
+
+def run_tests(arguments: argparse.Namespace) -> int:
+    """Replay fixtures, and return the exit code."""
+    if missing := [path for path in arguments.paths if not path.exists()]:
+        return complain(*(f"{path}: no such file or directory" for path in missing))
+    paths = [
+        each
+        for path in arguments.paths
+        for each in (Files((path,), arguments.recursive).calls() if path.is_dir() else [path])
+    ]
+    if not paths:
+        return complain(f"no *{CALL} files found")
+    try:
+        with _servers() as servers:
+            rerun = partial(replay.rerun, servers)
+            return compare(
+                paths, rerun, replay.mask, update=arguments.update, junit=arguments.junit
+            )
+    except NotAnswered as error:
+        return complain(str(error), code=error.code)
+
+
+def _record(servers: Servers, route: str, result: call.Call, path: Path) -> None:
+    """Save a call. The hook runs again, because redacting the request can change the response."""
+    document = {"request": result.request, "answer": None}
+    request = cleaned(document, now=result.time, keep_templates=True)["request"]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(replay.rerun(servers, Recording(route, request, None)).text(), encoding="utf-8")
+
+
+def _report(label: str, line: str) -> None:
+    print(f"{label}: {line}", file=sys.stderr)  # noqa: T201  command output
+
+
+@contextmanager
+def _naming(*paths: str) -> Iterator[None]:
+    """Prefix errors in the input with the names of its files."""
+    try:
+        yield
+    except (InvalidInput, BadRecording) as error:
+        names = ", ".join(map(request_files.display_name, paths))
+        raise NotAnswered(f"{names}: {error}") from error
+
+
+@contextmanager
+def _servers() -> Iterator[Servers]:
+    """Provide the servers, and stop them on an error, SIGINT or SIGTERM."""
+    telemetry.setup("warning", stream=sys.stderr)
+    # libpq and hvac would apply these variables, which describe the user's own servers.
+    for name in [each for each in os.environ if each.startswith(("PG", "VAULT_"))]:  # noqa: TID251
+        del os.environ[name]  # noqa: TID251
+    previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        with Servers() as servers:
+            yield servers
+    except (NotDownloaded, ServerFailed, OSError) as error:
+        raise NotAnswered(str(error)) from error
+    except KeyboardInterrupt:
+        raise NotAnswered("interrupted", _INTERRUPTED) from None
+    finally:
+        signal.signal(signal.SIGTERM, previous)

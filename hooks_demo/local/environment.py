@@ -1,0 +1,147 @@
+"""The production hooks, wired to an in-memory cluster and local servers."""
+
+from __future__ import annotations
+
+import json
+import traceback
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import replace
+from datetime import datetime
+from functools import cached_property
+from typing import cast
+
+from hooks import wiring
+from hooks.clients import Services
+from hooks.commands import NOT_DONE
+from hooks.commands.answer import NotAnswered
+from hooks.core import contract
+from hooks.core.deadline import Deadline
+from hooks.serving.app import Hook, answer
+from hooks.settings import Settings
+from hooks_demo.druid.server import Conduct, DruidServer
+from hooks_demo.external_secrets.controller import KvStore, Projector
+from hooks_demo.local import objects
+from hooks_demo.local.effects import EffectList
+from hooks_demo.local.fixture import lookup
+from hooks_demo.local.redirect import redirect
+from hooks_demo.local.servers import BASE_PATH, Servers
+from hooks_demo.servers.openbao import MOUNT
+from metalocal import manifests
+from metalocal.cluster.server import ApiServer
+from metalocal.http_server import Answer, HttpServer, Request
+from metalocal.manifests import Manifest
+from metalocal.metacontroller.runner import Runner
+from metalocal.metacontroller.state import SyncError
+from metalocal.metacontroller.webhook import Connection
+
+NAMESPACE = "database-hooks"
+"""The controller's namespace, which holds the admin Secrets."""
+
+
+class Environment(ExitStack):
+    """Everything that the hooks can reach for one fixture; a context manager.
+
+    Attributes:
+        last_call: the most recent request and its response.
+    """
+
+    def __init__(self, servers: Servers, now: datetime, contents: list[Manifest]) -> None:
+        super().__init__()
+        self.servers = servers
+        self.now = now
+        self.cluster = objects.new_cluster(now, contents)
+        self.druid = self.enter_context(DruidServer(Conduct(now=now.timestamp)))
+        self.effects = EffectList(self.druid)
+        self.last_call: tuple[Manifest, Manifest] = ({}, {})
+        self._api = self.enter_context(ApiServer(self.cluster))
+        self._settings = self._build_settings(contents)
+        served = wiring.controllers(self._settings, self.effects)
+        self._controllers = {each.resource: each for each in served}
+
+    def reset_cluster(self, contents: list[Manifest]) -> None:
+        """Replace all objects of the cluster. The servers keep their state."""
+        self.cluster = objects.new_cluster(self.now, contents)
+        self._api.serve(self.cluster)
+
+    def call(self, resource: str, hook: Hook, request: Manifest) -> Manifest:
+        """Run a hook and return its response, or raise NotAnswered."""
+        try:
+            parsed = contract.parse(json.dumps(request).encode())
+            rendered = answer(self._controllers[resource], hook, parsed, self._services)
+        except Exception as error:  # where the server would respond with an HTTP error
+            frame = traceback.extract_tb(error.__traceback__)[-1]
+            cause = f"{type(error).__name__}: {error} ({frame.filename}:{frame.lineno})"
+            raise NotAnswered(f"the hook failed with {cause}", NOT_DONE) from error
+        response: Manifest = json.loads(rendered.body)
+        self.last_call = (request, response)
+        return response
+
+    def reconcile(self, parent: Manifest) -> Manifest:
+        """Run Metacontroller, then External Secrets, once. Return the parent; empty if deleted."""
+        kind = objects.kind_of(self.cluster, parent)
+        key = (kind, manifests.namespace(parent), manifests.name(parent))
+        runner = Runner(self.cluster, [objects.controller_of(kind.kind)], connect=self._webhook)
+        try:
+            runner.sync(*key)
+        except SyncError as error:
+            text = f"cannot provision {manifests.title(parent)}: {error}"
+            raise NotAnswered(text, NOT_DONE) from error
+        finally:
+            runner.stop()
+        if openbao := self.servers.openbao:
+            store = KvStore(openbao.address, MOUNT, self.servers.token_file, openbao.ca_file)
+            Projector(self.cluster, store, lambda: self.now).reconcile_all()
+        self.druid.supervisors.settle()
+        return self.cluster.get(*key) or {}
+
+    @cached_property
+    def _webhook(self) -> Connection:
+        def respond(request: Request) -> Answer:
+            if request.headers.get("Authorization") != f"Bearer {self._api.token}":
+                return Answer(401)
+            _, resource, hook = request.path.split("/")
+            try:
+                return Answer.of(self.call(resource, cast("Hook", hook), json.loads(request.body)))
+            except NotAnswered as error:
+                return Answer(500, str(error).encode())
+
+        return Connection(self.enter_context(HttpServer(respond)).url, token=self._api.token)
+
+    @cached_property
+    def _bind(self) -> Callable[[Deadline], Services]:
+        self.callback(delattr, self, "_bind")  # releasing the clients closes their idle sessions
+        return wiring.services(self._settings)
+
+    def _services(self) -> Services:
+        services = replace(self._bind(Deadline(self._settings.request_seconds)), now=self.now)
+        return redirect(services, self.servers.postgres, self.druid.url)
+
+    def _build_settings(self, contents: list[Manifest]) -> Settings:
+        servers = self.servers
+        settings = Settings.from_env(
+            {
+                "CONTROLLER_NAMESPACE": NAMESPACE,
+                "HOOK_TOKEN_FILES": str(servers.token_file),  # required, but only by `hooks serve`
+                "KUBECONFIG": str(self._api.kubeconfig(servers.directory / "kubeconfig")),
+                # Without OpenBao nothing uses the address, but it has to be one of ours.
+                "OPENBAO_ADDRESS": servers.openbao.address if servers.openbao else self._api.url,
+                "OPENBAO_AUTH": "token",
+                "OPENBAO_BASE_PATH": BASE_PATH,
+                "OPENBAO_CA_FILE": str(servers.authority.ca_file),
+                "OPENBAO_CONSUMER_ADDRESS": "https://openbao.example.internal:8200",
+                "OPENBAO_MOUNT": MOUNT,
+                "OPENBAO_TOKEN_FILE": str(servers.token_file),
+                "POSTGRES_CA_FILE": str(servers.authority.ca_file),
+                "SERVE_DRUID": "true",
+                "SERVE_INIT_SQL": "true",
+            }
+        )
+        # Every Router may be allowed, because all of them are redirected to the simulator.
+        hosts = tuple(_host(each) for each in contents if each["kind"] == "Service")
+        return settings.model_copy(update={"druid_router_hosts": hosts})
+
+
+def _host(service: Manifest) -> str:
+    internal = f"{manifests.name(service)}.{manifests.namespace(service)}.svc"
+    return str(lookup(service, "spec", "externalName") or internal).rstrip(".").lower()

@@ -1,0 +1,93 @@
+"""Recreate the server state that a status describes, by reconciling a new copy of the object."""
+
+from __future__ import annotations
+
+import json
+from copy import deepcopy
+
+from hooks_demo.local import objects
+from hooks_demo.local.environment import Environment
+from hooks_demo.local.fixture import INGESTION, INSTANCE, LOGIN, TENANT, lookup
+from metalocal import manifests
+from metalocal.manifests import Manifest
+
+_MAX_SYNCS = 6
+_NOTHING_CREATED = (None, "Pending", "Planned", "Deleting")
+_IN_DRUID = ("Running", "Stopping", "Succeeded", "Failed")
+_KEPT_METADATA = ("name", "namespace", "uid", "generation", "labels", "annotations")
+
+
+def was_provisioned(obj: Manifest) -> bool:
+    """Return whether the status of an object reports something that exists on a server."""
+    status = obj.get("status") or {}
+    if obj["kind"] == INSTANCE:
+        return status.get("phase") == "Ready" or objects.is_ready(obj)
+    if obj["kind"] in (TENANT, LOGIN):
+        is_deleting_role = status.get("phase") == "Deleting" and "loginRole" in status
+        has_progressed = status.get("phase") not in _NOTHING_CREATED or objects.is_ready(obj)
+        return has_progressed or is_deleting_role or "databaseOID" in status
+    return obj["kind"] == INGESTION and bool(_submitted_run(obj))
+
+
+def provision(environment: Environment, obj: Manifest) -> Manifest:
+    """Provision an object under its own UID, and return the reconciled copy."""
+    new = deepcopy({key: value for key, value in obj.items() if key != "status"})
+    new["metadata"] = {
+        key: value for key, value in new["metadata"].items() if key in _KEPT_METADATA
+    }
+    if run := _submitted_run(obj):
+        return _submit(environment, new, run)
+    # The status has the values that were applied. The spec may have been edited since.
+    status = obj.get("status") or {}
+    applied = {TENANT: ("database", "loginRole"), LOGIN: ("loginRole", "access")}
+    new["spec"] |= {key: status[key] for key in applied.get(obj["kind"], ()) if status.get(key)}
+    if secret_name := lookup(status, "credential", "secretRef", "name"):
+        new["spec"].setdefault("credential", {})["secretName"] = secret_name
+    result = _converge(environment, new)
+    if "databaseOID" in status and new["spec"].get("extensions") and not objects.is_ready(result):
+        # The database existed, although an extension cannot be installed here.
+        result = _converge(environment, result | {"spec": new["spec"] | {"extensions": []}})
+    return result
+
+
+def _converge(environment: Environment, obj: Manifest) -> Manifest:
+    current = objects.load(environment.cluster, obj)
+    for _ in range(_MAX_SYNCS):
+        previous, current = current, environment.reconcile(current)
+        if objects.is_ready(current) or current.get("status") == previous.get("status"):
+            break
+    return current
+
+
+def _submitted_run(obj: Manifest) -> Manifest:
+    """Return the latest entry of status.history that Druid accepted; empty if there is none."""
+    runs = lookup(obj, "status", "history") or ()
+    return next((run for run in runs if run.get("state") in _IN_DRUID), {})
+
+
+def _submit(environment: Environment, ingestion: Manifest, run: Manifest) -> Manifest:
+    """Put a run into the simulated Druid, with its recorded ID, spec hash and state."""
+    ingestion["spec"]["suspend"] = bool(run.get("suspended"))
+    planned = environment.reconcile(objects.load(environment.cluster, ingestion))
+    if not lookup(planned, "status", "history"):
+        return planned
+    planned["status"]["history"][0] |= {key: run[key] for key in ("id", "attempt")}
+    result = _converge(environment, planned)
+    local, druid = result["status"]["history"][0], environment.druid
+
+    def restore_hash(stored: Manifest) -> None:
+        old, new = (json.dumps(f"{manifests.uid(result)}/{e['specHash']}") for e in (local, run))
+        stored.update(json.loads(json.dumps(stored).replace(old, new)))
+
+    if run["id"] in druid.supervisors:
+        restore_hash(druid.supervisors[run["id"]].spec)
+        # The simulator stores other defaults than a real Druid, which would look like drift.
+        if "copyHash" in run and "copyHash" in local:
+            run["copyHash"] = local["copyHash"]
+    elif (task := druid.tasks.get(run["id"])) and task.state == "RUNNING":
+        restore_hash(task.payload)
+        if run["state"] == "Succeeded":
+            druid.tasks.succeed(run["id"])
+        elif run["state"] == "Failed":
+            druid.tasks.fail(run["id"], run.get("error", ""))
+    return result

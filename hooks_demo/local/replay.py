@@ -1,0 +1,52 @@
+"""Replay recorded calls locally, and mask the values that vary between runs."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+
+from hooks.commands.answer import RECORDED_AT, NotAnswered
+from hooks.commands.request_files import InvalidInput
+from hooks.serving.app import HOOKS
+from hooks_demo.local import call, fixture
+from hooks_demo.local.servers import Servers
+from metalocal.recording import BadRecording, Recording
+
+_ROUTES = {f"/{resource}/{hook}": (resource, hook) for resource in fixture.KINDS for hook in HOOKS}
+_VOLATILE = (
+    (r"(-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----(\\+n)?)+", "<certificate>"),
+    (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", "<time>"),
+    (r'("openBaoURL": ")https?://[^/"]+', r"\1<address>"),
+    (r"\b(localhost|127\.0\.0\.1):\d+", r"\1:<port>"),
+    (r'(OID": |\bOID )\d+', r"\1<oid>"),
+    (r'("(?:postgresqlVersion|copyHash)": ")[^"]+', r"\1<server-specific>"),
+    (r'("image": "database-hooks:)[^"]+', r"\1<version>"),
+)
+
+
+def mask(text: str) -> str:
+    """Replace the values in indented JSON that depend on the run or on the local servers."""
+    for pattern, placeholder in _VOLATILE:
+        text = re.sub(pattern, placeholder, text)
+    return text
+
+
+def rerun(servers: Servers, recording: Recording) -> Recording:
+    """Return a recording with the response that the hook gives now, or raise BadRecording."""
+    if recording.path not in _ROUTES:
+        raise BadRecording(f"path: {recording.path} is not a hook of database-hooks")
+    resource, hook = _ROUTES[recording.path]
+    try:
+        given = fixture.from_request(recording.request, is_recorded=True)
+        response = call.run(
+            servers, resource, hook, fixture.select([given], resource, hook)
+        ).response
+    except (InvalidInput, NotAnswered) as error:
+        raise BadRecording(str(error)) from error
+    # `metalocal --record` redacts the password template of an ExternalSecret too.
+    body = json.dumps(response).encode()
+    redacted = Recording.of(recording.path, recording.request, 200, body, now=RECORDED_AT)
+    if not recording.diff(redacted, mask):
+        return recording
+    return replace(recording, answer=response, status=200)

@@ -1,0 +1,242 @@
+"""`hooks sync|finalize|customize --local` and `hooks test`."""
+
+from __future__ import annotations
+
+import json
+import random
+import select
+import socket
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import pytest
+import yaml
+
+from hooks.__main__ import main
+from hooks.commands.request_files import MAX_BYTES, InvalidInput
+from hooks_demo.local import call, fixture, replay
+from hooks_demo.local.effects import EffectList
+from hooks_demo.local.servers import Servers
+from hooks_demo.shipped import ROOT
+from metalocal import manifests
+from tests.app.running import own_logging
+
+CALLS, SAMPLES = ROOT / "tests" / "fixtures" / "calls", ROOT / "samples"
+TENANT = (SAMPLES / "postgresqltenant-minimal.yaml").read_text()
+
+
+@pytest.fixture(autouse=True)
+def restore_logging():
+    with own_logging():
+        yield
+
+
+@pytest.fixture(scope="module")
+def servers():
+    with Servers() as running:
+        yield running
+
+
+@pytest.fixture
+def listener():
+    """A socket that stands for the user's real server, and must receive no connection."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        yield server.getsockname()[1]
+        assert select.select([server], [], [], 0)[0] == []
+
+
+def request_of(name):
+    return json.loads((CALLS / f"{name}.call.json").read_text())["request"]
+
+
+def related(request, kind):
+    groups = request["related"].values()
+    return next(each for group in groups for each in group.values() if each["kind"] == kind)
+
+
+def run(servers, resource, request, hook="sync"):
+    entries = fixture.parse(json.dumps({"request": request}).encode())
+    return call.run(servers, resource, hook, fixture.select(entries, resource, hook))
+
+
+def reason(result):
+    return manifests.condition(result.response, "Ready")["reason"]
+
+
+def has_database(servers, name):
+    return bool(servers.postgres.sql("SELECT 1 FROM pg_database WHERE datname = %s", [name]))
+
+
+def test_a_manifest_gives_the_response_on_stdout_and_the_effects_on_stderr(
+    capsys, monkeypatch, listener, tmp_path
+):
+    monkeypatch.setenv("OPENBAO_ADDRESS", f"http://127.0.0.1:{listener}")
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "missing"))
+    monkeypatch.setenv("PGSERVICE", "missing")
+    file = SAMPLES / "postgresqltenant-minimal.yaml"
+    assert main(["sync", "tenant", "--local", str(file), "-o", "yaml"]) == 0
+    out, err = capsys.readouterr()
+    assert out.startswith("children:\n")
+    assert [child["kind"] for child in yaml.safe_load(out)["children"]] == ["ExternalSecret"]
+    for line in ("supplied PostgreSQLInstance shared", "role created", "credential stored"):
+        assert line in err
+
+
+@pytest.mark.parametrize("hostaddr", ["127.0.0.1", "0.0.0.0"])  # noqa: S104  resolve the host
+def test_the_addresses_of_an_instance_are_shown_but_never_contacted(servers, listener, hostaddr):
+    request = request_of("tenant-ready")
+    instance = related(request, "PostgreSQLInstance")
+    instance["spec"]["endpoint"] |= {"host": "localhost", "hostaddr": hostaddr, "port": listener}
+    instance["spec"]["endpoint"]["database"] = "management"
+    instance["metadata"]["annotations"] = {
+        "database.ddupan.top/client-endpoint": f"localhost:{listener}"
+    }
+    result = run(servers, "tenant", request)
+    template = result.response["children"][0]["spec"]["target"]["template"]["data"]
+    assert (reason(result), result.effects, template["port"]) == ("Ready", [], str(listener))
+
+
+def test_the_router_of_a_fixture_is_never_contacted(servers, listener):
+    request = request_of("ingestion-task-submitted")
+    spec = {"type": "ExternalName", "externalName": "localhost", "ports": [{"port": listener}]}
+    related(request, "Service")["spec"] = spec
+    assert run(servers, "ingestion", request).effects[0].startswith("task submitted: id=ferry")
+
+
+@pytest.mark.parametrize(("policy", "is_kept"), [("retain", True), ("delete", False)])
+def test_finalization_acts_on_a_provisioned_database(servers, policy, is_kept):
+    result = run(servers, "tenant", request_of(f"tenant-finalize-{policy}"), "finalize")
+    assert (result.response["finalized"], has_database(servers, "orders")) == (True, is_kept)
+    assert ("database dropped: database=orders" in result.effects) != is_kept
+
+
+def test_an_edit_of_a_ready_object_is_reconciled_as_an_update(servers):
+    request = request_of("tenant-ready")
+    request["parent"]["spec"]["database"] = "renamed"
+    assert reason(run(servers, "tenant", request)) == "ImmutableField"
+    assert (has_database(servers, "orders"), has_database(servers, "renamed")) == (True, False)
+
+
+def test_an_edited_supervisor_is_submitted_again(servers):
+    request = request_of("ingestion-ready")
+    request["parent"]["spec"]["ingestion"]["nativeSpec"]["spec"]["ioConfig"]["taskCount"] = 3
+    request["parent"]["metadata"]["generation"] += 1
+    first = run(servers, "ingestion", request)
+    request["parent"]["status"] = first.response["status"]
+    effects = first.effects + run(servers, "ingestion", request).effects
+    assert effects == ["supervisor submitted: id=gate_events"]
+
+
+def test_a_running_task_exists_in_druid_under_its_recorded_id(servers):
+    request = request_of("ingestion-task-submitted")
+    status = request["parent"]["status"] = run(servers, "ingestion", request).response["status"]
+    status["history"][0] |= {"id": "third-run", "attempt": 3}
+    result = run(servers, "ingestion", request | {"finalizing": True}, "finalize")
+    assert result.effects == ["task shut down: id=third-run"]
+
+
+@pytest.mark.parametrize("resource", ["login", "ingestion"])
+def test_a_ready_parent_alone_is_enough(servers, resource):
+    result = run(servers, resource, {"parent": request_of(f"{resource}-ready")["parent"]})
+    assert (manifests.condition(result.response, "Ready")["status"], result.effects) == ("True", [])
+
+
+REQUEST = request_of("tenant-first-sync")
+ENTRY = {"type": "sync", "url": "https://hooks.example/tenant/sync", "body": REQUEST}
+LOG_LINE = json.dumps({"level": "debug", "msg": "Webhook request", **ENTRY})
+FORMS = {
+    "json": json.dumps(REQUEST, indent=2),
+    "yaml": yaml.safe_dump(REQUEST),
+    "log line": LOG_LINE,
+    "whole log": f'starting\n[pod/metacontroller-0] {LOG_LINE}\n{{"msg":"Webhook response"}}\n',
+    "console log": f"2000-01-01T00:00:00Z\tLEVEL(-6)\tWebhook request\t{json.dumps(ENTRY)}\n",
+}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])
+@pytest.mark.parametrize("form", FORMS)
+def test_every_form_of_a_request_is_the_same_fixture(form, encoding):
+    data = FORMS[form].replace("\n", "\r\n").encode(encoding)
+    assert fixture.parse(data) == [fixture.from_request(REQUEST, is_recorded=False)]
+
+
+BAD_INPUT = {
+    "the input is empty": "",
+    "the input is larger than 10 MiB": " " * (MAX_BYTES + 1),
+    "line 2, column 15: invalid JSON": '{\n "parent": {} "related": {}}',
+    "line 2": "a:\n\tb: 1",
+    "top level: expected an object": "[]",
+    "parent.metadata.name: is required": "parent: {apiVersion: v1, kind: A, metadata: {}}",
+    "unknown field spec.instanceref": TENANT.replace("instanceRef", "instanceref"),
+    "spec.deletionPolicy": f"{TENANT}  deletionPolicy: delete\n",
+    "apiVersion must be": TENANT.replace("v1alpha1", "v1"),
+    "expected a PostgreSQLTenant, found PostgreSQLLogin": json.dumps(request_of("login-ready")),
+    "--name team-a/orders": f"{TENANT}---\n{TENANT.replace('orders', 'shop')}",
+    "run `hooks finalize`": json.dumps(request_of("tenant-finalize-delete")),
+}
+
+
+@pytest.mark.parametrize("message", BAD_INPUT)
+def test_bad_input_is_one_line_with_the_file_and_the_cause(message, tmp_path, capsys):
+    file = tmp_path / "input"
+    file.write_text(BAD_INPUT[message])
+    assert main(["sync", "tenant", "--local", str(file)]) == 2
+    out, err = capsys.readouterr()
+    assert (out, err.count("\n"), err.startswith(f"hooks: {file}: ")) == ("", 1, True)
+    assert message in err
+
+
+def test_corrupted_input_is_rejected_or_has_a_named_parent():
+    generator = random.Random(1)  # noqa: S311  reproducible
+    for _ in range(300):
+        data = bytearray(generator.choice(list(FORMS.values())).encode())
+        start = generator.randrange(len(data))
+        data[start : start + generator.randrange(9)] = [generator.choice(b'{}[]":,\n\0\xff 1')]
+        with suppress(InvalidInput):
+            selected = fixture.select(fixture.parse(bytes(data)), "tenant", "sync")
+            assert selected.parent["metadata"]["name"]
+
+
+def test_a_recorded_fixture_replays_differs_after_an_edit_and_is_updated(tmp_path, capsys):
+    file, sample = tmp_path / "job.call.json", SAMPLES / "postgrescluster-minimal.yaml"
+    assert main(["sync", "initsql", "--local", str(sample), "--record", str(file)]) == 0
+    assert main(["test", str(tmp_path)]) == 0
+    recorded = file.read_text()
+    file.write_text(recorded.replace('"kind": "Job"', '"kind": "CronJob"'))
+    assert main(["test", str(tmp_path)]) == 1
+    assert '-        "kind": "CronJob",\n+        "kind": "Job",' in capsys.readouterr().out
+    assert main(["test", "--update", str(tmp_path)]) == 0
+    assert file.read_text() == recorded
+
+
+def test_a_replay_fails_without_fixtures_or_with_a_broken_one(tmp_path):
+    assert main(["test", str(tmp_path)]) == 2
+    (tmp_path / "broken.call.json").write_text("{")
+    assert main(["test", str(tmp_path), "--update", "--junit", str(tmp_path / "report.xml")]) == 1
+    assert 'failures="1"' in (tmp_path / "report.xml").read_text()
+
+
+def test_only_values_that_vary_between_runs_are_masked():
+    template = """{"databaseOID": 1638#, "force-sync": "v1 200#-01-01T00:00:00.5Z",
+        "ca.crt": "-----BEGIN CERTIFICATE-----\\nAB#\\n-----END CERTIFICATE-----\\n",
+        "url": "https://localhost:820#/v1/orders"}"""
+    first, second = (template.replace("#", digit) for digit in "12")
+    assert replay.mask(first) == replay.mask(second)
+    assert replay.mask(first) != replay.mask(first.replace("orders", "shop"))
+    assert replay.mask(first) != replay.mask(first.replace('"v1 ', '"v2 '))
+
+
+def test_an_unknown_action_is_listed_without_its_secrets():
+    @dataclass
+    class RotateKeyPair:
+        role: str
+        password: str
+        seed: str = field(repr=False)
+
+    effects = EffectList(None)
+    for outcome in ("ok", "Denied"):
+        effects("tenant", RotateKeyPair("orders", "hidden", "hidden"), outcome)
+    assert effects.lines == [
+        "rotate key pair: role=orders password=***",
+        "rotate key pair failed (Denied): role=orders password=***",
+    ]

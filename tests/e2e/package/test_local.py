@@ -1,0 +1,51 @@
+"""`--local` works from the installed wheel, in another directory, with an empty environment."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import sysconfig
+import venv
+
+import pytest
+
+from tests.app.running import ROOT
+
+CALLS = ROOT / "tests" / "fixtures" / "calls"
+
+
+@pytest.fixture(scope="module")
+def sync(tmp_path_factory):
+    """Install the wheel, and return a function that runs its `hooks sync --local`."""
+    home = tmp_path_factory.mktemp("installed")
+    build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", home]
+    subprocess.run(build, cwd=ROOT, check=True)
+    venv.create(home / "venv")
+    # Borrow the dependencies to save a download; test_package.py verifies that they are declared.
+    (site,) = home.glob("venv/lib/*/site-packages")
+    (site / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    install = [home / "venv/bin/python", "-m", "pip", "install", "--no-deps", *home.glob("*.whl")]
+    subprocess.run(install, cwd=home, check=True)
+
+    def run(resource, request):
+        command = [home / "venv/bin/hooks", "sync", resource, "--local"]
+        return json.loads(
+            subprocess.check_output(command, input=request, text=True, cwd=home, env={})
+        )
+
+    return run
+
+
+@pytest.mark.parametrize("secret_name", ["orders-database", "edited"])
+def test_a_tenant_fixture_prints_the_external_secret_for_its_secret_name(sync, secret_name):
+    fixture = (CALLS / "tenant-first-sync.call.json").read_text()
+    fixture = fixture.replace('"secretName": "orders-database"', f'"secretName": "{secret_name}"')
+    (child,) = sync("tenant", fixture)["children"]
+    assert (child["kind"], child["spec"]["target"]["name"]) == ("ExternalSecret", secret_name)
+
+
+def test_a_postgres_cluster_fixture_prints_its_job(sync):
+    response = sync("initsql", (CALLS / "initsql-first-sync.call.json").read_text())
+    (job,) = (each for each in response["attachments"] if each["kind"] == "Job")
+    assert job["metadata"]["name"].startswith("hippo-init-sql-")
