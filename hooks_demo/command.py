@@ -17,13 +17,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from rich.console import Console, Group
+from rich.console import Console
 from rich.live import Live
 from rich.markup import escape
-from rich.table import Table
 
 from hooks import shipped
 from hooks_demo import world
+from hooks_demo.screen import Screen
 from hooks_demo.servers.programs import NotDownloaded
 from hooks_demo.session import TENANT, Demo, Line
 from hooks_demo.world import Choices, World
@@ -35,8 +35,6 @@ POLL_SECONDS = 0.2
 QUIET_SECONDS = 3.0
 """With --once: nothing moved for so long, so what has failed stays so."""
 ONCE_SECONDS = 120.0
-
-_STYLES = {"True": "green", "False": "red"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -175,8 +173,8 @@ class View:
         if live is None:
             self._print(news, gone, logins)
         elif news or gone or logins:
-            shown = list(lines.values())
-            live.update(Group(table(shown), *self._next_steps(shown)), refresh=True)
+            self._print((), (), logins)
+            live.update(self._screen(list(lines.values())), refresh=True)
         return bool(moved or news or gone)
 
     def _print(
@@ -193,14 +191,16 @@ class View:
         for (_, name), command in logins.items():
             self.console.print(f"[green]log in[/green] to {name} with:\n  {escape(command)}")
 
-    def _next_steps(self, lines: Sequence[Line]) -> Iterator[str]:
-        """Yield what can be typed in another terminal, logins last."""
+    def _screen(self, lines: Sequence[Line]) -> Screen:
+        """Return the live view, with `hooks why` for a Tenant that is not Ready, if any."""
         tenant = min((line for line in lines if line.kind == TENANT), key=_is_ready, default=None)
-        if tenant is not None:
-            yield f"\nExplain:  {self.demo.world.hooks} why pgtenant {tenant.name}"
-        for line in reversed(lines):
-            if command := self._logins.get((line.kind, line.name)):
-                yield f"[green]Log in:[/green]   {escape(command)}"
+        why = (
+            shlex.join([str(self.demo.world.hooks), "why", "pgtenant", tenant.name])
+            if tenant
+            else ""
+        )
+        logins = (self._logins.get((line.kind, line.name)) for line in lines)
+        return Screen(lines, why, list(filter(None, logins)))
 
     def _prove(self) -> int:
         """Log in to every database with the printed command."""
@@ -237,17 +237,3 @@ def _sentence(line: Line) -> str:
         return escape(f"{line.kind} {line.name}: applied, no status yet")
     text = f"{line.kind} {line.name}: {line.phase}, Ready={line.ready}"
     return escape(text if line.ready == "True" else f"{text}, {line.reason}: {line.message}")
-
-
-def table(lines: Iterable[Line]) -> Table:
-    """Return how all objects stand; one that is Ready has one short row."""
-    table = Table("Kind", "Name", "Status", "Message", box=None, expand=True)
-    for column in table.columns[:3]:
-        column.no_wrap = True
-    for line in lines:
-        style = _STYLES.get(line.ready, "yellow")
-        ready = _is_ready(line)
-        status = line.phase if ready else line.reason or line.phase or "applied"
-        cells = (line.kind, line.name, status, "" if ready else line.message)
-        table.add_row(*map(escape, cells), style=style)
-    return table

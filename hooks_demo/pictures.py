@@ -13,7 +13,8 @@ from rich.console import Console
 from rich.text import Text
 
 from hooks_demo import world
-from hooks_demo.command import View, table
+from hooks_demo.command import View
+from hooks_demo.screen import table
 from hooks_demo.session import Demo
 from hooks_demo.world import ROOT, World
 from metalocal.files import Files
@@ -33,7 +34,7 @@ def main() -> None:
         shown = Demo.of(running, Files((SAMPLES, Path(directory) / "mistakes")))
         view = View(shown, Console(file=io.StringIO()))
         view.watch(threading.Event(), once=True)
-        _draw("demo", "make demo", table(shown.lines()), width=118)
+        _draw("demo", "make demo", table(shown.lines()), width=84)
         _mistake(Path(directory) / "mistakes")
         view.watch(threading.Event(), once=True)
         told = _why(running, f"team-a/{MISTAKE[1]}")

@@ -17,7 +17,7 @@ import pytest
 from rich.console import Console
 
 from hooks.__main__ import main
-from hooks_demo.command import table
+from hooks_demo.screen import Screen, table
 from hooks_demo.session import Line
 from hooks_demo.shipped import ROOT
 from tests.app.running import until
@@ -109,6 +109,21 @@ def test_what_is_ready_has_one_short_row_in_a_small_terminal():
     console = Console(width=80, file=io.StringIO())
     console.print(table(lines))
     assert len(console.file.getvalue().splitlines()) == 1 + len(lines)
+
+
+@pytest.mark.parametrize("width", [40, 80])
+def test_commands_stay_on_a_small_screen_and_work_when_pasted(width):
+    lines = [Line("PostgreSQLTenant", f"a/t{n}", "Ready", "True", "Ready", "") for n in range(30)]
+    lines.append(Line("PostgreSQLTenant", "a/broken", "Pending", "False", "Conflict", "why " * 300))
+    service = f"service={'long-name-' * 12}"
+    console = Console(width=width, height=24, soft_wrap=True, file=io.StringIO())
+    console.print(Screen(lines, "echo why", [f"echo {service}"] * 9))
+    shown = console.file.getvalue()
+    assert len(shown.splitlines()) <= 24
+    assert max(map(len, shown.splitlines())) <= width
+    assert "a/broken: why" in shown
+    pasted = subprocess.check_output(["/bin/sh", "-ec", shown[shown.index("#") :]], text=True)
+    assert pasted.split() == ["why", service]
 
 
 def test_a_path_that_does_not_exist_is_told(capsys: pytest.CaptureFixture[str]) -> None:
