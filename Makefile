@@ -1,4 +1,4 @@
-# Every target makes what it needs: a virtual environment from the pinned requirements first.
+# Targets create a virtual environment from the pinned requirements on first use.
 # Needs Python 3.11 or later and make; nothing else.
 .DEFAULT_GOAL := help
 PYTHON ?= python3
@@ -6,7 +6,7 @@ VENV ?= .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.requirements-dev
 
-# The tests wait for servers half of their time: twice the cores are kept busy.
+# The tests spend half their time waiting for servers, so use two workers per core.
 WORKERS ?= 4
 NODE := tests/e2e/node
 NODE_PACKAGES := containerd containernetworking-plugins debootstrap nftables runc
@@ -28,14 +28,14 @@ $(STAMP): requirements-dev.txt
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.txt
 	@touch $@
 
-demo: $(STAMP) ## Run samples/ on loopback; ONCE=1: exit when Ready; APISERVER=1: a real one
+demo: $(STAMP) ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: real API server)
 	@$(BIN)/python -m hooks demo $(if $(ONCE),--once) $(if $(APISERVER),--api-server) \
 		$(if $(DRUID_URL),--druid-url $(DRUID_URL)) $(SAMPLES)
 
-test: $(STAMP) ## Run the tests, real PostgreSQL and OpenBao included
+test: $(STAMP) ## Run the tests, with a real PostgreSQL and OpenBao
 	@$(BIN)/python -m pytest -m "not e2e" -n $(WORKERS) --dist loadfile $(TESTS)
 
-check: $(STAMP) ## Check format, lint, types and the direction of imports
+check: $(STAMP) ## Check formatting, lint, types and import rules
 	@$(BIN)/ruff format --check --quiet . || { echo "run make format" >&2; exit 1; }
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/mypy
@@ -45,49 +45,49 @@ format: $(STAMP) ## Format the code
 	@$(BIN)/ruff format --quiet .
 	@$(BIN)/ruff check --quiet --fix .
 
-e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-monitoring e2e-faults ## Run all suites below
+e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-monitoring e2e-faults ## Run all end-to-end suites
 
-e2e-package: $(STAMP) ## Install the package by pip, its lowest versions too, and use it elsewhere
+e2e-package: $(STAMP) ## Test the installed package, also with the oldest supported dependencies
 	@$(BIN)/python -m pytest -m e2e tests/e2e/package
 
-e2e-postgres: $(STAMP) ## Run the adapter and a tenant's life on PostgreSQL 13 to 18
+e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
 	@PATH="$$PATH:/usr/sbin" command -v pgbouncer >/dev/null || test "$$(id -u)" != 0 || \
 		{ apt-get update -qq && apt-get install -qq --no-install-recommends pgbouncer; } || true
 	@$(BIN)/python -m pytest -m e2e $(POSTGRES)
 
-e2e-apiserver: $(STAMP) ## Install and live on a real kube-apiserver
+e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(BIN)/python -m pytest -m e2e tests/e2e/apiserver
 
-e2e-browser: $(STAMP) $(CHROMIUM) ## Use metalocal's page of calls in a real Chromium
+e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector in Chromium
 	@$(BIN)/python -m pytest -m e2e metalocal/tests/browser
 
 $(CHROMIUM):
 	@test "$$(id -u)" = 0 || { echo "chromium is needed" >&2; exit 1; }
 	@apt-get update -qq && apt-get install -qq --no-install-recommends chromium
 
-e2e-chart: $(STAMP) ## Compare charts and manifests, lint them and workflows, follow the Dockerfile
+e2e-chart: $(STAMP) ## Check the charts, manifests, workflows and Dockerfile
 	@$(BIN)/python -m pytest -m e2e tests/e2e/chart
 
-e2e-druid: $(STAMP) ## Run ingestions on real Druids: 33 with Kafka, 27 with SQL and users
+e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentication)
 	@{ command -v java && command -v mvn; } >/dev/null || test "$$(id -u)" != 0 || \
 		{ apt-get update -qq && \
 		apt-get install -qq --no-install-recommends openjdk-17-jre-headless maven; }
 	@$(BIN)/python -m tests.e2e.druid.artifacts
 	@$(BIN)/python -m pytest -m e2e tests/e2e/druid
 
-e2e-monitoring: $(STAMP) ## Run the alerts in a real Prometheus, and a real kube-state-metrics
+e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus and kube-state-metrics
 	@$(BIN)/python -m pytest -m e2e tests/e2e/monitoring
 
-e2e-node: $(STAMP) ## Run the hooks and their Jobs in pods on a real Kubernetes node; as root
+e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node (needs root)
 	@test "$$(id -u)" = 0 || { echo "root is needed for containers and their network" >&2; exit 1; }
 	@dpkg --status $(NODE_PACKAGES) >/dev/null 2>&1 || \
 		{ apt-get update -qq && apt-get install -qq --no-install-recommends $(NODE_PACKAGES); }
 	@$(BIN)/python -m pytest -m e2e $(NODE)
 
-e2e-faults: $(STAMP) ## Run 200 random sequences of faults instead of 20
+e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20
 	@$(BIN)/python -m pytest --hypothesis-profile=e2e tests/tenant/test_races.py -k test_whatever_happens
 
-bench: $(STAMP) ## Measure, side by side with bare calls, and print the ratios
+bench: $(STAMP) ## Benchmark the hooks against direct calls to the servers
 	@$(BIN)/python -m bench
 
 replay: $(STAMP) ## Replay tests/fixtures/calls and show differences; part of make test
@@ -97,7 +97,7 @@ recordings: $(STAMP) ## Regenerate tests/fixtures/calls from the current code
 	@$(BIN)/python -m tests.fixtures.scenarios
 	@$(BIN)/python -m hooks test --update $(CALLS)
 
-pictures: $(STAMP) $(CHROMIUM) ## Make the pictures of both README.md anew
+pictures: $(STAMP) $(CHROMIUM) ## Regenerate the images of both READMEs
 	@$(BIN)/python -m hooks_demo.pictures
 	@$(BIN)/python -m metalocal.tests.browser.picture
 

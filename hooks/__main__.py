@@ -1,4 +1,4 @@
-"""The command line: `hooks COMMAND`. What a command does is in its module of hooks/commands."""
+"""The command line: `hooks COMMAND`. Each command is a module in hooks/commands."""
 
 from __future__ import annotations
 
@@ -19,24 +19,26 @@ from hooks.settings import SettingsError
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A word that people type.
+    """A subcommand.
 
     Attributes:
         module: in hooks/commands.
-        says: its line in the help; an earlier release's command has none.
-        example: how it is typed.
+        summary: its help text; empty for a deprecated command.
+        example: an example invocation.
     """
 
     module: str
-    says: str = ""
+    summary: str = ""
     example: str = ""
 
 
 COMMANDS = {
     "why": Command(
-        "why", "say why an object is not Ready, and what to do", "hooks why pgtenant orders -n team"
+        "why",
+        "explain why an object is not Ready and how to fix it",
+        "hooks why pgtenant orders -n team",
     ),
-    "serve": Command("serve", "answer Metacontroller until SIGTERM", "hooks serve"),
+    "serve": Command("serve", "serve the Metacontroller webhooks until SIGTERM", "hooks serve"),
     **{
         hook: Command(
             "answer",
@@ -52,33 +54,35 @@ COMMANDS = {
     ),
     "onboard": Command(
         "onboard",
-        "print a shell script that sets up OpenBao for the program, or a SecretStore for a"
+        "print a shell script that sets up OpenBao for the controller, or a SecretStore for a"
         " namespace",
         "hooks onboard team-a | sh",
     ),
     "adopt": Command(
         "adopt",
-        "let a Tenant take over an existing database, or replace a lost database or password",
+        "adopt an existing database for a Tenant, or replace a lost database or password",
         "hooks adopt team-a/orders --apply=restored",
     ),
     "manifests": Command(
         "manifests",
-        "write out the CRDs, the manifests for kustomize, and the samples",
+        "write the CRDs, Kustomize manifests and samples to a directory",
         "hooks manifests new-directory",
     ),
     "demo": Command(
         "demo",
-        "run the program on this machine, beside a real PostgreSQL and OpenBao",
+        "run the controller locally with a real PostgreSQL and OpenBao",
         "hooks demo --once",
     ),
     "make-secrets": Command(
         "make_secrets",
-        "create the hook token and the TLS certificate if they are missing (run by the init"
+        "create the hook token and the TLS certificate if they are missing (used by the init"
         " container)",
         "hooks make-secrets database-hooks",
     ),
     "run-init-sql": Command(
-        "run_init_sql", "run the SQL of a PostgresCluster (run by its Job)", "see the Job"
+        "run_init_sql",
+        "run the init SQL of a PostgresCluster (used by its Job)",
+        "see the command in the spec of an init SQL Job",
     ),
     **{name: Command("earlier") for name in ("check", "replay", "sandbox", "registry")},
 }
@@ -100,31 +104,31 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _where_they_are_set(given: Sequence[str]) -> Iterator[str]:
-    """Yield what to type instead, for a command that an administrator may type elsewhere."""
+    """Yield how to run an administrative command in the controller's Pod."""
     if given[0] in ("adopt", "onboard"):
         program = ways_out.PROGRAM.format("database-hooks")
-        yield f"the program's Pod has these settings: run {program} {shlex.join(given)}"
+        yield f"the controller's Pod has these settings: run {program} {shlex.join(given)}"
 
 
 def _arguments(given: Sequence[str]) -> argparse.Namespace:
-    """Read the command line; a name may come after an option, as kubectl takes it."""
+    """Parse the command line. As with kubectl, options and positional arguments can be mixed."""
     typed = given[0] if given else ""
     parser, of_command = _parsers(typed)
     if of_command is None:
         return parser.parse_args(given)
-    if not COMMANDS[typed].says:  # an earlier release's command reads its words itself
+    if not COMMANDS[typed].summary:  # a deprecated command parses its own arguments
         return of_command.parse_args(given[1:])
     return of_command.parse_intermixed_args(given[1:])
 
 
 def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentParser | None]:
-    """Return what reads the command line, and what reads the rest of it after the command.
+    """Return the top-level parser and the parser of the given command.
 
-    Only the module of the command that is typed is read.
+    Only that command's module is imported.
     """
     parser = argparse.ArgumentParser(
         prog="hooks",
-        description="Databases, first SQL and Druid ingestion, declared in Kubernetes",
+        description="Manage PostgreSQL databases, init SQL and Druid ingestion from Kubernetes.",
         epilog=f"example: {COMMANDS['why'].example}",
     )
     parser.add_argument("--version", action="version", version=f"database-hooks {__version__}")
@@ -132,9 +136,9 @@ def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentPars
     found = None
     for name, command in COMMANDS.items():
         shown: dict[str, Any] = {}
-        if command.says:
-            shown["help"] = command.says
-            shown["description"] = f"{command.says[:1].upper()}{command.says[1:]}."
+        if command.summary:
+            shown["help"] = command.summary
+            shown["description"] = f"{command.summary[:1].upper()}{command.summary[1:]}."
             shown["epilog"] = f"example: {command.example}"
         of_command = commands.add_parser(name, **shown)
         if name == typed:

@@ -45,21 +45,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=Path,
         metavar="PATH",
         default=[shipped.root() / "samples"],
-        help="manifests to run; the samples if none is given",
+        help="manifest files or directories (default: the bundled samples)",
     )
+    parser.add_argument("-R", "--recursive", action="store_true", help="also read subdirectories")
     parser.add_argument(
-        "-R", "--recursive", action="store_true", help="also read the folders inside of folders"
-    )
-    parser.add_argument(
-        "--once", action="store_true", help="end when every object is Ready, or cannot become so"
+        "--once", action="store_true", help="exit when every object is Ready or has failed"
     )
     parser.add_argument(
         "--api-server",
         action="store_true",
-        help="start a real API server; KUBEBUILDER_ASSETS names the directory of its programs",
+        help="use a real API server, with the binaries in the directory KUBEBUILDER_ASSETS",
     )
     parser.add_argument(
-        "--druid-url", default="", metavar="URL", help="Router of a real Druid to use"
+        "--druid-url", default="", metavar="URL", help="use the real Druid Router at this URL"
     )
 
 
@@ -72,14 +70,14 @@ def main(arguments: argparse.Namespace) -> int:
     console = Console(soft_wrap=True, highlight=False)
     missing = [path for path in arguments.paths if not path.exists()]
     for path in missing:
-        console.print(f"there is no file or directory {path}")
+        console.print(f"{path}: no such file or directory")
     if missing:
         return 2
     files = Files(tuple(arguments.paths), arguments.recursive)
     for each in files.passed_over():
         console.print(str(each))
     if not any(files.manifests()):
-        console.print("there is no manifest in these files")
+        console.print("no manifests found")
         if arguments.once:
             return 2
     choices = Choices(
@@ -89,7 +87,7 @@ def main(arguments: argparse.Namespace) -> int:
         interruptible() as stopped,
         tempfile.TemporaryDirectory(prefix="database-hooks-") as directory,
     ):
-        console.print("starting PostgreSQL, OpenBao and the app")
+        console.print("starting PostgreSQL, OpenBao and the controller")
         try:
             with world.started(Path(directory), choices) as running:
                 _introduce(running, console)
@@ -97,7 +95,7 @@ def main(arguments: argparse.Namespace) -> int:
                 try:
                     return view.watch(stopped, once=arguments.once)
                 finally:
-                    console.print("stopping everything that was started")
+                    console.print("shutting down")
         except (NoControlPlane, NotDownloaded) as error:
             console.print(str(error))
             return 2
@@ -106,21 +104,21 @@ def main(arguments: argparse.Namespace) -> int:
 def _introduce(running: World, console: Console) -> None:
     (version,) = running.postgres.sql("SHOW server_version")[0]
     server = f"{running.postgres.host}:{running.postgres.port}"
-    console.print(f"  real    PostgreSQL {version} at {server}")
-    console.print(f"  real    OpenBao at {running.openbao.address}")
-    console.print(f"  real    the app at {running.app_url}, log {running.app_log}")
-    real = "double" if running.druids.double else "real  "
-    console.print(f"  {real}  Druid at {running.druids.url}")
-    console.print(f"  double  Druid with TLS and a login at {running.druids.secured.url}")
+    console.print(f"  real       PostgreSQL {version} at {server}")
+    console.print(f"  real       OpenBao at {running.openbao.address}")
+    console.print(f"  real       controller at {running.app_url}, log {running.app_log}")
+    real = "simulated" if running.druids.double else "real"
+    console.print(f"  {real:9}  Druid at {running.druids.url}")
+    console.print(f"  simulated  Druid with TLS and authentication at {running.druids.secured.url}")
     if running.pods:
-        console.print("  double  the Kubernetes API, and the Pods of Jobs and PostgresClusters,")
-        console.print("          in which a real PostgreSQL runs")
+        console.print("  simulated  Kubernetes API, and the Pods of Jobs and PostgresClusters")
+        console.print("  real       PostgreSQL in the Pods of PostgresClusters")
     else:
-        console.print(f"  real    the Kubernetes API: export KUBECONFIG={running.kubeconfig}")
-        console.print("          without a node there are no PostgresClusters")
-    console.print("  double  Metacontroller and External Secrets")
+        console.print(f"  real       Kubernetes API: export KUBECONFIG={running.kubeconfig}")
+        console.print("             PostgresClusters are skipped, because there is no node")
+    console.print("  simulated  Metacontroller and External Secrets")
     console.print(f"Explain the status of an object: {running.hooks} why KIND NAMESPACE/NAME")
-    console.print("Instances are pointed at the local PostgreSQL; edited files are applied again.")
+    console.print("All Instances use the local PostgreSQL. Files are reapplied when you edit them.")
 
 
 @dataclass(slots=True)
@@ -187,7 +185,7 @@ class View:
         for line in news:
             self.console.print(_sentence(line))
         for kind, name in sorted(gone):
-            self.console.print(f"{kind} {name}: gone")
+            self.console.print(f"{kind} {name}: deleted")
         for (_, name), command in logins.items():
             self.console.print(f"[green]log in[/green] to {name} with:\n  {escape(command)}")
 
@@ -213,7 +211,9 @@ class View:
                 check=False,
             )
             if done.returncode != 0:
-                self.console.print(f"[red]no login[/red] to {name}: {escape(done.stderr.strip())}")
+                self.console.print(
+                    f"[red]cannot log in[/red] to {name}: {escape(done.stderr.strip())}"
+                )
                 return 1
             self.console.print(f"[green]logged in[/green] as {escape(done.stdout.strip())}")
         self.console.print("[green]everything is Ready[/green]")

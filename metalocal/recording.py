@@ -91,7 +91,7 @@ class Recording:
             return mask(text).splitlines()
 
         before, after = lines(self), lines(other)
-        return "\n".join(difflib.unified_diff(before, after, "recorded", "answered", lineterm=""))
+        return "\n".join(difflib.unified_diff(before, after, "expected", "actual", lineterm=""))
 
     def text(self) -> str:
         """Return what stands in the file."""

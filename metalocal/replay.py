@@ -67,7 +67,7 @@ def replay(
     """
     found = files.calls()
     if not found:
-        say("there is no recorded call in these files")
+        say("no recorded calls found")
         return 2
     base = MemoryCluster([], now)
     apply(Session(base, files))
@@ -108,7 +108,7 @@ def compare(
     broken = sum(bool(outcome.error) for outcome in outcomes)
     counts = [
         f"{len(paths) - broken} calls",
-        f"{differ} answered otherwise{' and updated' * update}",
+        f"{differ} {'updated' if update else 'different'}",
     ]
     say(", ".join(counts + [f"{broken} cannot be replayed"] * bool(broken)))
     return 1 if broken or (differ and not update) else 0
@@ -125,7 +125,7 @@ def _compare_file(
         say(f"{path}: cannot be replayed: {error}")
         return Outcome(path, error=str(error))
     difference = recording.diff(actual, mask)
-    say(f"{path}: {'another answer' if difference else 'the same answer'}")
+    say(f"{path}: {'response differs' if difference else 'ok'}")
     if difference and update:
         path.write_text(actual.text(), encoding="utf-8")
     elif difference:
@@ -153,7 +153,9 @@ def _report(outcomes: list[Outcome]) -> bytes:
             time=f"{outcome.seconds:.3f}",
         )
         if outcome.difference:
-            failure = ET.SubElement(case, "failure", message="another answer than recorded")
+            failure = ET.SubElement(
+                case, "failure", message="the response differs from the recording"
+            )
             failure.text = outcome.difference
         elif outcome.error:
             ET.SubElement(case, "failure", message="cannot be replayed").text = outcome.error

@@ -1,8 +1,7 @@
-"""What people type: a module for each command, imported only when it is typed.
+"""The CLI commands: one module each, imported only when the command is run.
 
-Each has `add_arguments`, which says what it takes, and `main`, which does it and returns the exit
-code: 0 done, 1 it was not done, or was answered with a bug, 2 the command line, the settings or the
-call are wrong.
+A module has `add_arguments` and `main`, which returns the exit code: 0 for success, 1 for failure,
+2 for invalid arguments, settings or input.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ USAGE = 2
 
 
 def complain(*problems: str, code: int = USAGE) -> int:
-    """Print what is wrong, and return the exit code."""
+    """Print the problems to stderr, and return the exit code."""
     for problem in problems:
         print(f"hooks: {problem}", file=sys.stderr)  # noqa: T201  for who typed the command
     return code

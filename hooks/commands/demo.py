@@ -1,7 +1,4 @@
-"""`hooks demo`: the program in a world of its own on this machine.
-
-It is in a package of its own, and needs what the extra `demo` installs.
-"""
+"""`hooks demo`: run the controller locally. Requires the `demo` extra."""
 
 from __future__ import annotations
 

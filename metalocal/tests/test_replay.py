@@ -84,8 +84,8 @@ def test_another_answer_is_shown_reported_and_kept_when_asked(
     assert main([*command, "--junit", str(report)]) == 1
     changed = [line for line in capsys.readouterr().out.splitlines() if line[:1] in "-+"]
     assert [line.replace(" ", "") for line in changed] == [
-        "---recorded",
-        "+++answered",
+        "---expected",
+        "+++actual",
         '-"size":1',
         '+"size":2',
     ]
@@ -123,7 +123,7 @@ def test_calls_that_release_0_1_recorded_are_replayed(hooks, capsys):
     answer = json.loads((recorded / "tenant-customize.json").read_text())["answer"]
     hooks.handlers["tenant/customize"] = lambda _: answer
     assert main(["replay", str(recorded), "--hook", hooks.url]) == 0
-    assert capsys.readouterr().out.splitlines()[-1].endswith("1 calls, 0 answered otherwise")
+    assert capsys.readouterr().out.splitlines()[-1].endswith("1 calls, 0 different")
 
 
 def test_a_broken_recording_is_named_and_the_others_are_replayed(hooks, call, capsys):
@@ -132,8 +132,8 @@ def test_a_broken_recording_is_named_and_the_others_are_replayed(hooks, call, ca
     lines = [line[10:] for line in capsys.readouterr().out.splitlines()]
     assert lines[0].startswith(f"{call.parent}/0.call.json: cannot be replayed: it is not JSON")
     assert lines[1:] == [
-        f"{call}: the same answer",
-        "1 calls, 0 answered otherwise, 1 cannot be replayed",
+        f"{call}: ok",
+        "1 calls, 0 different, 1 cannot be replayed",
     ]
 
 

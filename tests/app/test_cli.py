@@ -64,7 +64,7 @@ def test_what_is_typed_outside_of_the_pod_is_told_how_to_get_there(
     assert main(typed.split()) == 2
     command = "kubectl -n database-hooks exec deploy/database-hooks -- python -m hooks"
     assert capsys.readouterr().err.splitlines()[-1] == (
-        f"hooks: the program's Pod has these settings: run {command} {typed}"
+        f"hooks: the controller's Pod has these settings: run {command} {typed}"
     )
 
 
@@ -150,7 +150,7 @@ def test_the_version_is_told(capsys: pytest.CaptureFixture[str]) -> None:
     assert (ended.value.code, capsys.readouterr().out) == (0, f"database-hooks {__version__}\n")
 
 
-@pytest.mark.parametrize("command", [name for name, one in COMMANDS.items() if one.says])
+@pytest.mark.parametrize("command", [name for name, one in COMMANDS.items() if one.summary])
 def test_the_help_of_a_command_shows_how_it_is_typed(
     command: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -128,7 +128,7 @@ def test_commands_stay_on_a_small_screen_and_work_when_pasted(width):
 
 def test_a_path_that_does_not_exist_is_told(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["demo", "nowhere"]) == 2
-    assert capsys.readouterr().out == "there is no file or directory nowhere\n"
+    assert capsys.readouterr().out == "nowhere: no such file or directory\n"
 
 
 def test_folders_inside_of_a_folder_are_named_and_read_if_asked(
@@ -139,8 +139,7 @@ def test_folders_inside_of_a_folder_are_named_and_read_if_asked(
     (inside / "a.yaml").write_text("a: 1")
     assert main(["demo", "--once", str(tmp_path)]) == 2
     assert capsys.readouterr().out == (
-        f"{inside}: not looked into: add --recursive, or name it as well\n"
-        "there is no manifest in these files\n"
+        f"{inside}: not looked into: add --recursive, or name it as well\nno manifests found\n"
     )
     assert main(["demo", "--once", "--recursive", str(tmp_path)]) == 1
     assert f"{inside}/a.yaml cannot be read: document 1 has no" in capsys.readouterr().out
@@ -165,7 +164,7 @@ def test_it_prints_a_login_that_works_follows_edits_and_stops_everything(
     full.write_text(full.read_text().replace("[pg_trgm, hstore]", "[pg_trgm]"))
     demo.until("ImmutableField", after=before)
     (files / "postgresqltenant-minimal.yaml").unlink()
-    demo.until("PostgreSQLTenant team-a/orders: gone", after=before)
+    demo.until("PostgreSQLTenant team-a/orders: deleted", after=before)
 
     started = children_of(demo.process.pid)
     assert len(started) >= 3
