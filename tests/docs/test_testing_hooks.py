@@ -12,10 +12,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from hooks_demo.shipped import controllers, crds
 from metalocal.__main__ import main as metalocal
 from metalocal.processes import free_port
-from tests.builders import login, tenant
 from tests.docs.pages import METALOCAL, ROOT, commands, fenced, rows, section, text
 from tests.docs.shell import Shell
 
@@ -31,14 +29,14 @@ def home(tmp_path: Path) -> Path:
     calls = tmp_path / "tests" / "fixtures" / "calls"
     calls.mkdir(parents=True)
     port = free_port()
-    for name in ("settings.env", "hook-token"):
+    for name in ("settings.env", "hook-token", "tenant-first-sync.call.json"):
         text = (ROOT / calls.relative_to(tmp_path) / name).read_text()
         (calls / name).write_text(text.replace("8080", str(port)))
     programs = tmp_path / "bin"
     programs.mkdir()
-    metalocal = programs / "metalocal"
-    metalocal.write_text(f'#!/bin/sh\nexec {sys.executable} -m metalocal "$@"\n')
-    metalocal.chmod(0o755)
+    for name in ("hooks", "metalocal"):
+        (programs / name).write_text(f'#!/bin/sh\nexec {sys.executable} -m {name} "$@"\n')
+        (programs / name).chmod(0o755)
     return tmp_path
 
 
@@ -59,30 +57,28 @@ def typed(home: Path, text: str) -> subprocess.CompletedProcess[str]:
 
 
 def kubectl_get(words: Sequence[str], _: str) -> str:
-    """Answer `kubectl get` in a cluster with every component, where a Tenant and a login wait."""
+    """Respond to `kubectl get` with two Tenants, of which `orders` has an invalid spec."""
     assert (words[0], "-o yaml" in " ".join(words)) == ("get", True), words
-    kinds, *names = (word for word in words[1:] if word not in {"-o", "yaml", "-A"})
-    there = {
-        "crd": crds(),
-        "compositecontrollers": [one for one in controllers() if one["kind"][0] == "C"],
-        "decoratorcontrollers": [one for one in controllers() if one["kind"][0] == "D"],
-        "pginstance": [],
-        "pgtenant": [tenant(spec={"instanceRef": "nowhere"})],
-        "pglogin": [login()],
-    }
-    found = [one for kind in kinds.split(",") for one in there[kind]]
-    named = [one for one in found if not names or one["metadata"]["name"] in names]
-    assert len(named) == len(names) or not names, f"not all are there: {names}"
-    return yaml.safe_dump({"apiVersion": "v1", "kind": "List", "metadata": {}, "items": named})
+    stuck = yaml.safe_load((ROOT / "samples" / "postgresqltenant-minimal.yaml").read_text())
+    stuck["spec"]["loginRole"] = "pg_orders"
+    other = yaml.safe_load((ROOT / "samples" / "postgresqltenant-full.yaml").read_text())
+    return yaml.safe_dump({"apiVersion": "v1", "kind": "List", "items": [stuck, other]})
 
 
 def test_an_object_out_of_a_cluster_leads_to_its_reason(home: Path) -> None:
-    take, run, replay = commands("From a stuck object to the reason", PAGE)
-    Shell(home, kubectl_get).types(take)
-    told = typed(home, run)
-    assert "InstanceNotReady: PostgreSQLInstance nowhere does not exist" in told.stdout, told
-    again = typed(home, replay)
-    assert (again.returncode, "0 answered otherwise" in again.stdout) == (0, True), again
+    export, run = commands("From a stuck object to the reason", PAGE)
+    Shell(home, kubectl_get).types(export)
+    result = typed(home, run)
+    assert "reason: InvalidSpec" in result.stdout, result
+
+
+@pytest.mark.parametrize(
+    ("heading", "expected"),
+    [("Run a hook", "kind: ExternalSecret"), ("Replay fixtures", "1 calls, 0 different")],
+)
+def test_the_local_commands_work(home, heading, expected):
+    result = typed(home, *commands(heading, PAGE))
+    assert (result.returncode, expected in result.stdout) == (0, True), result
 
 
 def test_files_are_checked_before_they_go_to_a_cluster(home: Path) -> None:

@@ -92,9 +92,9 @@ def test_objects_are_taken_out_of_a_cluster_as_the_page_types_it(
 ) -> None:
     take, *_ = commands("From a stuck object to the reason", ROOT / "docs" / "testing-hooks.md")
     shared.administrator.types(take)
-    stuck = shared.administrator.checkout / "stuck"
-    code, told = main(["check", str(stuck)]), capsys.readouterr().out
-    assert (code, "PostgreSQLInstance" in (stuck / "objects.yaml").read_text()) == (0, True), told
+    stuck = shared.administrator.checkout / "stuck.yaml"
+    code, told = main(["check", str(ROOT / "crds"), str(stuck)]), capsys.readouterr().out
+    assert (code, "PostgreSQLInstance" in stuck.read_text()) == (0, True), told
 
 
 def rounded(found: dict[str, object]) -> dict[str, object]:
