@@ -54,6 +54,8 @@ def admit(empty: MemoryCluster, given: Manifest) -> Manifest:
         metadata.setdefault("namespace", "default")
     else:
         metadata.pop("namespace", None)
+    if obj.get("status"):
+        obj["status"] = manifests.without_nulls(obj["status"])
     for key, text in (obj.pop("stringData", None) or {}).items():
         obj["data"] = (obj.get("data") or {}) | {key: base64.b64encode(text.encode()).decode()}
     try:
