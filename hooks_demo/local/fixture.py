@@ -128,7 +128,7 @@ def _documents(text: str) -> list[Any]:
     try:
         return kubernetes_yaml.read(text.encode())
     except kubernetes_yaml.BadYaml as error:
-        if text.lstrip().startswith("{"):
+        if text.lstrip().startswith(("{", "//", "/*")):
             request_files.parse_json(text)  # its error has the column too
         raise InvalidInput(str(error)) from error
 

@@ -164,6 +164,7 @@ BAD_INPUT = {
     "the input is empty": "",
     "the input is larger than 10 MiB": " " * (MAX_BYTES + 1),
     "line 2, column 15: invalid JSON": '{\n "parent": {} "related": {}}',
+    "line 1, column 1: invalid JSON": '// a comment\n{\n"parent": {}}',
     "line 2": "a:\n\tb: 1",
     "top level: expected an object": "[]",
     "parent.metadata.name: is required": "parent: {apiVersion: v1, kind: A, metadata: {}}",
