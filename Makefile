@@ -65,7 +65,7 @@ $(CHROMIUM):
 	@test "$$(id -u)" = 0 || { echo "chromium is needed" >&2; exit 1; }
 	@apt-get update -qq && apt-get install -qq --no-install-recommends chromium
 
-e2e-chart: $(STAMP) ## Check the charts, manifests, workflows and Dockerfile
+e2e-chart: $(STAMP) ## Test the charts: rendering, upgrades, rollbacks, --wait and Argo CD health
 	@$(BIN)/python -m pytest -m e2e tests/e2e/chart
 
 e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentication)
