@@ -72,6 +72,13 @@ class NotAnswered(Exception):
         self.code = code
 
 
+class _Dumper(yaml.SafeDumper):
+    """Writes multi-line strings as literal blocks, as kubectl does."""
+
+    def represent_scalar(self, tag: str, value: str, style: str | None = None) -> yaml.ScalarNode:
+        return super().represent_scalar(tag, value, "|" if "\n" in value else style)
+
+
 def main(arguments: argparse.Namespace) -> int:
     """Run the hook and print its response."""
     run = import_module("hooks_demo.local.command").run_hook if arguments.local else _run_hook
@@ -80,7 +87,7 @@ def main(arguments: argparse.Namespace) -> int:
     except NotAnswered as error:
         return complain(str(error), code=error.code)
     if arguments.output == "yaml":
-        sys.stdout.write(yaml.safe_dump(json.loads(body), width=sys.maxsize))
+        sys.stdout.write(yaml.dump(json.loads(body), Dumper=_Dumper, width=sys.maxsize))
     else:
         sys.stdout.buffer.write(body + b"\n")
     return 0
