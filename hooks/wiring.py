@@ -10,7 +10,6 @@ from pathlib import Path
 import structlog
 
 from hooks.account.spec import Config as TenantConfig
-from hooks.authorities import Authorities
 from hooks.clients import Services, druid, kubernetes, openbao, postgres
 from hooks.core.deadline import Deadline
 from hooks.ingestion.hooks import IngestionHooks
@@ -23,6 +22,7 @@ from hooks.serving.app import Controller, Limits, create_app
 from hooks.serving.asgi import AsgiApp
 from hooks.serving.telemetry import Effects, Metrics
 from hooks.settings import Settings
+from hooks.settings.ca_files import Authorities
 from hooks.tenant.hooks import TenantHooks
 
 _log = structlog.get_logger(__name__)

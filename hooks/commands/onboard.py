@@ -14,10 +14,10 @@ from shlex import quote
 import yaml
 
 from hooks.account import stores
-from hooks.authorities import certificates
 from hooks.commands import complain
 from hooks.core.manifests import Manifest
 from hooks.settings import Settings
+from hooks.settings.ca_files import certificates
 
 _METHOD = "kubernetes"
 _PATH = "secret/postgresql"

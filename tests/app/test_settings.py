@@ -8,8 +8,8 @@ import pytest
 
 from hooks import wiring
 from hooks.serving.telemetry import Effects, Metrics
-from hooks.setting_names import remarks
 from hooks.settings import SETTINGS, Settings, SettingsError
+from hooks.settings.legacy import remarks
 from tests.app.running import kubeconfig
 from tests.tables import rows
 

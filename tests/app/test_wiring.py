@@ -10,9 +10,9 @@ from structlog.testing import capture_logs
 from werkzeug.test import Client
 
 from hooks import wiring
-from hooks.authorities import Authorities
 from hooks.clients.openbao import AppRole
 from hooks.settings import Settings
+from hooks.settings.ca_files import Authorities
 from tests.app.running import environ, kubeconfig
 from tests.app.stubs import as_wsgi, bearer
 

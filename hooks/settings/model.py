@@ -16,8 +16,8 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
 
 from hooks import __version__
-from hooks.setting_names import remarks, translated
-from hooks.setting_values import (
+from hooks.settings.legacy import remarks, translated
+from hooks.settings.values import (
     Address,
     CaFile,
     Duration,
