@@ -33,7 +33,7 @@ class OpenBao:
         auth: Auth,
         ca_file: Path | None = None,
         namespace: str = "",
-        clock: Callable[[], float] = time.monotonic,
+        clock: Callable[[], float] = time.time,
     ) -> None:
         """Keep the settings; nothing is asked of the server yet.
 
@@ -43,7 +43,7 @@ class OpenBao:
             auth: how to log in.
             ca_file: who signed the server's certificate; None trusts what the system trusts.
             namespace: an OpenBao namespace, "" for the root.
-            clock: seconds that only grow.
+            clock: wall-clock seconds, by which replicas align their login retries.
         """
         self._transport = Transport(address, ca_file, namespace)
         self._tokens = Tokens(auth, self._transport, clock)

@@ -1,8 +1,8 @@
-"""Who we are to OpenBao, and the token that it gave us.
+"""Authentication to OpenBao, and the cached token.
 
-A token is kept in memory and replaced after two thirds of its life, or when it has ended before.
-Files are read at each login, since the kubelet and administrators replace them. A token from a
-file is read for each call: whoever writes the file keeps the token alive.
+A token is replaced after two thirds of its TTL, or when it is revoked. Credential files are read
+for each login, because the kubelet and administrators replace them. Rejected credentials are not
+sent again until a backoff has passed. A token file is read for each request: its writer renews it.
 """
 
 from __future__ import annotations
@@ -20,8 +20,13 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused, Unavailable
 
 _SHARE_OF_LIFE = 2 / 3
-_OK = 200
+_OK, _BAD_REQUEST = 200, 400
 _MYSELF = Question("GET", "auth/token/lookup-self")
+
+_BACKOFF_SECONDS = 5
+"""After a rejection that does not count towards a lockout."""
+_LOCKOUT_RESET_SECONDS = 15 * 60
+"""By default, five failed logins lock an AppRole. The count is reset after this long without one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +63,13 @@ class _Token:
     until: float
 
 
+@dataclass(frozen=True, slots=True)
+class _Rejection:
+    credentials: dict[str, str] = field(repr=False)
+    status: int
+    until: float
+
+
 class Tokens:
     """The current token, shared by all threads: one of them logs in, the others wait for it."""
 
@@ -67,6 +79,7 @@ class Tokens:
         self._clock = clock
         self._lock = threading.Lock()
         self._token = _Token("", -math.inf)
+        self._rejection = _Rejection({}, 0, -math.inf)
 
     def current(self, deadline: Deadline) -> str:
         """Return a token that should be good."""
@@ -94,34 +107,59 @@ class Tokens:
         try:
             # Unless another thread was here while this one waited.
             if self._token.text == old:
-                began = self._clock()
-                text, seconds = _login(auth, self._transport, deadline)
-                life = seconds * _SHARE_OF_LIFE if seconds else math.inf
-                self._token = _Token(text, began + life)
+                self._token = self._log_in(auth, deadline)
             return self._token.text
         finally:
             self._lock.release()
 
+    def _log_in(self, auth: AppRole | KubernetesAuth, deadline: Deadline) -> _Token:
+        credentials, now = _credentials(auth), self._clock()
+        if credentials == self._rejection.credentials and now < self._rejection.until:
+            raise _refused(auth, self._rejection.status)
+        request = Question("POST", f"auth/{auth.mount}/login", credentials)
+        reply = self._transport.ask(request, deadline)
+        if reply.status != _OK:
+            until = _retry_time(auth, reply.status, now)
+            self._rejection = _Rejection(credentials, reply.status, until)
+            raise _refused(auth, reply.status)
+        found = body(reply).get("auth") or {}
+        token, seconds = found.get("client_token"), found.get("lease_duration")
+        if not isinstance(token, str) or not token or not isinstance(seconds, int):
+            raise Refused(SYSTEM, "login returned no token: check OPENBAO_AUTH_MOUNT and the role")
+        return _Token(token, now + seconds * _SHARE_OF_LIFE if seconds else math.inf)
 
-def _login(
-    auth: AppRole | KubernetesAuth, transport: Transport, deadline: Deadline
-) -> tuple[str, int]:
-    """Log in and return the token and its life in seconds, 0 when it does not end."""
-    reply = transport.ask(Question("POST", f"auth/{auth.mount}/login", _proof(auth)), deadline)
-    if reply.status != _OK:
-        raise Refused(
-            SYSTEM,
-            "the login was refused: check the hooks' auth mount, role and credentials",
-            code=str(reply.status),
+
+def _retry_time(auth: AppRole | KubernetesAuth, status: int, now: float) -> float:
+    """Return when rejected credentials may be sent again."""
+    # Kubernetes auth has no lockout, and the 403 of a locked AppRole does not extend its lockout.
+    if not isinstance(auth, AppRole) or status != _BAD_REQUEST:
+        return now + _BACKOFF_SECONDS
+    # Replicas share the server's count. With independent timers they would take turns and keep it
+    # from being reset, so all of them retry at the same wall-clock times.
+    period = 2 * _LOCKOUT_RESET_SECONDS
+    return math.ceil((now + _LOCKOUT_RESET_SECONDS) / period) * period
+
+
+def _refused(auth: AppRole | KubernetesAuth, status: int) -> Refused:
+    if isinstance(auth, KubernetesAuth):
+        detail = (
+            "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
+            " hooks onboard again"
         )
-    found = body(reply).get("auth") or {}
-    token, seconds = found.get("client_token"), found.get("lease_duration")
-    if not isinstance(token, str) or not token or not isinstance(seconds, int):
-        raise Refused(SYSTEM, "the login gave no token: check the hooks' auth mount and role")
-    return token, seconds
+    elif status == _BAD_REQUEST:
+        detail = (
+            "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"
+            " replace it; unchanged credentials are retried only every half hour to avoid a lockout"
+        )
+    else:
+        detail = (
+            "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
+            " wait until it ends or unlock the role: see docs/openbao.md#approle-lockout"
+        )
+    return Refused(SYSTEM, detail, code=str(status))
 
 
-def _proof(auth: AppRole | KubernetesAuth) -> dict[str, str]:
+def _credentials(auth: AppRole | KubernetesAuth) -> dict[str, str]:
     match auth:
         case AppRole():
             return {

@@ -6,6 +6,8 @@ import base64
 import json
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -16,12 +18,28 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.http_server import Answer, HttpServer, Request
+from tests.app.running import until
 from tests.builders import Clock
 from tests.clients.openbao.conftest import RULES
 
 SYSTEM = "OpenBao"
 DENIED = Denied(SYSTEM, f"permission denied on {MOUNT}: check the policy of the hooks", code="403")
-NOBODY = "the login was refused: check the hooks' auth mount, role and credentials"
+INVALID = Refused(
+    SYSTEM,
+    "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"
+    " replace it; unchanged credentials are retried only every half hour to avoid a lockout",
+    code="400",
+)
+LOCKED = Refused(
+    SYSTEM,
+    "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
+    " wait until it ends or unlock the role: see docs/openbao.md#approle-lockout",
+    code="403",
+)
+REJECTED = (
+    "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
+    " hooks onboard again"
+)
 HOUR = 3600
 
 
@@ -45,7 +63,7 @@ def reading(openbao: OpenBao, path: str) -> Credential | EffectError | None:
 @pytest.fixture
 def approle(server: OpenBaoServer, tmp_path: Path) -> AppRole:
     server.write_policy("hooks", RULES)
-    login = server.approle("hooks", policies=["hooks"], ttl="1h")
+    login = server.approle(tmp_path.name, policies=["hooks"], ttl="1h")
     (tmp_path / "role-id").write_text(login.role_id)
     (tmp_path / "secret-id").write_text(f"{login.secret_id}\n")
     return AppRole(tmp_path / "role-id", tmp_path / "secret-id")
@@ -109,7 +127,7 @@ def test_a_token_is_kept_for_two_thirds_of_its_life(
     clock.now = 0.66 * HOUR
     before = reading(openbao, path)
     clock.now = 0.67 * HOUR
-    assert (before, reading(openbao, path)) == (None, Refused(SYSTEM, NOBODY, code="400"))
+    assert (before, reading(openbao, path)) == (None, INVALID)
 
 
 def test_files_are_read_again_at_each_login(
@@ -120,14 +138,71 @@ def test_files_are_read_again_at_each_login(
     approle.secret_id_file.write_text("not-the-secret-id")
     before = reading(openbao, path)
     approle.secret_id_file.write_text(good)
-    assert (before, reading(openbao, path)) == (Refused(SYSTEM, NOBODY, code="400"), None)
+    assert (before, reading(openbao, path)) == (INVALID, None)
+
+
+def test_an_expired_secret_id_causes_no_lockout_and_its_replacement_works_at_once(
+    server: OpenBaoServer, approle: AppRole, tmp_path: Path, path: str
+) -> None:
+    api, valid = server.client(server.root_token).adapter, approle.secret_id_file.read_text()
+    issued = api.post(f"/v1/auth/approle/role/{tmp_path.name}/secret-id", json={"ttl": "1s"})
+    approle.secret_id_file.write_text(issued["data"]["secret_id"])
+
+    def has_expired() -> bool:
+        api.post("/v1/auth/approle/tidy/secret-id")
+        return reading(openbao_with(server, approle), path) == INVALID
+
+    until(has_expired)
+    replicas = [openbao_with(server, approle) for _ in range(3)]
+    with ThreadPoolExecutor(8) as workers:
+        assert set(workers.map(lambda replica: reading(replica, path), replicas * 20)) == {INVALID}
+    approle.secret_id_file.write_text(valid)
+    assert [reading(replica, path) for replica in replicas] == [None] * 3
+
+
+def test_replicas_retry_together_so_that_the_failure_count_is_reset(
+    proxy: HttpServer, approle: AppRole, path: str
+) -> None:
+    clock, logins = Clock(), []
+
+    def reject(_: Request) -> Answer:  # the real server's clock cannot be advanced
+        logins.append(clock.now)
+        return Answer.of({"errors": ["invalid role or secret ID"]}, 400)
+
+    proxy.respond = reject
+    replicas = [OpenBao(address=proxy.url, mount=MOUNT, auth=approle, clock=clock) for _ in "abc"]
+    for minute in range(240):
+        clock.now = minute * 60
+        for replica in replicas[: 1 + minute // 10]:  # their tokens expire ten minutes apart
+            reading(replica, path)
+    later = [at for at in logins if at >= HOUR]
+    assert len(later) == 3 * 6
+    assert {after - before for before, after in pairwise(later)} == {0, HOUR / 2}
+
+
+def test_a_lockout_is_reported_and_login_resumes_after_an_unlock(
+    server: OpenBaoServer, approle: AppRole, path: str
+) -> None:
+    clock, valid = Clock(), approle.secret_id_file.read_text()
+    openbao = openbao_with(server, approle, clock)
+    for attempt in range(5):
+        approle.secret_id_file.write_text(f"mistyped-{attempt}")
+        assert reading(openbao, path) == INVALID
+    approle.secret_id_file.write_text(valid)
+    assert reading(openbao, path) == LOCKED
+    accessor = server.run("read", "-field=accessor", "sys/auth/approle")
+    role_id = approle.role_id_file.read_text()
+    server.run("write", "-f", f"sys/locked-users/{accessor}/unlock/{role_id}")
+    assert reading(openbao, path) == LOCKED
+    clock.now += 5
+    assert reading(openbao, path) is None
 
 
 def test_a_login_at_a_mount_that_is_not_there_is_refused(
     server: OpenBaoServer, approle: AppRole, path: str
 ) -> None:
     auth = AppRole(approle.role_id_file, approle.secret_id_file, mount="elsewhere")
-    assert reading(openbao_with(server, auth), path) == Refused(SYSTEM, NOBODY, code="403")
+    assert reading(openbao_with(server, auth), path) == LOCKED
 
 
 def test_a_replaced_token_file_counts_from_the_next_call(
@@ -206,7 +281,7 @@ def test_a_service_account_logs_in_and_its_token_is_read_again(
     stranger = reading(openbao, path)
     file.write_text(jwt("hooks"))
     ours = reading(openbao, path)
-    assert (stranger, ours) == (Refused(SYSTEM, NOBODY, code="403"), None)
+    assert (stranger, ours) == (Refused(SYSTEM, REJECTED, code="403"), None)
 
 
 def test_a_role_that_is_not_there_is_refused(
@@ -215,7 +290,7 @@ def test_a_role_that_is_not_there_is_refused(
     file = tmp_path / "jwt"
     file.write_text(jwt("hooks"))
     openbao = openbao_with(server, KubernetesAuth("nobody", cluster, file))
-    assert reading(openbao, path) == Refused(SYSTEM, NOBODY, code="400")
+    assert reading(openbao, path) == Refused(SYSTEM, REJECTED, code="400")
 
 
 def test_rights_end_at_the_base_path(server: OpenBaoServer, token_file: Path) -> None:
