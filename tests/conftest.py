@@ -9,7 +9,7 @@ import pytest
 from hypothesis import settings
 
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.openbao import OpenBaoServer
+from hooks_demo.servers.openbao import OpenBaoServer, VaultServer
 from hooks_demo.servers.postgres import PostgresServer
 
 # How long random sequences are looked for; --hypothesis-profile=e2e looks longer.
@@ -39,3 +39,15 @@ def openbao(
 ) -> Iterator[OpenBaoServer]:
     with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as server:
         yield server
+
+
+@pytest.fixture(scope="session")
+def vault(authority: Authority, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VaultServer]:
+    with VaultServer.start(tmp_path_factory.mktemp("vault"), authority) as server:
+        yield server
+
+
+@pytest.fixture(params=["openbao", "vault"])
+def openbao_or_vault(request: pytest.FixtureRequest) -> OpenBaoServer:
+    """Run the test once on each server."""
+    return request.getfixturevalue(request.param)

@@ -7,13 +7,17 @@ changes nothing.
 from __future__ import annotations
 
 import argparse
+import base64
+import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from shlex import quote
 
 import yaml
 
 from hooks.account import stores
+from hooks.clients.kubernetes import account
 from hooks.commands import complain
 from hooks.core.manifests import Manifest
 from hooks.settings import Settings
@@ -93,7 +97,8 @@ def for_program(settings: Settings) -> str:
         role, namespace = settings.openbao_role, settings.controller_namespace
         path = f"{settings.openbao_mount}/data/{settings.openbao_base_path}"
         parts.append(_OURS.format(role=quote(f"auth/{_mount(settings)}/role/{role}"), path=path))
-        parts.append(_role(settings, role, name, "database-hooks", namespace))
+        subject = _subject("database-hooks", namespace, _audience(settings.openbao_jwt_file))
+        parts.append(_role(settings, role, name, subject))
     return _script(settings, parts)
 
 
@@ -114,7 +119,7 @@ def for_namespace(settings: Settings, namespace: str) -> str:
         settings,
         [
             _policy(name, reader_policy(settings.openbao_mount, path)),
-            _role(settings, name, name, accounts, namespace),
+            _role(settings, name, name, _subject(accounts, namespace, _store_audience(settings))),
             _apply(settings, _store(settings), namespace, name),
             earlier,
         ],
@@ -161,12 +166,33 @@ def _policy(name: str, text: str) -> str:
     return f"bao policy write {quote(name)} - <<'END'\n{text}END\n"
 
 
-def _role(settings: Settings, name: str, policy: str, accounts: str, namespace: str) -> str:
+def _role(settings: Settings, name: str, policy: str, subject: str) -> str:
     role = quote(f"auth/{_mount(settings)}/role/{name}")
-    return (
-        f"bao write {role} token_policies={quote(policy)} token_ttl=1h \\\n"
-        f"  bound_service_account_names={accounts} bound_service_account_namespaces={namespace}\n"
-    )
+    return f"bao write {role} token_policies={quote(policy)} token_ttl=1h \\\n  {subject}\n"
+
+
+def _subject(accounts: str, namespace: str, audience: str) -> str:
+    """Return the role parameters that select the accepted ServiceAccount tokens."""
+    bound = f"bound_service_account_names={accounts} bound_service_account_namespaces={namespace}"
+    return f"{bound} \\\n  audience={quote(audience)}" if audience else bound
+
+
+def _store_audience(settings: Settings) -> str:
+    """Return the cluster's default audience, which SecretStores without `audiences` get too."""
+    return _audience(account.POD / "token") or _audience(settings.openbao_jwt_file)
+
+
+def _audience(token_file: Path) -> str:
+    """Return the first audience of a ServiceAccount token, or "" if there is none."""
+    try:
+        claims = json.loads(base64.urlsafe_b64decode(token_file.read_text().split(".")[1] + "=="))
+    except (OSError, ValueError, IndexError):
+        return ""
+    match claims:
+        case {"aud": str(audience) | [str(audience), *_]}:
+            return audience
+        case _:
+            return ""
 
 
 def _apply(settings: Settings, store: str, namespace: str, role: str) -> str:
@@ -178,7 +204,10 @@ def _apply(settings: Settings, store: str, namespace: str, role: str) -> str:
 def _objects(settings: Settings, store: str, namespace: str, role: str) -> Iterator[Manifest]:
     """Yield objects that are named after the store, so that they replace none of the team's own."""
     yield _object("v1", "ServiceAccount", store, namespace)
-    login = {"mountPath": _mount(settings), "role": role, "serviceAccountRef": {"name": store}}
+    reference: Manifest = {"name": store}
+    if audience := _store_audience(settings):
+        reference["audiences"] = [audience]
+    login = {"mountPath": _mount(settings), "role": role, "serviceAccountRef": reference}
     provider: Manifest = {
         "server": settings.openbao_consumer_address,
         "path": settings.openbao_mount,

@@ -26,7 +26,7 @@ _MYSELF = Question("GET", "auth/token/lookup-self")
 _BACKOFF_SECONDS = 5
 """After a rejection that does not count towards a lockout."""
 _LOCKOUT_RESET_SECONDS = 15 * 60
-"""By default, five failed logins lock an AppRole. The count is reset after this long without one."""
+"""By default, five failed logins lock an AppRole. The count resets after this long without one."""
 
 
 @dataclass(frozen=True, slots=True)

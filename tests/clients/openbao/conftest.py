@@ -1,4 +1,4 @@
-"""A real OpenBao for all tests, and a proxy that spoils what it answers."""
+"""Each test runs on a real OpenBao and a real Vault; a proxy injects faults."""
 
 from __future__ import annotations
 
@@ -43,16 +43,22 @@ def front(server: OpenBaoServer, tls: ssl.SSLContext | None = None) -> HttpServe
 
 
 @pytest.fixture(scope="session")
-def server(
-    tmp_path_factory: pytest.TempPathFactory, authority: Authority
-) -> Iterator[OpenBaoServer]:
-    with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as server:
-        root = server.client(server.root_token)
-        root.sys.enable_secrets_engine("kv", path=KV1_MOUNT, options={"version": "1"})
-        yield server
+def servers(
+    tmp_path_factory: pytest.TempPathFactory, authority: Authority, vault: OpenBaoServer
+) -> Iterator[dict[str, OpenBaoServer]]:
+    with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as openbao:
+        for server in (openbao, vault):
+            root = server.client(server.root_token)
+            root.sys.enable_secrets_engine("kv", path=KV1_MOUNT, options={"version": "1"})
+        yield {"openbao": openbao, "vault": vault}
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(params=["openbao", "vault"])
+def server(servers: dict[str, OpenBaoServer], request: pytest.FixtureRequest) -> OpenBaoServer:
+    return servers[request.param]
+
+
+@pytest.fixture
 def token(server: OpenBaoServer) -> str:
     """A token with exactly the rights that the documentation asks for."""
     return server.token(RULES)

@@ -222,13 +222,14 @@ def test_a_replaced_token_file_counts_from_the_next_call(
     assert reading(openbao, path) is None
 
 
-def jwt(name: str) -> str:
+def jwt(name: str, *audiences: str) -> str:
     """A ServiceAccount's token; nobody here checks its signature."""
     account = {"namespace": "hooks", "serviceaccount": {"name": name, "uid": f"uid-{name}"}}
     claims = {
         "iss": "kubernetes/serviceaccount",
         "sub": f"system:serviceaccount:hooks:{name}",
         "kubernetes.io": account,
+        "aud": audiences,
     }
     parts = [json.dumps({"alg": "RS256", "typ": "JWT"}).encode(), json.dumps(claims).encode(), b"x"]
     return ".".join(base64.urlsafe_b64encode(part).decode().rstrip("=") for part in parts)
@@ -241,7 +242,8 @@ def believed(request: Request) -> Answer:
     claims = json.loads(base64.urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
     uid = claims["kubernetes.io"]["serviceaccount"]["uid"]
     user = {"username": claims["sub"], "uid": uid, "groups": ["system:serviceaccounts"]}
-    return Answer.of({**review, "status": {"authenticated": True, "user": user}}, 201)
+    status = {"authenticated": True, "user": user, "audiences": claims["aud"]}
+    return Answer.of({**review, "status": status}, 201)
 
 
 @pytest.fixture

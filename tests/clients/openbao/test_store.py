@@ -160,6 +160,7 @@ def test_nothing_is_written_to_a_kv_v1_mount(
         root.secrets.kv.v1.list_secrets("", mount_point=KV1_MOUNT)
 
 
+@pytest.mark.parametrize("server", ["openbao"], indirect=True)
 def test_an_openbao_namespace_is_a_world_of_its_own(
     server: OpenBaoServer, store: CredentialStore, tmp_path: Path, path: str
 ) -> None:

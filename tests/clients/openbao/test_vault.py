@@ -1,10 +1,7 @@
-"""What is different when HashiCorp's Vault answers: a real OpenBao, which a proxy makes like it."""
+"""Where HashiCorp Vault differs from OpenBao."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -19,31 +16,12 @@ from metalocal.http_server import Answer, Fault, HttpServer, Request
 OURS, THEIRS = ({"tenant-uid": uid, "instance-uid": uid} for uid in ("ours", "theirs"))
 LOGIN = Login("orders", "a-password")
 
-
-@pytest.fixture
-def vault(proxy: HttpServer) -> Callable[..., None]:
-    """Let the proxy ignore metadata_cas, and answer for the health of a Vault."""
-    openbao = proxy.respond
-
-    def be_vault(**health: object) -> None:
-        def respond(request: Request) -> object:
-            if request.path == "/v1/sys/health":
-                return Answer.of({"performance_standby": False, "version": "1.14.2"} | health)
-            if request.method == "POST":
-                document = json.loads(request.body)
-                document.pop("metadata_cas", None)
-                request = replace(request, body=json.dumps(document).encode())
-            return openbao(request)
-
-        proxy.respond = respond
-
-    return be_vault
+pytestmark = pytest.mark.parametrize("server", ["vault"], indirect=True)
 
 
 def test_of_two_that_reserve_a_path_at_once_one_succeeds(
-    vault: Callable[..., None], fronted: CredentialStore, proxy: HttpServer, path: str
+    fronted: CredentialStore, proxy: HttpServer, path: str
 ) -> None:
-    vault()
     answer = proxy.respond
 
     def respond(request: Request) -> object:
@@ -59,9 +37,8 @@ def test_of_two_that_reserve_a_path_at_once_one_succeeds(
 
 
 def test_a_reservation_that_was_cut_off_counts_and_is_finished(
-    vault: Callable[..., None], fronted: CredentialStore, proxy: HttpServer, path: str
+    fronted: CredentialStore, proxy: HttpServer, path: str
 ) -> None:
-    vault()
     proxy.faults.append(Fault(method="POST", path="/metadata/"))
     with pytest.raises(Unavailable):
         fronted.reserve(path, OURS)
@@ -73,11 +50,15 @@ def test_a_reservation_that_was_cut_off_counts_and_is_finished(
 
 
 def test_a_performance_standby_says_what_there_is_but_not_what_is_missing_or_current(
-    vault: Callable[..., None], fronted: CredentialStore, path: str
+    proxy: HttpServer, fronted: CredentialStore, path: str
 ) -> None:
-    vault(version="1.14.2+ent")
+    """No package ships Vault Enterprise, so its health endpoint is simulated."""
+    health, forward = {"performance_standby": False, "version": "2.0.1+ent"}, proxy.respond
+    proxy.respond = lambda request: (
+        Answer.of(health) if request.path == "/v1/sys/health" else forward(request)
+    )
     fronted.store(path, LOGIN, after=0)
-    vault(performance_standby=True, version="1.14.2+ent")
+    health["performance_standby"] = True
     assert fronted.read(path) == Credential(1, {}, LOGIN)
     for wanted, confirmed in ((path, True), (f"{path}-2", False)):
         with pytest.raises(Unavailable) as raised:
@@ -88,9 +69,8 @@ def test_a_performance_standby_says_what_there_is_but_not_what_is_missing_or_cur
 
 
 def test_a_namespace_that_would_be_ignored_is_told(
-    vault: Callable[..., None], proxy: HttpServer, token_file: Path, path: str
+    proxy: HttpServer, token_file: Path, path: str
 ) -> None:
-    vault()
     store = OpenBao(address=proxy.url, mount=MOUNT, auth=TokenFile(token_file), namespace="team")
     with pytest.raises(Misconfigured) as raised:
         store.bind(Deadline()).store(path, LOGIN, after=0)
@@ -100,11 +80,10 @@ def test_a_namespace_that_would_be_ignored_is_told(
 
 
 def test_messages_name_the_vault_that_answers(
-    vault: Callable[..., None], fronted: CredentialStore, proxy: HttpServer, path: str
+    fronted: CredentialStore, proxy: HttpServer, path: str
 ) -> None:
     told = "OpenBao: restore it there: run bao kv rollback"
     assert fronted.named(told) == told
-    vault()
     proxy.faults.append(Fault(path="/data/", status=503))
     with pytest.raises(Unavailable):
         fronted.read(path)

@@ -173,9 +173,11 @@ def _onboard(made: Installation, *team: str) -> None:
         each["name"]: there if each["name"].endswith("_FILE") else each.get("value", NAMESPACE)
         for each in container["env"]
     }
+    token = made.directory / "onboard.jwt"
+    token.write_text(who.kubectl("create", "token", "openbao", "-n", "default"))
     printed = subprocess.run(
         [sys.executable, "-m", "hooks", "onboard", *team],
-        env=environment | {"HOOK_TOKEN_FILES": there, "OPENBAO_JWT_FILE": there},
+        env=environment | {"HOOK_TOKEN_FILES": there, "OPENBAO_JWT_FILE": str(token)},
         cwd=ROOT,
         capture_output=True,
         text=True,
