@@ -103,7 +103,7 @@ class Tokens:
 
     def _replaced(self, old: str, auth: AppRole | KubernetesAuth, deadline: Deadline) -> str:
         if not self._lock.acquire(timeout=deadline.timeout(SYSTEM)):
-            raise Unavailable(SYSTEM, "no answer to the login in time")
+            raise Unavailable(SYSTEM, "timed out waiting for the login")
         try:
             # Unless another thread was here while this one waited.
             if self._token.text == old:

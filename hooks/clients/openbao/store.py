@@ -120,7 +120,7 @@ class CredentialStore:
         if reserved is None:
             raise self._transport.late()
         if _number(reserved.get("current_version")):
-            raise Unavailable(SYSTEM, "the credential changed while it was read")
+            raise Unavailable(SYSTEM, "the credential changed during the read")
         if self._found("data", path, active=True) is not None:
             raise self._transport.late()
         return Credential(0, _owner(reserved), login=None)
@@ -283,20 +283,20 @@ class CredentialStore:
     def _denied(self) -> Denied:
         return Denied(
             SYSTEM,
-            f"permission denied on {self._mount}: check the policy of the hooks",
+            f"permission denied on {self._mount}: check the controller's policy",
             code=str(_FORBIDDEN),
         )
 
     def _not_kv2(self) -> Misconfigured:
         return Misconfigured(
             SYSTEM,
-            f"there is no KV v2 mount {self._mount} that the hooks may use: "
-            "check the mount and the policy of the hooks",
+            f"{self._mount} is not an accessible KV v2 mount: "
+            "check OPENBAO_MOUNT and the controller's policy",
         )
 
 
 def _taken() -> Taken:
-    return Taken(SYSTEM, "the credential was written by somebody else in the meantime")
+    return Taken(SYSTEM, "another client wrote the credential concurrently")
 
 
 def _data(found: Mapping[str, Any]) -> dict[str, Any]:

@@ -60,9 +60,9 @@ class Transport:
             try:
                 return trusting(cafile=str(ca_file) if ca_file else None)
             except OSError as error:
-                raise Misconfigured(SYSTEM, "the CA file cannot be read") from error
+                raise Misconfigured(SYSTEM, "cannot read OPENBAO_CA_FILE") from error
 
-        check = "its address, its certificate's names and the CA file"
+        check = "OPENBAO_ADDRESS, OPENBAO_CA_FILE and the certificate"
         self._server = Server(SYSTEM, address, trust, check=check)
         self._namespace = {"X-Vault-Namespace": namespace} if namespace else {}
         self._answered = False
@@ -103,7 +103,7 @@ class Transport:
             self._has_standbys = "+ent" in str(found.get("version"))
             self._vault = "performance_standby" in found  # OpenBao does not have the word
             if active and found.get("performance_standby"):
-                raise self.late("a standby answered")
+                raise self.late("a standby responded")
         if self._vault and self._namespace and not self._has_standbys:
             raise Misconfigured(
                 SYSTEM, "this edition of Vault has no namespaces: unset OPENBAO_NAMESPACE"
@@ -122,10 +122,10 @@ class Transport:
             return text
         return text.replace(SYSTEM, "Vault").replace("bao kv ", "vault kv ")
 
-    def late(self, what: str = "a standby gave an old answer") -> Unavailable:
+    def late(self, what: str = "stale read from a standby") -> Unavailable:
         """Return the error for an old answer, and ask another server next time if there are any."""
         self._server.renew()
-        return Unavailable(SYSTEM, f"{what}: let the address lead to the active server")
+        return Unavailable(SYSTEM, f"{what}: point OPENBAO_ADDRESS at the active node")
 
 
 def body(reply: HttpResponse) -> dict[str, Any]:
@@ -140,7 +140,9 @@ def body(reply: HttpResponse) -> dict[str, Any]:
         found = None
     if not isinstance(found, dict):
         raise Misconfigured(
-            SYSTEM, "the answer is not OpenBao's: check its address", code=str(reply.status)
+            SYSTEM,
+            "invalid response: check OPENBAO_ADDRESS",
+            code=str(reply.status),
         )
     return found
 
@@ -151,17 +153,17 @@ def _unwanted(reply: HttpResponse) -> EffectError:
         return Unavailable(SYSTEM, _why_later(reply), code=code, retry_after=reply.retry_after)
     if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
         return Unavailable(
-            SYSTEM, "a standby answered: let the address lead to the active server", code=code
+            SYSTEM, "a standby responded: point OPENBAO_ADDRESS at the active node", code=code
         )
-    return Misconfigured(SYSTEM, "it does not understand the request: check its address", code=code)
+    return Misconfigured(SYSTEM, "unexpected HTTP status: check OPENBAO_ADDRESS", code=code)
 
 
 def _why_later(reply: HttpResponse) -> str:
     texts: Mapping[int, str] = {
-        412: "it is not up to date yet",
+        412: "the node is behind the active node",
         429: "too many requests",
-        501: "it is not initialised",
+        501: "the server is not initialized",
     }
     if reply.status == 503 and b"sealed" in reply.content:  # noqa: PLR2004  as above
-        return "it is sealed: unseal it"
-    return texts.get(reply.status, "it cannot answer now")
+        return "the server is sealed: unseal it"
+    return texts.get(reply.status, "the server is unavailable")

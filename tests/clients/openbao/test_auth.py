@@ -23,7 +23,7 @@ from tests.builders import Clock
 from tests.clients.openbao.conftest import RULES
 
 SYSTEM = "OpenBao"
-DENIED = Denied(SYSTEM, f"permission denied on {MOUNT}: check the policy of the hooks", code="403")
+DENIED = Denied(SYSTEM, f"permission denied on {MOUNT}: check the controller's policy", code="403")
 INVALID = Refused(
     SYSTEM,
     "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"

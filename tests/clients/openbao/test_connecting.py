@@ -17,7 +17,7 @@ from tests.clients.openbao.conftest import front
 
 SYSTEM = "OpenBao"
 NO_TLS = Refused(
-    SYSTEM, "no trusted TLS connection: check its address, its certificate's names and the CA file"
+    SYSTEM, "no trusted TLS connection: check OPENBAO_ADDRESS, OPENBAO_CA_FILE and the certificate"
 )
 
 
@@ -60,7 +60,7 @@ def test_a_missing_ca_file_is_named(server: OpenBaoServer, token_file: Path, pat
         address=server.address, mount=MOUNT, auth=TokenFile(token_file), ca_file=Path("/nowhere")
     )
     error = failure(openbao.bind(Deadline()), path)
-    assert error == Misconfigured(SYSTEM, "the CA file cannot be read")
+    assert error == Misconfigured(SYSTEM, "cannot read OPENBAO_CA_FILE")
 
 
 def test_an_address_that_is_none_is_named(token_file: Path) -> None:

@@ -17,7 +17,7 @@ from tests.tables import rows
 
 LOGIN = Login("orders", "a-password-in-no-text")
 SYSTEM = "OpenBao"
-NOT_ITS = "the answer is not OpenBao's: check its address"
+NOT_ITS = "invalid response: check OPENBAO_ADDRESS"
 
 
 def failure(store: CredentialStore, path: str) -> EffectError:
@@ -31,24 +31,28 @@ def failure(store: CredentialStore, path: str) -> EffectError:
     {
         "storage-error": (
             Fault(status=500, body='{"errors":["1 error occurred"]}'),
-            Unavailable(SYSTEM, "it cannot answer now", code="500"),
+            Unavailable(SYSTEM, "the server is unavailable", code="500"),
         ),
         "bad-gateway": (
             Fault(status=502, body="<html>"),
-            Unavailable(SYSTEM, "it cannot answer now", code="502"),
+            Unavailable(SYSTEM, "the server is unavailable", code="502"),
         ),
         "sealed": (
             Fault(status=503, body='{"errors":["Vault is sealed"]}'),
-            Unavailable(SYSTEM, "it is sealed: unseal it", code="503"),
+            Unavailable(SYSTEM, "the server is sealed: unseal it", code="503"),
         ),
-        "new": (Fault(status=501), Unavailable(SYSTEM, "it is not initialised", code="501")),
+        "new": (
+            Fault(status=501),
+            Unavailable(SYSTEM, "the server is not initialized", code="501"),
+        ),
         "quota": (Fault(status=429), Unavailable(SYSTEM, "too many requests", code="429")),
-        "stale": (Fault(status=412), Unavailable(SYSTEM, "it is not up to date yet", code="412")),
+        "stale": (
+            Fault(status=412),
+            Unavailable(SYSTEM, "the node is behind the active node", code="412"),
+        ),
         "another-server": (
             Fault(status=405),
-            Misconfigured(
-                SYSTEM, "it does not understand the request: check its address", code="405"
-            ),
+            Misconfigured(SYSTEM, "unexpected HTTP status: check OPENBAO_ADDRESS", code="405"),
         ),
         "404-of-another-server": (
             Fault(status=404, body="404 page not found"),
@@ -62,7 +66,7 @@ def failure(store: CredentialStore, path: str) -> EffectError:
         "standby": (
             Fault(status=307),
             Unavailable(
-                SYSTEM, "a standby answered: let the address lead to the active server", code="307"
+                SYSTEM, "a standby responded: point OPENBAO_ADDRESS at the active node", code="307"
             ),
         ),
     },
@@ -101,7 +105,7 @@ def test_a_version_that_appears_between_two_looks_is_not_absent(
 ) -> None:
     fronted.store(path, LOGIN, after=0)
     proxy.faults.append(Fault(status=404, body=NOTHING, path="/data/"))
-    assert failure(fronted, path) == Unavailable(SYSTEM, "the credential changed while it was read")
+    assert failure(fronted, path) == Unavailable(SYSTEM, "the credential changed during the read")
 
 
 def test_a_kv_v1_answer_to_a_write_is_not_success(

@@ -21,9 +21,7 @@ OWNER = {"tenant-uid": "4f1c"}
 KNOWN, REMADE = f"{BASE}/shop/known", f"{BASE}/shop/remade"
 FIRST = Login("orders", "first-password")
 SECOND = Login("orders", "second-password")
-LATE = Unavailable(
-    "OpenBao", "a standby gave an old answer: let the address lead to the active server"
-)
+LATE = Unavailable("OpenBao", "stale read from a standby: point OPENBAO_ADDRESS at the active node")
 
 
 class News(Relay):

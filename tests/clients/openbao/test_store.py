@@ -18,14 +18,14 @@ from tests.clients.openbao.conftest import KV1_MOUNT, MISSING_MOUNT
 OWNER = {"tenant-uid": "4f1c", "instance": "main"}
 FIRST = Login("orders", "first-password")
 SECOND = Login("orders", "second-password")
-TAKEN = Taken("OpenBao", "the credential was written by somebody else in the meantime")
+TAKEN = Taken("OpenBao", "another client wrote the credential concurrently")
 
 
 def misconfigured(mount: str) -> Misconfigured:
     return Misconfigured(
         "OpenBao",
-        f"there is no KV v2 mount {mount} that the hooks may use: "
-        "check the mount and the policy of the hooks",
+        f"{mount} is not an accessible KV v2 mount: "
+        "check OPENBAO_MOUNT and the controller's policy",
     )
 
 

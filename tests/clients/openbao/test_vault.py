@@ -64,7 +64,7 @@ def test_a_performance_standby_says_what_there_is_but_not_what_is_missing_or_cur
         with pytest.raises(Unavailable) as raised:
             fronted.read(wanted, confirmed=confirmed)
         assert raised.value == Unavailable(
-            "OpenBao", "a standby answered: let the address lead to the active server"
+            "OpenBao", "a standby responded: point OPENBAO_ADDRESS at the active node"
         )
 
 
