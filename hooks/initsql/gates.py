@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
 
 from hooks.clients.pods.values import NotFound
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
+from hooks.initsql.attempt import Outcome
 from hooks.initsql.facts import Facts
 from hooks.initsql.instances import DATABASE
-from hooks.initsql.job import Job
+from hooks.initsql.job import Attempt, Job
 from hooks.initsql.script import MissingKey
 from hooks.initsql.spec import FIELD, FROM, MAX_ATTEMPTS
 
@@ -34,10 +34,7 @@ NOT_EXECUTED = "NotExecuted"
 JOB_FAILED = "JobFailed"
 _DUPLICATES = frozenset({"23505", "42701", "42710", "42723", "42P04", "42P06", "42P07"})
 """SQLSTATEs of what is there already: a row, column, object, function, database, schema, table."""
-_EXISTS_ALREADY = (
-    ": it is there already, perhaps from an earlier run that failed further down: write the SQL so"
-    " that it can run again, such as by IF NOT EXISTS"
-)
+_DUPLICATE_OBJECT = "42710"
 FAILURES = frozenset({SQL_FAILED, OUTCOME_UNKNOWN, NOT_EXECUTED, JOB_FAILED})
 """Of an attempt; they stand until another one has succeeded."""
 
@@ -45,14 +42,6 @@ FIRST_PAUSE, LONGEST_PAUSE = 10.0, 300.0
 """Seconds between an attempt that failed and the next one; they double."""
 
 _STARTING = "a Job is made to run the SQL, and has no Pod yet"
-
-
-@dataclass(frozen=True, slots=True)
-class Attempt:
-    """A Job to make."""
-
-    digest: str
-    number: int
 
 
 def evaluate(facts: Facts) -> Decision[Attempt]:
@@ -131,7 +120,7 @@ def sql_applied(facts: Facts) -> Verdict[Attempt]:
     since = (facts.now - last.finished).total_seconds() if last.finished else pause
     if since < pause:
         return Wait(reason, message, recheck=pause - since)
-    return Act(Attempt(digest, last.attempt + 1), RECONCILING, _STARTING)
+    return Act(Attempt(digest, last.attempt + 1, _first_failure(last)), RECONCILING, _STARTING)
 
 
 GATES: tuple[Gate[Facts, Attempt], ...] = (
@@ -150,16 +139,41 @@ def last_failed(facts: Facts) -> Job | None:
 
 
 def failure(job: Job) -> tuple[str, str]:
-    """Return the reason and the message of an attempt that failed."""
-    outcome = job.outcome
-    if outcome is None:
-        why = job.why or "no reason is known"
-        return JOB_FAILED, f"the Job failed: {why}; the SQL may have been applied"
-    code = f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else ""
-    if outcome.result == "again":
-        return NOT_EXECUTED, outcome.detail
+    """Return the reason of a failed attempt, and a message that starts with the first failure."""
+    latest, first = _outcome(job), _first_failure(job)
+    reasons = {"again": NOT_EXECUTED, "unknown": OUTCOME_UNKNOWN}
+    reason = reasons.get(latest.result, SQL_FAILED) if job.outcome else JOB_FAILED
+    if first is None or first == latest:
+        return reason, _describe(latest)
+    retry = _describe(latest, is_retry=True)
+    return reason, f"first failure: {_describe(first)}; latest attempt: {retry}"
+
+
+def _outcome(job: Job) -> Outcome:
+    return job.outcome or Outcome("unknown", f"the Job failed: {job.why or 'reason unknown'}")
+
+
+def _first_failure(job: Job) -> Outcome | None:
+    """Return the first failure of this SQL, ignoring attempts that executed nothing.
+
+    An SQL error replaces an interruption, unless the interrupted attempt may have caused it.
+    """
+    first, latest = job.first_failure, _outcome(job)
+    if first is None:
+        return None if latest.result == "again" else latest
+    is_new_error = latest.result == "failed" and latest.sqlstate not in _DUPLICATES
+    return latest if first.result == "unknown" and is_new_error else first
+
+
+def _describe(outcome: Outcome, *, is_retry: bool = False) -> str:
+    text = outcome.detail + (f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else "")
     if outcome.result == "unknown":
-        text = f"{outcome.detail}{code}: all of the SQL may have been applied; it is run again"
-        return OUTCOME_UNKNOWN, text
-    again = _EXISTS_ALREADY if outcome.sqlstate in _DUPLICATES else ""
-    return SQL_FAILED, f"{outcome.detail}{again}{code}"
+        return f"{text}; the SQL may have been applied"
+    if outcome.sqlstate not in _DUPLICATES:
+        return text
+    if is_retry:
+        return f"{text}: an earlier attempt may have created the object: make the SQL idempotent"
+    text += ": the object already exists: remove the statement or make it idempotent"
+    if outcome.sqlstate == _DUPLICATE_OBJECT:
+        text += " (in pg_dumpall output, remove CREATE ROLE for existing roles such as postgres)"
+    return text

@@ -14,7 +14,7 @@ from hooks.core.contract import Decoration, Request
 from hooks.core.manifests import Manifest
 from hooks.initsql import earlier, explain, facts, job, status
 from hooks.initsql.facts import Facts
-from hooks.initsql.gates import Attempt, applied, evaluate, last_failed
+from hooks.initsql.gates import applied, evaluate, last_failed
 from hooks.initsql.instances import CLUSTER, INSTANCE
 from hooks.initsql.spec import parse
 from hooks.standing import Standing
@@ -87,7 +87,7 @@ class InitSqlHooks:
         return Decoration(contract.unchanged_children(request), finalized=True)
 
     def _children(
-        self, attempt: Attempt | None, seen: Facts, request: Request
+        self, attempt: job.Attempt | None, seen: Facts, request: Request
     ) -> Iterator[Manifest]:
         """Yield what should exist.
 
@@ -108,7 +108,7 @@ class InitSqlHooks:
             return
         yield from (made[one.name] for one in ours if one.state == "complete" or one is failed)
         if attempt is not None:
-            yield from job.new(spec, attempt.digest, attempt.number, pods, self._config)
+            yield from job.new(spec, attempt, pods, self._config)
 
 
 class InitSqlPgoHooks(InitSqlHooks):

@@ -23,6 +23,8 @@ UID = "database.ddupan.top/init-sql-uid"
 """Label of the Jobs and their Pods: the cluster's UID. Selecting by it finds both."""
 SOURCE = "database.ddupan.top/init-sql-configmap"
 """Annotation of a Job: the ConfigMap whose SQL it runs."""
+FIRST_FAILURE = "database.ddupan.top/init-sql-first-failure"
+"""Annotation of a retry's Job: the termination message of the first failure of the same SQL."""
 
 _RBAC = "rbac.authorization.k8s.io"
 KINDS = frozenset(
@@ -71,6 +73,15 @@ class Config:
 
 
 @dataclass(frozen=True, slots=True)
+class Attempt:
+    """A Job to create."""
+
+    digest: str
+    number: int
+    first_failure: Outcome | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Job:
     """A Job as it was observed.
 
@@ -79,10 +90,11 @@ class Job:
         attempt: how many times this SQL has been tried, with this Job.
         source: the ConfigMap of the SQL.
         finished: when it ended, None when that is not known.
-        why: the Job controller's reason of a failure.
+        why: the reason that Kubernetes gives for a failure.
         outcome: what its container said at its end.
         waits: it has no Pod, as one that has just been made, or whose Pod is refused.
         trouble: why its Pod does not start.
+        first_failure: how an earlier attempt with the same SQL failed.
     """
 
     name: str
@@ -95,25 +107,26 @@ class Job:
     outcome: Outcome | None = None
     waits: bool = False
     trouble: str = ""
+    first_failure: Outcome | None = None
 
 
-def new(
-    spec: Spec, digest: str, attempt: int, pods: Sequence[str], config: Config
-) -> tuple[Manifest, ...]:
+def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tuple[Manifest, ...]:
     """Return the Job of an attempt, and its rights.
 
     The Job's name says which SQL it runs and which attempt it is: nobody can edit a name.
     """
-    end = f"-init-sql-{digest}-{attempt}"
+    digest, first = attempt.digest, attempt.first_failure
+    end = f"-init-sql-{digest}-{attempt.number}"
     name = spec.name[: _MAX_NAME - len(end)].replace(".", "-").strip("-") + end
     source = spec.source.name if spec.source else ""
     metadata = _metadata(name, spec)
     arguments = [f"--namespace={spec.namespace}", f"--cluster={spec.name}", f"--digest={digest}"]
     arguments += [f"--pod={pod}" for pod in pods]
+    annotations = {SOURCE: source} | ({FIRST_FAILURE: first.write()} if first else {})
     job = {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": metadata | {"annotations": {SOURCE: source}},
+        "metadata": metadata | {"annotations": annotations},
         "spec": {
             "backoffLimit": 0,
             "activeDeadlineSeconds": config.deadline_seconds,
@@ -214,13 +227,14 @@ def observed(request: Request) -> tuple[Job, ...]:
 
     Those of the first version count too: what they applied is not run again.
     """
+    # The Pod of a deleted Job can still be terminating when a Job of the same name is created.
     pods = {
-        (manifests.metadata(pod).get("labels") or {}).get("batch.kubernetes.io/job-name"): pod
+        (labels.get("batch.kubernetes.io/job-name"), manifests.controller_uid(pod) or ""): pod
         for pod in request.related.get("Pod.v1", {}).values()
-        if UID in (manifests.metadata(pod).get("labels") or {})
+        if UID in (labels := manifests.metadata(pod).get("labels") or {})
     }
     jobs = [
-        _observed(manifest, pods.get(manifests.name(manifest)))
+        _observed(manifest, pods.get((manifests.name(manifest), manifests.uid(manifest))))
         for manifest in {
             **earlier.jobs(request),
             **request.children.get("Job.batch/v1", {}),
@@ -231,26 +245,29 @@ def observed(request: Request) -> tuple[Job, ...]:
 
 
 def _observed(manifest: Manifest, pod: Manifest | None) -> Job:
-    """Read a Job; what its own container said counts before how the Job ended.
+    """Read a Job; the state of its own container takes precedence over the Job's conditions.
 
-    Another container may have kept the Pod alive until the Job's time was over.
+    An injected sidecar keeps the Job active until its deadline.
     """
     match = None if earlier.made(manifest) else _NAME.search(manifests.name(manifest))
     complete, failed = (manifests.condition(manifest, kind) for kind in ("Complete", "Failed"))
     ended = next((one for one in (complete, failed) if one.get("status") == "True"), {})
-    outcome = Outcome.read(_state(pod, "terminated").get("message"))
-    applied = ended is complete or (outcome is not None and outcome.result == "applied")
+    exited = _state(pod, "terminated")
+    outcome = Outcome.read(exited.get("message"))
+    applied = ended is complete or (outcome.exit_code if outcome else exited.get("exitCode")) == 0
+    cause = exited if exited.get("reason") == "OOMKilled" else failed or exited
     return Job(
         name=manifests.name(manifest),
         digest=match[1] if match else "",
         attempt=int(match[2]) if match else 1,
         source=manifests.annotations(manifest).get(SOURCE, ""),
-        state="complete" if applied else "failed" if ended else "unfinished",
-        finished=manifests.timestamp(ended.get("lastTransitionTime")),
-        why=str(failed.get("reason") or ""),
+        state="complete" if applied else "failed" if ended or exited else "unfinished",
+        finished=manifests.timestamp(exited.get("finishedAt") or ended.get("lastTransitionTime")),
+        why=str(cause.get("reason") or ""),
         outcome=outcome,
         waits=pod is None,
         trouble=_CANNOT_START.get(str(_state(pod, "waiting").get("reason")), ""),
+        first_failure=Outcome.read(manifests.annotations(manifest).get(FIRST_FAILURE)),
     )
 
 

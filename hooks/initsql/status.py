@@ -15,7 +15,8 @@ from hooks.core.decision import Act, Decision, Met, Stuck, Wait
 from hooks.core.manifests import Manifest
 from hooks.initsql import earlier
 from hooks.initsql.facts import Facts
-from hooks.initsql.gates import APPLIED, DEFERRED_TO_OPERATOR, RECONCILING, Attempt
+from hooks.initsql.gates import APPLIED, ATTEMPTS_EXHAUSTED, DEFERRED_TO_OPERATOR, RECONCILING
+from hooks.initsql.job import Attempt
 from hooks.initsql.spec import FIELD, FROM, RECORD, Spec
 
 STATE = "database.ddupan.top/init-sql-state"
@@ -39,8 +40,11 @@ def state(decision: Decision[Attempt], facts: Facts, before: str) -> str:
             pass
         case Wait(reason=reason, message=message) | Stuck(reason=reason, message=message):
             pass
-    if reason == RECONCILING and before.partition(":")[0] in decision.reasons:
+    previous = ready(before)["reason"]
+    if reason == RECONCILING and previous in decision.reasons:
         return before
+    if reason == previous == ATTEMPTS_EXHAUSTED and all(job.waits for job in facts.jobs):
+        return before  # the Pod was deleted, and its termination message with it
     return f"{reason}: {message}{earlier.hint(facts.spec.label)}"
 
 

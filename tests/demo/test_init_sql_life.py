@@ -102,6 +102,41 @@ def test_a_failure_is_told_and_mended_sql_runs_at_once(
     assert (world.record(), rows(server)) == (SOURCE, 2)
 
 
+def test_a_retry_keeps_the_first_failure_as_documented(world: InitSqlWorld) -> None:
+    world.ask("CREATE TABLE applied (n int);\nGRANT SELECT ON applied TO missing;\n")
+    world.settle()
+    first = world.told()[1]
+    world.settle(within=15)
+
+    assert "undefined_object" in first
+    assert world.told()[1].startswith(f"first failure: {first}; latest attempt: ")
+    assert "duplicate_table" in world.told()[1]
+
+    world.write("TABLE missing;")
+    world.settle()
+    assert "undefined_object" not in world.told()[1]
+
+
+def test_pg_dumpall_output_gets_advice_that_works(
+    world: InitSqlWorld, server: MemberServer
+) -> None:
+    login = server.parameters(server.superuser)
+    password = login.pop("password")
+    dump = subprocess.check_output(
+        [server.programs / "pg_dumpall", "--dbname", make_conninfo(**login)],
+        env={"PGPASSWORD": password},
+        text=True,
+    )
+    world.ask(dump)
+    world.settle()
+    assert "remove CREATE ROLE for existing roles" in world.told()[1]
+    assert "earlier" not in world.told()[1]
+
+    world.write(dump.replace("CREATE ROLE", "-- CREATE ROLE"))
+    world.settle()
+    assert world.told()[0] == "Applied"
+
+
 def test_a_failover_before_the_job_runs_leads_to_the_new_primary(
     world: InitSqlWorld, pod: PostgresPod, server: MemberServer, standby: MemberServer
 ) -> None:

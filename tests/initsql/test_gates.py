@@ -10,9 +10,9 @@ from hooks.core.decision import Act, Met, Stuck, Wait
 from hooks.core.errors import Unavailable
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.facts import Facts
-from hooks.initsql.gates import Attempt, applied, evaluate
+from hooks.initsql.gates import applied, evaluate
 from hooks.initsql.instances import ObservedInstances
-from hooks.initsql.job import Job
+from hooks.initsql.job import Attempt, Job
 from hooks.initsql.script import MissingKey
 from hooks.initsql.spec import parse
 from tests.builders import NOW
@@ -96,7 +96,7 @@ def tried(times: int, seconds: float) -> Job:
         "too-early-again": ({"jobs": (FAILED,)}, Wait("SQLFailed", MESSAGE, recheck=6.0)),
         "second-attempt": (
             {"jobs": (tried(1, 10),)},
-            Act(Attempt("d1", 2), "Reconciling", STARTING),
+            Act(Attempt("d1", 2, FAILED.outcome), "Reconciling", STARTING),
         ),
         "pauses-double": ({"jobs": (tried(3, 39),)}, Wait("SQLFailed", MESSAGE, recheck=1.0)),
         "up-to-five-minutes": (
@@ -111,9 +111,8 @@ def tried(times: int, seconds: float) -> Job:
             {"jobs": (replace(FAILED, outcome=Outcome("failed", "line 1 failed", "42P07")),)},
             Wait(
                 "SQLFailed",
-                "line 1 failed: it is there already, perhaps from an earlier run that failed"
-                " further down: write the SQL so that it can run again, such as by IF NOT EXISTS"
-                " (SQLSTATE 42P07)",
+                "line 1 failed (SQLSTATE 42P07): the object already exists: remove the statement"
+                " or make it idempotent",
                 recheck=6.0,
             ),
         ),
@@ -129,7 +128,7 @@ def tried(times: int, seconds: float) -> Job:
             {"jobs": (replace(FAILED, outcome=Outcome("unknown", "the end was not seen")),)},
             Wait(
                 "OutcomeUnknown",
-                "the end was not seen: all of the SQL may have been applied; it is run again",
+                "the end was not seen; the SQL may have been applied",
                 recheck=6.0,
             ),
         ),

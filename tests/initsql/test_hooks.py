@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from copy import deepcopy
 
 import pytest
@@ -12,7 +13,7 @@ from hooks.core.contract import Decoration, Request
 from hooks.core.manifests import Manifest
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.hooks import InitSqlHooks
-from hooks.initsql.spec import FROM, RECORD
+from hooks.initsql.spec import FROM, MAX_ATTEMPTS, RECORD
 from hooks.initsql.status import STATE
 from tests.builders import EARLIER, NOW, merged
 from tests.initsql.builders import (
@@ -164,6 +165,47 @@ def test_a_failure_is_told_by_line_and_code_and_stands_while_the_sql_is_tried_ag
     running = sync(parent, pod(), config_map(), failed, made(second)[1])
     assert (listed(running)[0], len(running.children)) == (("Job", again), 4)
     assert running.annotations == {}
+
+
+OUTCOMES = {
+    "error": Outcome("failed", "<error>", "42704"),
+    "duplicate": Outcome("failed", "<duplicate>", "42P07"),
+    "lost": Outcome("unknown", "<lost>"),
+    "skipped": Outcome("again", "<skipped>"),
+}
+
+
+@pytest.mark.parametrize(
+    ("attempts", "shown"),
+    [
+        ("error error", "error"),
+        ("error skipped", "error skipped"),
+        ("error lost duplicate duplicate", "error duplicate"),
+        ("skipped error duplicate", "error duplicate"),
+        ("lost error duplicate", "error duplicate"),
+        ("lost duplicate duplicate", "lost duplicate"),
+    ],
+)
+def test_the_first_and_the_latest_failure_are_shown(attempts: str, shown: str) -> None:
+    """No Job gets a condition here, as when a sidecar keeps running."""
+    job = JOB
+    for name in attempts.split():
+        message = OUTCOMES[name].write()
+        waiting, retrying = (
+            sync(cluster(), pod(), config_map(), job, job_pod(job, "terminated", **state))
+            for state in ({"message": message, "finishedAt": at} for at in (stamp(NOW), EARLIER))
+        )
+        job = made(retrying)[1]
+    assert re.findall("<(.*?)>", waiting.annotations[STATE]) == shown.split()
+
+
+def test_the_last_allowed_attempt_keeps_its_error_when_its_pod_is_deleted() -> None:
+    parent = cluster(metadata={"annotations": {MAX_ATTEMPTS: "1"}})
+    exited = job_pod(JOB, "terminated", message=OUTCOMES["error"].write())
+    state = sync(parent, pod(), config_map(), JOB, exited).annotations[STATE]
+    assert state.startswith("AttemptsExhausted: <error>")
+    expired = ended(JOB, "Failed", reason="DeadlineExceeded")
+    assert sync(noted(parent, state=state), pod(), config_map(), expired).annotations == {}
 
 
 def test_when_nothing_is_asked_for_the_job_goes_and_then_the_record_and_nothing_else() -> None:

@@ -153,6 +153,29 @@ def seen(**changes: object) -> Job:
             job_pod(JOB, "terminated", container="proxy", message=APPLIED.write()),
             seen(state="failed", finished=END),
         ),
+        "failed-while-a-sidecar-runs": (
+            JOB,
+            job_pod(JOB, "terminated", message=FAILED.write(), finishedAt="2026-03-01T10:00:00Z"),
+            seen(state="failed", finished=END, outcome=FAILED),
+        ),
+        "killed-while-a-sidecar-runs": (
+            JOB,
+            job_pod(JOB, "terminated", reason="OOMKilled", exitCode=137),
+            seen(state="failed", why="OOMKilled"),
+        ),
+        "succeeded-without-a-message": (
+            JOB,
+            job_pod(JOB, "terminated", exitCode=0),
+            seen(state="complete"),
+        ),
+        "pod-of-a-deleted-job-of-the-same-name": (
+            merged(JOB, {"metadata": {"uid": "new"}}),
+            merged(
+                job_pod(JOB, "terminated", message=FAILED.write()),
+                {"metadata": {"ownerReferences": [{"uid": "old", "controller": True}]}},
+            ),
+            seen(waits=True),
+        ),
         "no-image": (
             JOB,
             job_pod(JOB, "waiting", reason="ErrImagePull"),

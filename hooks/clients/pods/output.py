@@ -13,7 +13,8 @@ _PROBLEM = re.compile(
     rb"psql:(?P<file>[^:]*):(?P<line>\d+): "
     rb"(?!(?:WARNING|NOTICE|INFO|LOG|DEBUG|warning|detail|hint): )"
     rb"(?P<server>(?:ERROR|FATAL|PANIC):  (?P<code>[0-9A-Z]{5}(?=:|\s*$))?)?"
-    rb"(?P<connect>error: .connect: (?P<held>definition of service)?)?"
+    rb"(?P<connect>error: .connect: (?P<held>definition of service)?"
+    rb'(?:.*FATAL:  (?P<missing>database|role) ".*" does not exist)?)?'
 )
 _SCRIPT = b"/dev/fd/3"
 """The name by which psql knows the script; others are files that it includes."""
@@ -91,6 +92,7 @@ class Problem:
         included: it is in a file that the script includes.
         connecting: a `\connect` failed, and psql has no session any more.
         held: it was we who did not let it connect.
+        missing: "database" or "role" if it could not connect because that does not exist.
     """
 
     line: int
@@ -98,6 +100,7 @@ class Problem:
     included: bool
     connecting: bool
     held: bool
+    missing: str
 
 
 class Problems:
@@ -141,4 +144,5 @@ class Problems:
                 included=match["file"] != _SCRIPT,
                 connecting=match["connect"] is not None,
                 held=match["held"] is not None,
+                missing=(match["missing"] or b"").decode(),
             )

@@ -26,6 +26,7 @@ from __future__ import annotations
 
 import re
 import secrets
+from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
@@ -111,6 +112,12 @@ SELECT pg_catalog.now() OPERATOR(pg_catalog.<>) pg_catalog.statement_timestamp()
 _NO_ROW = b'\\."\xff\n'
 """Read only as a row of a COPY that has no end, which fails whole for it, in any format."""
 
+_QUIT = re.compile(r"(?<![^\s;])\\q(?:uit)?(?!\S)")
+_ENDIF = re.compile(r"\\endif\b")
+_CLOSING_QUOTE = re.compile(r"""['"](?!\w)|\$\w*\$""")
+_MAX_QUITS = 8
+r"""Occurrences of `\q` that are examined, from the end; some may be in comments."""
+
 _LAST_STATEMENT = 3
 """The line of the epilogue that ends a last statement without a semicolon."""
 
@@ -187,6 +194,7 @@ class Psql:
             raise NotNow(SYSTEM, "too little time is left to run the SQL")
         if "\0" in stdin:
             raise ScriptFailed(SYSTEM, "it holds a NUL character, which no SQL may hold")
+        stdin = without_final_quit(stdin)
         if not holds_statement(stdin):
             raise ScriptFailed(SYSTEM, "it holds no statement")
         token = secrets.token_hex(16)
@@ -204,6 +212,16 @@ class Psql:
         _not_executed(ended, problems)
         _judge(ended.code, problems, lines=stdin.count("\n") + 1)
         _judge_end(report, problems)
+
+
+def without_final_quit(script: str) -> str:
+    r"""Remove a `\q` that skips nothing, so that psql reaches the checks of the epilogue."""
+    for found in reversed(deque(_QUIT.finditer(script), _MAX_QUITS)):
+        rest = script[found.end() :]
+        # Before a closing quote, both the `\q` and what looks like a comment may be data.
+        if not holds_statement(_ENDIF.sub("", rest)) and not _CLOSING_QUOTE.search(rest):
+            script = script[: found.start()] + rest
+    return script
 
 
 def _not_executed(ended: Ended, problems: Problems) -> None:
@@ -271,6 +289,10 @@ def _what(problem: Problem, lines: int) -> str:
         place = f"line {problem.line} of a file that it includes"
     if problem.held:
         return rf"\connect on {place} comes before COMMIT, or after SET application_name"
+    if problem.missing:
+        return rf"\connect on {place} failed: the {problem.missing} does not exist"
+    if problem.connecting:
+        return rf"\connect on {place} failed: check its arguments and the server log"
     if problem.code is None:
         return f"psql refused {place}"
     return f"the statement that ends on {place} failed{problem.code and ': '}{_name(problem.code)}"

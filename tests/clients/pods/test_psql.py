@@ -11,11 +11,13 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
 from hooks.clients.pods.output import Report
-from hooks.clients.pods.psql import Psql
+from hooks.clients.pods.psql import Psql, without_final_quit
 from hooks.clients.pods.values import NotNow, OutcomeUnknown, ScriptFailed
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured
@@ -93,6 +95,12 @@ APPLIED = {
     "an-editor": f"\\e\n{MAKE}",
     "repeated": "CREATE TABLE t AS SELECT 1 AS n \\watch c=1\n",
     "a-long-comment-first": f"/*{'-' * 70_000}*/\n{MAKE}",
+    "final-quit": f"{MAKE}\\q",
+    "final-quit-crlf": f"{MAKE}  \\quit\r\n\r\n",
+    "final-quit-and-comments": f"{MAKE}\\q -- that's all\n/* \\q ends psql */\n",
+    "final-quit-without-semicolon": "CREATE TABLE t AS SELECT 1 AS n \\q\n",
+    "final-quit-in-a-condition": f"\\if true\n{MAKE}\\q\n\\endif\n",
+    "final-quit-after-a-skipped-one": f"\\if false\n\\q\n\\endif\n{MAKE}\\q\n",
     "1-mib": MAKE + "-- filler line\n" * 69_900,
 }
 
@@ -101,6 +109,16 @@ APPLIED = {
 def test_a_script_that_succeeds_is_applied_once(db: Database, script: str) -> None:
     db.run(script)
     assert db.rows("SELECT n FROM public.t") == [(1,)]
+
+
+@settings(max_examples=200, derandomize=True)
+@given(
+    st.lists(st.sampled_from([" \\q ", "\n\\quit\n", "--", "/*", "*/", "\n", ";", "\\endif", "x"])),
+    st.sampled_from(["'", '"', "$$", "$body$"]),
+)
+def test_a_quit_inside_quotes_is_never_removed(parts: list[str], quote: str) -> None:
+    script = f"SELECT {quote}{''.join(parts)}{quote};\n"
+    assert without_final_quit(script) == without_final_quit(script + "\\q") == script
 
 
 def test_databases_are_made_and_connected_to(db: Database) -> None:
@@ -140,7 +158,23 @@ FAILED = {
         "\nDO $$BEGIN RAISE EXCEPTION 'secret' USING ERRCODE = 'ZZ123'; END$$;",
         f"{ON_LINE_2}: ZZ123 (ZZ123)",
     ),
-    "no-such-database": ("\\c nosuchdb\n", "psql refused line 1"),
+    "no-such-database": (
+        "\\c nosuchdb\n",
+        r"\connect on line 1 failed: the database does not exist",
+    ),
+    "no-such-role": ("\\c - nosuchrole\n", r"\connect on line 1 failed: the role does not exist"),
+    "no-connections": (
+        "\\c template0\n",
+        r"\connect on line 1 failed: check its arguments and the server log",
+    ),
+    "final-quit-in-a-transaction": (
+        f"{OPEN}\\q\n",
+        "it leaves a transaction open: COMMIT is missing",
+    ),
+    "early-and-final-quit": (
+        f"SELECT 1;\n\\q\n{MAKE}\\q\n",
+        r"it stopped before its last line, as \q does",
+    ),
     "no-such-command": ("SELECT 1;\n\\foo\n", "psql refused line 2"),
     "open-transaction": (OPEN, "it leaves a transaction open: COMMIT is missing"),
     "autocommit-off": (
@@ -203,7 +237,7 @@ def test_the_log_of_psql_is_read_as_it_is_before_16_and_since(
         ("SELECT 'SELECT 1/0' \\gexec", "the statement that ends on line 3 failed"),
         ("\\i missing.sql", "psql refused line 3"),
         ("\\lo_import missing", "psql refused line 3"),
-        ("\\c nosuchdb", "psql refused line 3"),
+        ("\\c nosuchdb", r"\connect on line 3 failed: the database does not exist"),
         ("\\if maybe\n\\endif", "psql refused line 3"),
         (
             "\\set ON_ERROR_ROLLBACK on\nBEGIN; SELECT 1/0; COMMIT;",
