@@ -11,9 +11,9 @@ import asyncio
 import hmac
 import io
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from werkzeug.wrappers import Response
 
@@ -22,9 +22,12 @@ from hooks.serving.in_flight import Overloaded
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIApplication
-    from uvicorn._types import ASGIReceiveCallable, ASGISendCallable, HTTPScope
 
 Environ = dict[str, object]
+Scope = dict[str, Any]
+Message = dict[str, Any]
+Receive = Callable[[], Awaitable[Message]]
+Send = Callable[[Message], Awaitable[None]]
 
 SMALL = 128 * 2**10
 """Bodies of this size and below, as nearly all are, are always read. Larger ones are rationed."""
@@ -57,9 +60,7 @@ class AsgiApp:
         self._held = 0
         self._turn = 0.0
 
-    async def __call__(
-        self, scope: HTTPScope, receive: ASGIReceiveCallable, send: ASGISendCallable
-    ) -> None:
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer one request, as ASGI wants it."""
         headers = {name: value.decode("latin-1") for name, value in scope["headers"]}
         authorization = headers.get(b"authorization", "")
@@ -78,9 +79,7 @@ class AsgiApp:
         await send({"type": "http.response.start", "status": answer.status_code, "headers": head})
         await send({"type": "http.response.body", "body": answer.get_data(), "more_body": False})
 
-    async def _read(
-        self, length: int, receive: ASGIReceiveCallable, environ: Environ
-    ) -> Response | None:
+    async def _read(self, length: int, receive: Receive, environ: Environ) -> Response | None:
         loop = asyncio.get_running_loop()
         large = length if length > SMALL else 0
         wait = max(0.0, self._turn - loop.time()) if large else 0.0
@@ -125,7 +124,7 @@ def _authorized(header: str, tokens: Sequence[bytes]) -> bool:
     return scheme.lower() == "bearer" and any(fits)
 
 
-async def _whole(receive: ASGIReceiveCallable) -> bytes | None:
+async def _whole(receive: Receive) -> bytes | None:
     parts = []
     while True:
         message = await receive()
@@ -136,7 +135,7 @@ async def _whole(receive: ASGIReceiveCallable) -> bytes | None:
             return b"".join(parts)
 
 
-def _environ(scope: HTTPScope, length: int, *, user: str) -> Environ:
+def _environ(scope: Scope, length: int, *, user: str) -> Environ:
     """Return what WSGI calls a request; of its headers the application reads one."""
     return {
         "REQUEST_METHOD": scope["method"],

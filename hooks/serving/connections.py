@@ -16,14 +16,9 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, cast
 
-from uvicorn._types import (
-    ASGIReceiveCallable,
-    ASGIReceiveEvent,
-    ASGISendCallable,
-    ASGISendEvent,
-    HTTPScope,
-)
 from uvicorn.protocols.http.h11_impl import H11Protocol
+
+from hooks.serving.asgi import Message, Receive, Scope, Send
 
 ARRIVAL_SECONDS = 10.0
 """For a whole request to arrive, or for an answer to be taken."""
@@ -33,7 +28,7 @@ MOST_CONNECTIONS = 200
 """Metacontroller has five workers for each controller. With TLS, each takes 0.3 MB."""
 
 Peer = tuple[str, int]
-HttpApp = Callable[[HTTPScope, ASGIReceiveCallable, ASGISendCallable], Awaitable[None]]
+HttpApp = Callable[[Scope, Receive, Send], Awaitable[None]]
 
 
 class Connections:
@@ -62,20 +57,18 @@ class Connections:
     def watch(self, app: HttpApp) -> HttpApp:
         """Return an application that says which connections wait for an answer."""
 
-        async def watched(
-            scope: HTTPScope, receive: ASGIReceiveCallable, send: ASGISendCallable
-        ) -> None:
+        async def watched(scope: Scope, receive: Receive, send: Send) -> None:
             connection = self._open.get(scope["client"] or ("", 0))
             if connection is None:
                 return  # it ended before its request was looked at
 
-            async def received() -> ASGIReceiveEvent:
+            async def received() -> Message:
                 message = await receive()
                 if message["type"] == "http.request" and not message["more_body"]:
                     connection.arrived()
                 return message
 
-            async def sent(message: ASGISendEvent) -> None:
+            async def sent(message: Message) -> None:
                 await send(message)
                 if message["type"] == "http.response.body" and not message.get("more_body"):
                     connection.answered()
