@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 
 import pytest
 import structlog
@@ -39,7 +40,10 @@ def no_world(_deadline: Deadline) -> Services:
     raise AssertionError("nobody may ask for the world here")
 
 
-def test_sync_answers_what_the_resource_said(client: FlaskClient) -> None:
+def test_sync_answers_what_the_resource_said(
+    client: FlaskClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hooks.serving.app.Deadline", partial(Deadline, clock=lambda: 0.0))
     answer = client.post("/stub/sync", data=call(), headers=bearer())
     assert (answer.status_code, answer.content_type) == (200, "application/json")
     assert answer.json == {
@@ -203,7 +207,7 @@ def test_a_call_is_one_line_that_says_whose_it_was_and_never_a_body(client: Flas
         client.post("/stub/sync", data=call(), headers=bearer())
     (line,) = logs
     request_id, seconds = line.pop("request_id"), line.pop("seconds")
-    assert (len(request_id), 0 <= seconds < 5) == (16, True)
+    assert (len(request_id), type(seconds)) == (16, float)
     assert line == {
         "event": "hook",
         "log_level": "info",

@@ -155,9 +155,8 @@ def test_the_quietest_connection_makes_room_for_a_new_one(server: Server) -> Non
         assert ended(first)
         assert request(stack.enter_context(server.connected()), "GET", "/healthz")[0] == 200
         assert ended(others[0])
-        others[-1].settimeout(0.2)
-        with pytest.raises(TimeoutError):
-            others[-1].recv(1)
+        others[-1].sendall(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
+        assert others[-1].recv(12) == b"HTTP/1.1 200"
         pipe.write_text("")
         assert waiting[0].result(30) == OK
 

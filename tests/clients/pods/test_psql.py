@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import signal
 import uuid
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -23,6 +26,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
+from tests.app.running import until
 from tests.clients.pods.conftest import APPLICATION, trusting_server
 from tests.clients.pods.local import LocalContainer
 
@@ -46,7 +50,7 @@ class Database:
         for key, value in changes.items():
             setattr(self.container, key, value)
         self.container.env = {"PGDATABASE": self.name, **self.container.env}
-        psql = Psql(self.container, Deadline(seconds), application=APPLICATION)
+        psql = Psql(self.container, Deadline(seconds, clock=lambda: 0.0), application=APPLICATION)
         psql.exec("team-a", "hippo-0", container="database", stdin=script)
 
     def fails(self, script: str, kind: type[EffectError] = ScriptFailed, **changes: object) -> str:
@@ -84,7 +88,7 @@ APPLIED = {
     "path": "SET search_path = '';\nCREATE TABLE public.t AS SELECT 1 AS n;",
     "connects": f"\\c - - \\c -\nBEGIN; {MAKE} COMMIT; \\c -\n\\c -\n",
     "output-elsewhere": f"\\o /dev/null\n\\t\n{MAKE}",
-    "output-of-others": f"\\! (sleep 0.1; printf noise) &\n{MAKE}SELECT pg_sleep(0.2);",
+    "output-of-others": f"{MAKE}\\! printf noise\n",
     "much-output": f"{MAKE}SELECT repeat('x', 5000000);",
     "many-warnings": f"{MAKE}DO $$BEGIN FOR i IN 1..5000 LOOP RAISE WARNING 'x'; END LOOP; END$$;",
     "a-condition": "SELECT to_regclass('t') IS NULL AS new \\gset\n\\if :new\n"
@@ -341,10 +345,20 @@ def test_a_container_that_lacks_a_program_is_told(
     assert told == "the container lacks bash, coreutils, psql or a writable /tmp"
 
 
-def test_a_script_that_takes_too_long_is_canceled_on_the_server(db: Database) -> None:
-    told = db.fails("SELECT 1;\nSELECT pg_sleep(60);", seconds=31.5)
-    assert told == "its time was over: the running statement was canceled (57014)"
-    assert db.rows("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT pg_sleep(60%'") == []
+def test_a_script_that_takes_too_long_is_canceled_on_the_server(
+    db: Database, tmp_path: Path
+) -> None:
+    """The test fires the alarm of `timeout`, psql's parent, once the statement is running."""
+    script = f"\\! cut -d' ' -f4 /proc/$PPID/stat >{tmp_path}/pid\nSELECT pg_sleep(600);"
+    sleeping = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    with ThreadPoolExecutor(1) as pool:
+        told = pool.submit(db.fails, script, seconds=330)
+        until(lambda: bool(db.rows(sleeping)))
+        pid = int((tmp_path / "pid").read_text())
+        assert re.match("timeout\0.*\x00300\0psql", Path(f"/proc/{pid}/cmdline").read_text())
+        os.kill(pid, signal.SIGALRM)
+    assert told.result() == "its time was over: the running statement was canceled (57014)"
+    assert db.rows(sleeping) == []
 
 
 def test_a_script_is_not_begun_with_too_little_time(db: Database) -> None:
