@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import logging
+import socket
 import ssl
 from pathlib import Path
 from typing import Any
@@ -32,7 +33,7 @@ def serve(settings: Settings, app: AsgiApp) -> None:
     """Serve until SIGTERM or Ctrl-C; what is in flight then is still answered.
 
     Raises:
-        SettingsError: the certificate cannot be used.
+        SettingsError: the certificate or the port cannot be used.
     """
     certificate = _Certificate(settings) if settings.tls_cert_file else None
     connections = Connections(certificate)
@@ -49,7 +50,25 @@ def serve(settings: Settings, app: AsgiApp) -> None:
         "timeout_graceful_shutdown": GRACEFUL_SECONDS,
     }
     _log.info("serving", address=settings.listen_address, https=certificate is not None)
-    _Gunicorn(settings.listen_address, connections.watch(app)).run()
+    _Gunicorn(bind_address(settings.listen_address), connections.watch(app)).run()
+
+
+def bind_address(address: str) -> str:
+    """Return gunicorn's `bind` option; ":port" means all addresses of every available IP family."""
+    host, _, port = address.rpartition(":")
+    if host:
+        return address
+    if not socket.has_dualstack_ipv6():
+        return f"0.0.0.0:{port}"
+    # gunicorn's own [::] socket would refuse IPv4 where net.ipv6.bindv6only is set.
+    with socket.socket(socket.AF_INET6) as bound:
+        bound.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+        bound.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            bound.bind(("::", int(port)))
+        except (OSError, OverflowError) as error:
+            raise SettingsError([f"LISTEN_ADDRESS: cannot bind {address}: {error}"]) from error
+        return f"fd://{bound.detach()}"
 
 
 class _Gunicorn(BaseApplication):

@@ -53,7 +53,7 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(frozen=True, alias_generator=str.upper, extra="ignore")
 
-    listen_address: Address = Field("0.0.0.0:8080", description="address and port to listen on")
+    listen_address: Address = Field(":8080", description="host:port, or :port for IPv4 and IPv6")
     serve_postgresql: Switch = Field(
         default=True,
         description="whether to serve PostgreSQLInstances, PostgreSQLTenants and PostgreSQLLogins",

@@ -69,7 +69,7 @@ def _switch(text: object) -> object:
 
 
 _AMOUNT = r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s|m|h)"
-Address = Annotated[str, _like(r"\S+:\d{1,5}", "host:port")]
+Address = Annotated[str, _like(r"\S*:\d{1,5}", "host:port or :port")]
 Host = Annotated[str, _like(r"[a-z0-9.-]+(:\d{1,5})?", "a host in lower case")]
 Namespace = Annotated[str, _like(_DNS_LABEL, "the name of a namespace")]
 ObjectName = Annotated[

@@ -16,6 +16,8 @@ from pathlib import Path
 import pytest
 
 from hooks.serving.connections import MOST_CONNECTIONS
+from hooks.serving.server import bind_address
+from hooks.settings import Settings, SettingsError
 from hooks_demo.servers.certificates import Authority
 from tests.app.running import Server, request, running, until, workers
 from tests.app.stubs import SECRET, TOKEN, bearer, call
@@ -159,6 +161,22 @@ def test_the_quietest_connection_makes_room_for_a_new_one(server: Server) -> Non
         assert others[-1].recv(12) == b"HTTP/1.1 200"
         pipe.write_text("")
         assert waiting[0].result(30) == OK
+
+
+@pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="this host has no IPv6")
+def test_an_address_without_a_host_is_bound_for_ipv4_and_ipv6(server: Server) -> None:
+    with socket.socket(fileno=int(bind_address(":0").removeprefix("fd://"))) as bound:
+        assert bound.getsockname()[0] == "::"
+        assert not bound.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY)
+    with pytest.raises(SettingsError, match=r"LISTEN_ADDRESS: cannot bind .* in use"):
+        bind_address(f":{server.port}")  # in use on 127.0.0.1
+
+
+def test_the_default_address_is_ipv4_on_a_host_without_ipv6(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(socket, "has_ipv6", False)
+    assert bind_address(Settings.model_fields["listen_address"].default) == "0.0.0.0:8080"
 
 
 def test_a_worker_that_dies_is_replaced(server: Server) -> None:

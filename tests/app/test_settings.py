@@ -52,6 +52,7 @@ def test_an_empty_variable_counts_as_unset(environ: dict[str, str]) -> None:
 @pytest.mark.parametrize(
     ("name", "text", "field", "expected"),
     [
+        ("LISTEN_ADDRESS", ":8443", "listen_address", ":8443"),
         ("LISTEN_ADDRESS", "[::]:8443", "listen_address", "[::]:8443"),
         ("LOG_LEVEL", "DEBUG", "log_level", "debug"),
         ("CONNECT_KEEPERS", "backup, Monitoring ", "connect_keepers", ("backup", "Monitoring")),
@@ -96,7 +97,7 @@ def test_more_authorities_than_a_secret_can_get_are_refused(
 @pytest.mark.parametrize(
     ("name", "text", "problem"),
     [
-        ("LISTEN_ADDRESS", "8080", "must be host:port"),
+        ("LISTEN_ADDRESS", "8080", "must be host:port or :port"),
         ("LOG_LEVEL", "loud", "input should be 'debug', 'info', 'warning' or 'error'"),
         ("HOOK_TOKEN_FILES", "/none/token", "there is no file /none/token"),
         ("CONTROLLER_NAMESPACE", "Team_A", "must be the name of a namespace"),
@@ -205,7 +206,7 @@ def test_other_variables_of_a_pod_are_nobodys_business() -> None:
 def test_every_problem_is_told_at_once() -> None:
     found = problems({"LISTEN_ADDRESS": "x", "OPENBAO_AUTH": "approle"})
     assert found == [
-        "LISTEN_ADDRESS: must be host:port",
+        "LISTEN_ADDRESS: must be host:port or :port",
         "HOOK_TOKEN_FILES: is required",
         "CONTROLLER_NAMESPACE: is required",
         "OPENBAO_ROLE_ID_FILE: is required with OPENBAO_AUTH=approle",
