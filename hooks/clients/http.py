@@ -149,7 +149,7 @@ class Server:
             pieces.append(piece)
             size += len(piece)
             if len(pieces) > _PIECES:
-                raise Unavailable(self._system, "its answer is in crumbs")
+                raise Unavailable(self._system, "the response has too many chunks")
         return b"".join(pieces)[:limit], False
 
     def _unanswered(self, error: Exception) -> EffectError:
@@ -161,11 +161,11 @@ class Server:
         if isinstance(error, NewConnectionError | ProxyError):
             return Unavailable(self._system, "no connection")
         if isinstance(cause, TooLate | TimeoutError):
-            return Unavailable(self._system, "no answer in time")
+            return Unavailable(self._system, "the request timed out")
         if isinstance(cause, OSError | http.client.IncompleteRead):
-            return Unavailable(self._system, "it closed the connection")
+            return Unavailable(self._system, "the server closed the connection")
         return Misconfigured(
-            self._system, "the answer is not HTTP: check the server's address and port"
+            self._system, "the response is not HTTP: check the server's address and port"
         )
 
 
@@ -183,7 +183,7 @@ def _pool(
             {"server_hostname": name} if name else None,
         )
     except (HTTPError, ValueError):
-        raise Misconfigured(system, "its address is not a URL") from None
+        raise Misconfigured(system, "the address is not a valid URL") from None
     tls = place.scheme == "https"
     pool.ConnectionCls = partial(_Tls, trust) if tls else _Plain  # type: ignore[assignment]  # makes one
     return pool

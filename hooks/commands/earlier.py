@@ -28,7 +28,7 @@ def main(arguments: argparse.Namespace) -> int:
     """Name the command of today, and run it."""
     now, run = _COMMANDS[arguments.command]
     typed = f"hooks {arguments.command}"
-    print(f"{typed} is a command of an earlier release: use {now}", file=sys.stderr)  # noqa: T201  for who typed it
+    print(f"{typed} is deprecated: use {now}", file=sys.stderr)  # noqa: T201  for who typed it
     return run(arguments.words)
 
 
@@ -38,13 +38,13 @@ def _check(paths: Sequence[str]) -> int:
 
 def _sandbox(words: Sequence[str]) -> int:
     if words[:1] != ["up"]:
-        return complain("hooks sandbox takes up")
+        return complain("usage: hooks sandbox up")
     return _other("hooks.__main__", "demo", *words[1:])
 
 
 def _registry(words: Sequence[str]) -> int:
     if words[:1] != ["rebind"]:
-        return complain("hooks registry takes rebind")
+        return complain("usage: hooks registry rebind")
     accepted = {"--apply": "--apply=restored,instance"}
     return _other("hooks.__main__", "adopt", *(accepted.get(word, word) for word in words[1:]))
 
@@ -61,7 +61,7 @@ def _replay(paths: Sequence[str]) -> int:
         except OSError as error:
             return complain(f"{path}: {error.strerror}")
         except (ValueError, KeyError, TypeError, AttributeError):
-            return complain(f"{path}: it is no recorded call")
+            return complain(f"{path}: not a recorded request")
         try:
             again = json.loads(answer.answered(resource, hook, Path(path).read_bytes))
         except NotAnswered as error:
@@ -70,7 +70,7 @@ def _replay(paths: Sequence[str]) -> int:
             _lines(found.get("answer")), _lines(again), "recorded", "answered", lineterm=""
         )
         told = "\n".join(difference)
-        print(told or f"{path}: the same answer")  # noqa: T201  for who typed the command
+        print(told or f"{path}: response unchanged")  # noqa: T201  for who typed the command
         code = NOT_DONE if told else code
     return code
 

@@ -13,7 +13,7 @@ from hooks.commands import complain
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Take the directory."""
     parser.add_argument(
-        "directory", type=Path, metavar="DIRECTORY", help="where to write them; it must not exist"
+        "directory", type=Path, metavar="DIRECTORY", help="output directory; must not exist yet"
     )
 
 

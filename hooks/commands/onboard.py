@@ -28,34 +28,34 @@ _PATH = "secret/postgresql"
 """Where credentials are by default; the names of its policies do not say it."""
 _BEGIN = """\
 set -eu
-# The command of HashiCorp's Vault takes the same words.
+# The Vault CLI accepts the same arguments.
 command -v bao >/dev/null || bao() { vault "$@"; }
 """
 _ENABLE = """\
-# An auth method that is there already is left as it is: others may use it.
+# Leave an existing auth method unchanged: other clients may use it.
 methods=$(bao auth list)
 if ! printf '%s\\n' "$methods" | grep -q '^{mount}/ '; then
   bao auth enable -path={mount} kubernetes
-  # Outside of the cluster this fails: see docs/openbao.md#a-vault-outside-of-the-cluster
+  # This fails for an external server: see docs/openbao.md#a-vault-outside-of-the-cluster
   bao write auth/{mount}/config kubernetes_host=https://kubernetes.default.svc ||
     {{ bao auth disable {mount}; exit 1; }}
 fi
 """
 _OURS = """\
-# A role that opens another path is of another cluster, which could not log in any more.
+# A role for a different path belongs to another cluster: overwriting it would lock that out.
 role={role}
 policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
 case $(for policy in $policies; do bao policy read "$policy"; done) in
   '' | *'"{path}/*"'*) ;;
   *)
-    echo "$role opens another path than {path}: if it is of another cluster, set" \\
+    echo "$role is for a path other than {path}: if another cluster uses it, set" \\
       "OPENBAO_AUTH_MOUNT; if not, run bao delete $role" >&2
     exit 1
     ;;
 esac
 """
 _EARLIER = """\
-# ExternalSecrets of an earlier release keep its SecretStore, if that is one of these.
+# Update the legacy SecretStore, if this command created it: ExternalSecrets may still use it.
 if kubectl -n {namespace} get secretstore {store} -o yaml 2>/dev/null |
   grep 'role: {role}' >/dev/null; then
 {apply}fi
@@ -68,7 +68,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "namespace",
         nargs="?",
         metavar="NAMESPACE",
-        help="namespace of a team; leave it out to set up OpenBao for the program",
+        help="application namespace; omit it to set up OpenBao for the controller",
     )
 
 
@@ -76,7 +76,7 @@ def main(arguments: argparse.Namespace) -> int:
     """Print the script."""
     namespace = arguments.namespace
     if namespace is not None and not re.fullmatch(r"[a-z0-9]([-a-z0-9]{,61}[a-z0-9])?", namespace):
-        return complain(f"'{namespace}' is not the name of a namespace")
+        return complain(f"'{namespace}' is not a valid namespace name")
     settings = Settings.from_process()
     if namespace is None:
         print(for_program(settings), end="")  # noqa: T201  for who typed the command

@@ -30,13 +30,13 @@ _MARGIN = 15
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Take what the Job was made for."""
-    parser.add_argument("--namespace", required=True)
-    parser.add_argument("--cluster", required=True, help="the PostgresCluster")
-    parser.add_argument("--digest", required=True, help="of the SQL that is to be run")
-    parser.add_argument("--seconds", type=int, required=True, help="after which the Job is stopped")
-    parser.add_argument("--pod", action="append", default=[], help="where the SQL may be run")
+    parser.add_argument("--namespace", required=True, help="namespace of the PostgresCluster")
+    parser.add_argument("--cluster", required=True, help="name of the PostgresCluster")
+    parser.add_argument("--digest", required=True, help="expected digest of the SQL")
+    parser.add_argument("--seconds", type=int, required=True, help="time limit of the Job")
+    parser.add_argument("--pod", action="append", default=[], help="instance Pod; repeatable")
     parser.add_argument("--termination-log", type=Path, required=True, metavar="FILE")
-    parser.add_argument("--mode", help="a Job of an earlier release has it; it changes nothing")
+    parser.add_argument("--mode", help="deprecated and ignored")
 
 
 def main(arguments: argparse.Namespace) -> int:

@@ -51,14 +51,14 @@ def run(order: Order, kubernetes: Kubernetes, psql: Callable[[str], PodExec]) ->
     """
     spec = read(kubernetes, order.namespace, order.cluster)
     if spec is None or spec.source is None or spec.applied is not None:
-        raise NotNow(_SYSTEM, "it does not ask for the SQL any more")
+        raise NotNow(_SYSTEM, "init SQL is no longer requested")
     sql = read_sql(kubernetes, order.namespace, spec.source)
     if spec.digest(sql) != order.digest:
-        raise NotNow(_SYSTEM, "the SQL was changed in the meantime")
+        raise NotNow(_SYSTEM, "the SQL changed after the Job was created")
     instances = ObservedInstances.read(kubernetes, order.namespace, order.pods)
     pods = psql(f"init-sql-{spec.uid}")
     if not run_on_primary(sql, order.namespace, instances, pods):
-        raise NotNow(_SYSTEM, "no running instance takes writes")
+        raise NotNow(_SYSTEM, "no writable primary is running")
 
 
 Result = Literal["applied", "failed", "unknown", "again"]

@@ -27,7 +27,7 @@ def hint(label: str) -> str:
     """Return what to say beside all else of a cluster with one of these labels."""
     if label not in (COMPOSITE, DECORATOR):
         return ""
-    return f"; the label's value {label} still works, and is called enabled now"
+    return f"; the label value {label} is deprecated: use enabled"
 
 
 def made(job: Manifest) -> bool:

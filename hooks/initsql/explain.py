@@ -51,11 +51,11 @@ def look(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Standing:
     spec = parse(found)
     if spec.source is None and not spec.problem:
         where = f"annotation {FROM}" if spec.managed else f"spec.{FIELD}"
-        return standing.not_called(f"it asks for no SQL: {where} is not set")
+        return standing.not_called(f"no init SQL is requested: {where} is not set")
     if _unlabelled(found):
         ((key, value),) = ENABLED.items()
         return standing.not_called(
-            f"the program is not called for it without the label {key}: {value}"
+            f"the controller ignores clusters without the label {key}: {value}"
         )
     seen = facts.gather(spec, request(found, kubernetes), kubernetes, now)
     decision = gates.evaluate(seen)

@@ -72,7 +72,7 @@ def _read(spec: Spec, source: DatabaseInitSQL, kubernetes: Kubernetes) -> str:
     """Read the SQL if the cluster does ask for it: a request alone could name any ConfigMap."""
     asked = read(kubernetes, spec.namespace, spec.name)
     if asked is None or (asked.uid, asked.source) != (spec.uid, source):
-        raise Unavailable("Kubernetes", "the cluster does not ask for this ConfigMap any more")
+        raise Unavailable("Kubernetes", "the cluster no longer references this ConfigMap")
     return read_sql(kubernetes, spec.namespace, source)
 
 
@@ -86,7 +86,7 @@ def _idle(parent: Manifest, *, managed: bool) -> str:
         return "the cluster is paused"
     standby = spec.get("standby")
     if isinstance(standby, dict) and standby.get("enabled"):
-        return "the cluster is a standby of another"
+        return "the cluster is a standby"
     if managed and spec.get("users") and not status.get("usersRevision"):
         return "the operator has not created the users yet"
     return ""

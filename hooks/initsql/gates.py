@@ -41,7 +41,7 @@ FAILURES = frozenset({SQL_FAILED, OUTCOME_UNKNOWN, NOT_EXECUTED, JOB_FAILED})
 FIRST_PAUSE, LONGEST_PAUSE = 10.0, 300.0
 """Seconds between an attempt that failed and the next one; they double."""
 
-_STARTING = "a Job is made to run the SQL, and has no Pod yet"
+_STARTING = "waiting for the Pod of the init SQL Job"
 
 
 def evaluate(facts: Facts) -> Decision[Attempt]:
@@ -60,30 +60,30 @@ def applied(facts: Facts) -> str | None:
 
 
 def no_job_runs(facts: Facts) -> Verdict[Attempt]:
-    """No Job runs the SQL at this moment.
+    """No init SQL Job is running.
 
-    Each comes to its end, though other SQL is asked for by now. It is deleted only when none is.
+    A Job finishes even if the SQL changes. It is deleted only when init SQL is no longer requested.
     """
     for job in facts.jobs:
         if job.state == "unfinished":
             if job.trouble:
-                return Wait(JOB_PENDING, f"the Pod of the Job cannot start: {job.trouble}")
-            return Wait(RECONCILING, _STARTING if job.waits else "a Job runs the SQL")
+                return Wait(JOB_PENDING, f"the Job's Pod cannot start: {job.trouble}")
+            return Wait(RECONCILING, _STARTING if job.waits else "the Job is running")
     return Met()
 
 
 def spec_valid(facts: Facts) -> Verdict[Attempt]:
-    """The cluster names a ConfigMap and a key of it."""
+    """The cluster specifies a valid ConfigMap name and key."""
     return Stuck(INVALID_SPEC, facts.spec.problem) if facts.spec.problem else Met()
 
 
 def cluster_active(facts: Facts) -> Verdict[Attempt]:
-    """The cluster as a whole takes writes: it is not paused, shut down or a standby."""
+    """The cluster is not paused, shut down or a standby."""
     return Wait(RECONCILING, facts.idle) if facts.idle else Met()
 
 
 def sql_readable(facts: Facts) -> Verdict[Attempt]:
-    """The ConfigMap is there and has the key."""
+    """The ConfigMap exists and contains the key."""
     error, asked = facts.digest, FROM if facts.spec.annotated else f"spec.{FIELD}"
     if isinstance(error, NotFound):
         return Wait(CONFIG_MAP_MISSING, f"{error.detail}: create it, or correct {asked}")
@@ -95,20 +95,20 @@ def sql_readable(facts: Facts) -> Verdict[Attempt]:
 
 
 def primary_running(facts: Facts) -> Verdict[Attempt]:
-    """An instance that takes writes is running.
+    """A writable primary is running.
 
-    Which one it is, the Job looks up again. What the last attempt came to is still told while there
-    is none: it may have ended the primary.
+    The Job looks up the primary again. While there is none, the last failure is still reported,
+    because that attempt may have stopped the primary.
     """
     if facts.instances.writable_pod(DATABASE) is not None:
         return Met()
     last = last_failed(facts)
     reason, before = failure(last) if last else (RECONCILING, "")
-    return Wait(reason, f"{before}{before and '; '}no running instance takes writes")
+    return Wait(reason, f"{before}{before and '; '}no writable primary is running")
 
 
 def sql_applied(facts: Facts) -> Verdict[Attempt]:
-    """The SQL has run to its end: new SQL is tried at once, SQL that failed after a pause."""
+    """The SQL has completed; changed SQL runs immediately, failed SQL after a backoff."""
     digest, last = str(facts.digest), last_failed(facts)
     if last is None or last.digest != digest:
         return Act(Attempt(digest, 1), RECONCILING, _STARTING)

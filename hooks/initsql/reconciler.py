@@ -62,7 +62,7 @@ class Reconciler:
         """Take what reads ConfigMaps, and what runs SQL in Pods."""
         reader = kubernetes or config_maps
         if reader is None or pods is None:
-            raise TypeError("Reconciler needs what reads ConfigMaps, and pods")
+            raise TypeError("Reconciler requires pods and either kubernetes or config_maps")
         self._reader, self._pods = reader, pods
 
     def reconcile_database_init_sql(

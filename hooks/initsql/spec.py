@@ -84,7 +84,7 @@ def parse(parent: Manifest) -> Spec:
     asked = _annotated(notes.get(FROM)) if annotated else field
     problem, limit = _problem(asked), notes.get(MAX_ATTEMPTS, "")
     if asked and not problem and MAX_ATTEMPTS in notes and not _COUNT.match(limit):
-        path, problem = f"metadata.annotations[{MAX_ATTEMPTS}]", "must be a number above 0"
+        path, problem = f"metadata.annotations[{MAX_ATTEMPTS}]", "must be a positive integer"
     record = notes.get(RECORD) if annotated else status.get(FIELD)
     return Spec(
         namespace=manifests.namespace(parent),
@@ -134,7 +134,7 @@ def _problem(asked: tuple[str, str] | None) -> str:
         return ""
     name, key = asked
     if len(name) > MAX_NAME or not DNS_SUBDOMAIN.match(name):
-        return "the name of the ConfigMap is missing or not valid"
+        return "the ConfigMap name is missing or invalid"
     if not 0 < len(key) <= MAX_NAME:
         return "the key is missing or too long"
     return ""

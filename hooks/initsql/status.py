@@ -23,8 +23,8 @@ STATE = "database.ddupan.top/init-sql-state"
 """Annotation that we write: a reason for programs, and a message for people."""
 
 DEFERRED = (
-    f"{DEFERRED_TO_OPERATOR}: Crunchy's operator runs spec.{FIELD} itself; to have it run here,"
-    f" with its outcome, name the SQL in the annotation {FROM} instead"
+    f"{DEFERRED_TO_OPERATOR}: Crunchy's operator runs spec.{FIELD} itself; to have database-hooks"
+    f" run it and report the result, use the annotation {FROM} instead"
 )
 
 RUNS, WAITS = 60.0, 30.0
@@ -62,8 +62,8 @@ def _applied(facts: Facts) -> str:
         return "the SQL was applied"
     asked, record = (FROM, RECORD) if facts.spec.annotated else (f"spec.{FIELD}", f"status.{FIELD}")
     return (
-        "the SQL was applied, and was changed since: to run it again, remove"
-        f" {asked}, wait until {record} is gone, and set it again"
+        "the SQL was applied and has changed since: to run it again, remove"
+        f" {asked}, wait until {record} is cleared, and set it again"
     )
 
 
@@ -78,8 +78,8 @@ def left_by_earlier(jobs: Collection[str], parent: Manifest) -> dict[str, str | 
         return {}
     command = f"kubectl -n {manifests.namespace(parent)} delete job {' '.join(sorted(jobs))}"
     text = (
-        f"{RECONCILING}: a Job of an earlier release proves that the SQL was applied, so it would"
-        f" not run if it is asked for again: to have it run, first type {command}"
+        f"{RECONCILING}: a legacy Job records that the SQL was applied, which prevents"
+        f" another run: before requesting the SQL again, run {command}"
     )
     return {} if manifests.annotations(parent).get(STATE) == text else {STATE: text}
 

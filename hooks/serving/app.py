@@ -102,7 +102,7 @@ def answer(
     """
     if request.finalizing != (hook == "finalize"):
         # A controller with its paths mixed up would have live objects taken apart.
-        raise BadRequest(f"finalizing is {str(request.finalizing).lower()} in a call of {hook}")
+        raise BadRequest(f"finalizing is {str(request.finalizing).lower()} in a {hook} request")
     if hook == "customize":
         document = {"relatedResources": controller.customize(request)}
         for path in manifests.nulls(document):
@@ -112,7 +112,7 @@ def answer(
         )
     if request.decorates != controller.decorates:
         # Answered loosely, a CompositeController would wipe a status that is not in its field.
-        raise BadRequest("a CompositeController calls a decorator's path, or the other way round")
+        raise BadRequest("wrong controller type (composite or decorator) for this path")
     response = ask(controller, request, services())
     body = contract.render(response, kinds=controller.children, finalizing=request.finalizing)
     told = {"children": len(response.children), "resync": response.recheck}

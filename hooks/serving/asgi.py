@@ -112,7 +112,7 @@ class _NoRoom(io.RawIOBase):
 
     def readinto(self, _buffer: object) -> int:
         """Have the call come again."""
-        raise Overloaded("too many large calls in flight", 2)
+        raise Overloaded("too many large requests in flight", 2)
 
 
 def _authorized(header: str, tokens: Sequence[bytes]) -> bool:

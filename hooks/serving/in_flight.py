@@ -71,9 +71,9 @@ class InFlightLimiter:
         with self._lock:
             known = self._resources[resource]
             if len(known.taken) >= self._count:
-                raise Overloaded("too many calls in flight", 2)
+                raise Overloaded("too many requests in flight", 2)
             if _too_slow(known, namespace, began):
-                raise Overloaded("calls of this namespace are slow, and two are in flight", 5)
+                raise Overloaded("this namespace already has two slow requests in flight", 5)
             known.taken[call] = namespace, began
         try:
             yield

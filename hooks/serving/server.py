@@ -129,7 +129,7 @@ class _Certificate:
         try:
             self._usable = self._read()
         except OSError as error:  # ssl.SSLError too
-            problem = f"TLS_CERT_FILE, TLS_KEY_FILE: no usable pair: {error.strerror or error}"
+            problem = f"TLS_CERT_FILE, TLS_KEY_FILE: invalid key pair: {error.strerror or error}"
             raise SettingsError([problem]) from error
 
     def __call__(self) -> ssl.SSLContext:

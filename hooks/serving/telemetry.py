@@ -168,7 +168,7 @@ class Metrics:
         self.registry = CollectorRegistry()
         self.duration = Histogram(
             "hooks_duration_seconds",
-            "Time to answer a hook call",
+            "Duration of hook requests",
             ("resource", "hook", "result"),
             buckets=_BUCKETS,
             registry=self.registry,
@@ -181,13 +181,13 @@ class Metrics:
         )
         self._unready = Counter(
             "hooks_unready",
-            "Answers that left an object with Ready=False",
+            "Responses that left an object with Ready=False",
             ("resource", "reason"),
             registry=self.registry,
         )
         self._reasons: set[str] = set()
         self.in_flight = Gauge(
-            "hooks_in_flight", "Calls being worked on", ("resource",), registry=self.registry
+            "hooks_in_flight", "Requests in progress", ("resource",), registry=self.registry
         )
         build = Gauge("hooks_build_info", "Always 1", ("version",), registry=self.registry)
         build.labels(__version__).set(1)

@@ -33,7 +33,7 @@ def for_secrets(path: Path) -> str:
     """
     found = certificates(path)
     if len(found) > MOST_KIB * 1024:
-        raise ValueError(f"has more than {MOST_KIB} KiB of certificates: keep those of your CA")
+        raise ValueError(f"has more than {MOST_KIB} KiB of certificates: include only your CA")
     return found
 
 

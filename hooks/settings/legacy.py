@@ -13,10 +13,10 @@ _SERVED = {
     "ingestion": "SERVE_DRUID",
 }
 _EARLIER = {
-    "RESOURCES": "use SERVE_POSTGRESQL, SERVE_DRUID and SERVE_INIT_SQL; until then it counts where"
+    "RESOURCES": "use SERVE_POSTGRESQL, SERVE_DRUID and SERVE_INIT_SQL; it still applies where"
     " these are not set",
-    "THREADS": "remove it: the number of threads follows from MAX_IN_FLIGHT",
-    "DRUID_SECRET_NAMESPACES": "it lends no Secrets any more: annotate each Secret that"
+    "THREADS": "remove it: the number of threads is derived from MAX_IN_FLIGHT",
+    "DRUID_SECRET_NAMESPACES": "it no longer grants access: annotate each Secret that"
     " DruidIngestions of other namespaces may use with druid.apache.org/allowed-ingestions",
 }
 _OURS = re.compile("(OPENBAO|DRUID|INIT_SQL|SERVE|HOOK_TOKEN|SECRET_STORE|REGISTRY)_")
@@ -45,9 +45,9 @@ def remarks(given: Collection[str], known: Collection[str]) -> Iterator[str]:
     """
     for name in sorted(given):
         if name in _EARLIER:
-            yield f"{name}: a setting of an earlier release: {_EARLIER[name]}"
+            yield f"{name}: deprecated setting: {_EARLIER[name]}"
         elif name not in known and not _OF_A_SERVICE.fullmatch(name):
             similar = get_close_matches(name, known, n=1, cutoff=0.85)
             if similar or _OURS.match(name):
                 hint = f": did you mean {similar[0]}?" if similar else ""
-                yield f"{name}: there is no such setting{hint}"
+                yield f"{name}: unknown setting{hint}"

@@ -56,23 +56,23 @@ class Settings(BaseModel):
     listen_address: Address = Field(":8080", description="host:port, or :port for IPv4 and IPv6")
     serve_postgresql: Switch = Field(
         default=True,
-        description="whether to serve PostgreSQLInstances, PostgreSQLTenants and PostgreSQLLogins",
+        description="reconcile PostgreSQLInstances, PostgreSQLTenants and PostgreSQLLogins",
     )
-    serve_druid: Switch = Field(default=False, description="whether to serve DruidIngestions")
-    serve_init_sql: Switch = Field(default=False, description="whether to serve databaseInitSQL")
+    serve_druid: Switch = Field(default=False, description="reconcile DruidIngestions")
+    serve_init_sql: Switch = Field(default=False, description="reconcile databaseInitSQL")
     log_level: Annotated[
         Literal["debug", "info", "warning", "error"], BeforeValidator(str.lower)
     ] = Field("info", description="debug, info, warning or error")
     hook_token_files: Annotated[tuple[File, ...], BeforeValidator(split_commas)] = Field(
-        description="files with the Bearer tokens to accept, comma-separated; several for rotation"
+        description="comma-separated files of accepted bearer tokens; use several for rotation"
     )
-    tls_cert_file: File | None = Field(None, description="certificate chain to serve https with")
-    tls_key_file: File | None = Field(None, description="key of that certificate")
+    tls_cert_file: File | None = Field(None, description="HTTPS certificate chain")
+    tls_key_file: File | None = Field(None, description="HTTPS private key")
     controller_namespace: Namespace = Field(
-        description="namespace of this program, where admin Secrets are"
+        description="the controller's namespace, which contains the admin Secrets"
     )
     kubeconfig: File | None = Field(
-        None, description="kubeconfig file; the pod's service account when unset"
+        None, description="kubeconfig file; defaults to the Pod's ServiceAccount"
     )
     postgres_ca_file: CaFile | None = Field(
         None,
@@ -81,39 +81,39 @@ class Settings(BaseModel):
     )
     registry_schema: Identifier = Field("tenant_registry", description="schema of the registry")
     connect_keepers: Roles = Field(
-        (), description="roles that keep CONNECT to tenant databases, comma-separated"
+        (), description="comma-separated roles that retain CONNECT on Tenant databases"
     )
     sweep_seconds: float = Field(
-        600, ge=1, allow_inf_nan=False, description="seconds between two sweeps of a registry"
+        600, ge=1, allow_inf_nan=False, description="interval between registry sweeps"
     )
-    openbao_address: Url = Field("", description="URL of OpenBao for this program")
+    openbao_address: Url = Field("", description="OpenBao URL that the controller connects to")
     openbao_consumer_address: Url = Field(
-        "", description="URL of OpenBao in a Tenant's status; OPENBAO_ADDRESS when unset"
+        "", description="OpenBao URL in statuses and SecretStores; defaults to OPENBAO_ADDRESS"
     )
-    openbao_ca_file: File | None = Field(None, description="CA of OpenBao; system's when unset")
+    openbao_ca_file: File | None = Field(None, description="OpenBao CA; defaults to system CAs")
     openbao_namespace: PathInside = Field("", description="OpenBao namespace")
     openbao_mount: PathInside = Field("secret", description="mount of the KV v2 engine")
     openbao_base_path: PathInside = Field(
-        "postgresql", description="path inside the mount, above namespace and name of a Tenant"
+        "postgresql", description="prefix of all credential paths, relative to the mount"
     )
     openbao_auth: Literal["kubernetes", "approle", "token"] = Field(
         "kubernetes", description="kubernetes, approle or token"
     )
-    openbao_role: str = Field("", description="role to log in as; for kubernetes")
+    openbao_role: str = Field("", description="role for Kubernetes auth")
     openbao_auth_mount: PathInside = Field(
-        "", description="mount of the auth method; OPENBAO_AUTH when unset"
+        "", description="mount of the auth method; defaults to the value of OPENBAO_AUTH"
     )
     openbao_jwt_file: Path = Field(
         Path("/var/run/secrets/kubernetes.io/serviceaccount/token"),
-        description="service account token; for kubernetes",
+        description="ServiceAccount token for Kubernetes auth",
     )
-    openbao_token_file: File | None = Field(None, description="file with the token; for token")
-    openbao_role_id_file: File | None = Field(None, description="role ID; for approle")
-    openbao_secret_id_file: File | None = Field(None, description="secret ID; for approle")
+    openbao_token_file: File | None = Field(None, description="token for token auth")
+    openbao_role_id_file: File | None = Field(None, description="role ID for AppRole auth")
+    openbao_secret_id_file: File | None = Field(None, description="secret ID for AppRole auth")
     secret_store_name: ObjectName = Field(
         "",
-        description="store that the ExternalSecrets of Tenants name; when unset, `database-hooks`,"
-        " or `openbao` in a namespace that has only that",
+        description="store that ExternalSecrets reference; defaults to `database-hooks`,"
+        " or `openbao` in a namespace that has only that store",
     )
     secret_store_kind: Literal["SecretStore", "ClusterSecretStore"] = Field(
         "SecretStore", description="SecretStore or ClusterSecretStore"
@@ -122,31 +122,31 @@ class Settings(BaseModel):
         "1h", description="refreshInterval of ExternalSecrets"
     )
     druid_ca_file: File | None = Field(
-        None, description="CA of Druid's Routers; system's when unset"
+        None, description="CA of the Druid Routers; defaults to system CAs"
     )
     druid_router_hosts: Annotated[tuple[Host, ...], BeforeValidator(split_commas)] = Field(
-        (), description="hosts outside of the cluster where Routers may be, comma-separated"
+        (), description="comma-separated Router hosts allowed outside the cluster"
     )
     init_sql_image: Image = Field(
         f"database-hooks:{__version__}",
-        description="image of the init-SQL Jobs; the one that this runs as",
+        description="image of the init SQL Jobs; set it to the controller's image",
     )
     init_sql_pull_policy: Literal["Always", "IfNotPresent", "Never"] = Field(
         "IfNotPresent", description="imagePullPolicy of the Jobs: Always, IfNotPresent or Never"
     )
     init_sql_pull_secrets: Annotated[tuple[ObjectName, ...], BeforeValidator(split_commas)] = Field(
-        (), description="imagePullSecrets of the Jobs, in the cluster's namespace"
+        (), description="imagePullSecrets of the Jobs, in the PostgresCluster's namespace"
     )
     init_sql_seconds: int = Field(
-        3600, ge=60, le=604800, description="seconds after which a Job is stopped"
+        3600, ge=60, le=604800, description="activeDeadlineSeconds of the Jobs"
     )
-    init_sql_cpu: Quantity = Field("100m", description="CPU that a Job requests")
-    init_sql_memory: Quantity = Field("256Mi", description="memory that a Job may use")
+    init_sql_cpu: Quantity = Field("100m", description="CPU request of the Jobs")
+    init_sql_memory: Quantity = Field("256Mi", description="memory request and limit of the Jobs")
     request_seconds: float = Field(
-        20, ge=5, le=600, description="time for one hook call; keep it below the webhook's timeout"
+        20, ge=5, le=600, description="time limit per request; keep it below the webhook timeout"
     )
     max_in_flight: int = Field(
-        10, ge=1, le=1000, description="sync and finalize calls of one resource at once"
+        10, ge=1, le=1000, description="maximum concurrent sync and finalize requests per kind"
     )
 
     @classmethod
@@ -209,7 +209,7 @@ def _together(given: Mapping[str, str]) -> Iterator[str]:
         yield from _login(given)
     for name in FOR_TENANTS if tenants else ():
         if name not in given:
-            yield f"{name}: is required to serve tenants"
+            yield f"{name}: is required unless SERVE_POSTGRESQL is false"
 
 
 def _login(given: Mapping[str, str]) -> Iterator[str]:
@@ -219,7 +219,7 @@ def _login(given: Mapping[str, str]) -> Iterator[str]:
             yield f"{name}: is required with OPENBAO_AUTH={auth}"
     jwt = Path(given.get("OPENBAO_JWT_FILE", _default("OPENBAO_JWT_FILE")))
     if auth == "kubernetes" and not jwt.is_file():
-        yield f"OPENBAO_JWT_FILE: there is no file {jwt}"
+        yield f"OPENBAO_JWT_FILE: file not found: {jwt}"
 
 
 FOR_TENANTS = ("OPENBAO_ADDRESS",)

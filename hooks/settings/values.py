@@ -30,7 +30,7 @@ def _like(pattern: str, what: str) -> AfterValidator:
 
 def _file(path: Path) -> Path:
     if not path.is_file():
-        raise ValueError(f"there is no file {path}")
+        raise ValueError(f"file not found: {path}")
     return path
 
 
@@ -51,14 +51,14 @@ def _url(text: str) -> str:
     if not good:
         raise ValueError("must be an http:// or https:// URL")
     if "@" in parts.netloc or "?" in text or "#" in text or re.search(r"\s", text):
-        raise ValueError("must hold no user, query, fragment or space")
+        raise ValueError("must not contain credentials, a query, a fragment or whitespace")
     return text.rstrip("/")
 
 
 def _path(text: str) -> str:
     path = text.strip("/")
     if not all(re.fullmatch(r"(?!\.\.?$)[A-Za-z0-9._-]+", part) for part in path.split("/")):
-        raise ValueError("must be names of letters, digits, '.', '_' or '-' between slashes")
+        raise ValueError("must be a path whose segments contain letters, digits, '.', '_' or '-'")
     return path
 
 
@@ -70,25 +70,25 @@ def _switch(text: object) -> object:
 
 _AMOUNT = r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s|m|h)"
 Address = Annotated[str, _like(r"\S*:\d{1,5}", "host:port or :port")]
-Host = Annotated[str, _like(r"[a-z0-9.-]+(:\d{1,5})?", "a host in lower case")]
-Namespace = Annotated[str, _like(_DNS_LABEL, "the name of a namespace")]
+Host = Annotated[str, _like(r"[a-z0-9.-]+(:\d{1,5})?", "a lowercase host name")]
+Namespace = Annotated[str, _like(_DNS_LABEL, "a valid namespace name")]
 ObjectName = Annotated[
-    str, _like(rf"(?=.{{1,253}}$){_DNS_LABEL}(\.{_DNS_LABEL})*", "the name of an object")
+    str, _like(rf"(?=.{{1,253}}$){_DNS_LABEL}(\.{_DNS_LABEL})*", "a valid object name")
 ]
 Identifier = Annotated[
-    str, _like(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", "a lower-case identifier that is not pg_...")
+    str, _like(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", "a lowercase identifier without the prefix pg_")
 ]
 Duration = Annotated[
-    str, _like(rf"(?=.*[1-9])({_AMOUNT})+", "a Go duration above zero, as 1h or 90s")
+    str, _like(rf"(?=.*[1-9])({_AMOUNT})+", "a positive Go duration, such as 1h or 90s")
 ]
-Role = Annotated[str, _like(r"(?!public$)[^\0]{1,63}", "the name of a role, not public")]
+Role = Annotated[str, _like(r"(?!public$)[^\0]{1,63}", "a role name other than public")]
 Roles = Annotated[tuple[Role, ...], BeforeValidator(split_commas)]
 Switch = Annotated[bool, BeforeValidator(_switch)]
 File = Annotated[Path, AfterValidator(_file)]
 CaFile = Annotated[Path, AfterValidator(_ca_file)]
 Url = Annotated[str, AfterValidator(_url)]
 PathInside = Annotated[str, AfterValidator(_path)]
-Image = Annotated[str, _like(r"[^\s@:/][^\s]*", "the name of an image")]
+Image = Annotated[str, _like(r"[^\s@:/][^\s]*", "an image reference")]
 Quantity = Annotated[
-    str, _like(r"\d+(\.\d+)?(m|k|Ki|M|Mi|G|Gi)?", "a Kubernetes quantity, as 128Mi")
+    str, _like(r"\d+(\.\d+)?(m|k|Ki|M|Mi|G|Gi)?", "a Kubernetes quantity, such as 128Mi")
 ]

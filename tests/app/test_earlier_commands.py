@@ -24,7 +24,7 @@ def settings(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[None]:
 
 
 def said(command: str, now: str) -> str:
-    return f"hooks {command} is a command of an earlier release: use {now}\n"
+    return f"hooks {command} is deprecated: use {now}\n"
 
 
 def test_check_says_what_would_be_refused(
@@ -44,7 +44,7 @@ def test_replay_compares_calls_that_an_earlier_release_recorded(
 ) -> None:
     now = "metalocal replay, or hooks sync < FILE"
     assert main(["replay", str(RECORDED)]) == 0
-    assert capsys.readouterr() == (f"{RECORDED}: the same answer\n", said("replay", now))
+    assert capsys.readouterr() == (f"{RECORDED}: response unchanged\n", said("replay", now))
     changed = json.loads(RECORDED.read_text())
     changed["answer"]["relatedResources"][0]["names"] = ["other"]
     other = tmp_path / "other.json"
@@ -59,7 +59,7 @@ def test_a_file_that_is_no_recorded_call_is_named(
     other = tmp_path / "other.json"
     other.write_text("[]")
     assert main(["replay", str(other)]) == 2
-    assert capsys.readouterr().err.endswith(f"hooks: {other}: it is no recorded call\n")
+    assert capsys.readouterr().err.endswith(f"hooks: {other}: not a recorded request\n")
 
 
 def test_rebind_accepts_a_restored_database_and_a_new_instance(

@@ -199,4 +199,4 @@ def test_what_is_no_namespace_gets_into_no_script(
     name: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["onboard", name]) == 2
-    assert capsys.readouterr() == ("", f"hooks: '{name}' is not the name of a namespace\n")
+    assert capsys.readouterr() == ("", f"hooks: '{name}' is not a valid namespace name\n")

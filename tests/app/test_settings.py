@@ -13,7 +13,7 @@ from hooks.settings.legacy import remarks
 from tests.app.running import kubeconfig
 from tests.tables import rows
 
-THREADS = "remove it: the number of threads follows from MAX_IN_FLIGHT"
+THREADS = "remove it: the number of threads is derived from MAX_IN_FLIGHT"
 KNOWN = [setting.name for setting in SETTINGS]
 
 
@@ -89,7 +89,7 @@ def test_more_authorities_than_a_secret_can_get_are_refused(
         (tmp_path / name).write_text(text)
     of_all = environ | {"POSTGRES_CA_FILE": str(tmp_path / "many")}
     assert problems(of_all) == [
-        "POSTGRES_CA_FILE: has more than 240 KiB of certificates: keep those of your CA"
+        "POSTGRES_CA_FILE: has more than 240 KiB of certificates: include only your CA"
     ]
     assert Settings.from_env(of_all | {"POSTGRES_CA_FILE": str(tmp_path / "commented")})
 
@@ -99,24 +99,28 @@ def test_more_authorities_than_a_secret_can_get_are_refused(
     [
         ("LISTEN_ADDRESS", "8080", "must be host:port or :port"),
         ("LOG_LEVEL", "loud", "input should be 'debug', 'info', 'warning' or 'error'"),
-        ("HOOK_TOKEN_FILES", "/none/token", "there is no file /none/token"),
-        ("CONTROLLER_NAMESPACE", "Team_A", "must be the name of a namespace"),
-        ("REGISTRY_SCHEMA", "pg_mine", "must be a lower-case identifier that is not pg_..."),
-        ("CONNECT_KEEPERS", "backup,,x", "must be the name of a role, not public"),
-        ("CONNECT_KEEPERS", "public", "must be the name of a role, not public"),
+        ("HOOK_TOKEN_FILES", "/none/token", "file not found: /none/token"),
+        ("CONTROLLER_NAMESPACE", "Team_A", "must be a valid namespace name"),
+        ("REGISTRY_SCHEMA", "pg_mine", "must be a lowercase identifier without the prefix pg_"),
+        ("CONNECT_KEEPERS", "backup,,x", "must be a role name other than public"),
+        ("CONNECT_KEEPERS", "public", "must be a role name other than public"),
         ("SWEEP_SECONDS", "nan", "input should be a finite number"),
         ("OPENBAO_ADDRESS", "openbao:8200", "must be an http:// or https:// URL"),
         ("OPENBAO_ADDRESS", "https://[::1", "must be an http:// or https:// URL"),
-        ("OPENBAO_ADDRESS", "https://u:p@b", "must hold no user, query, fragment or space"),
+        (
+            "OPENBAO_ADDRESS",
+            "https://u:p@b",
+            "must not contain credentials, a query, a fragment or whitespace",
+        ),
         (
             "OPENBAO_BASE_PATH",
             "a/../b",
-            "must be names of letters, digits, '.', '_' or '-' between slashes",
+            "must be a path whose segments contain letters, digits, '.', '_' or '-'",
         ),
         (
             "OPENBAO_BASE_PATH",
             "a//b",
-            "must be names of letters, digits, '.', '_' or '-' between slashes",
+            "must be a path whose segments contain letters, digits, '.', '_' or '-'",
         ),
         (
             "OPENBAO_BASE_PATH",
@@ -128,12 +132,12 @@ def test_more_authorities_than_a_secret_can_get_are_refused(
             "secret/pg",
             "must be relative to the mount: remove secret/ from its beginning",
         ),
-        ("SECRET_STORE_NAME", "a/b", "must be the name of an object"),
-        ("SECRET_REFRESH_INTERVAL", "0s", "must be a Go duration above zero, as 1h or 90s"),
-        ("DRUID_ROUTER_HOSTS", "https://a", "must be a host in lower case"),
-        ("INIT_SQL_IMAGE", "two words", "must be the name of an image"),
+        ("SECRET_STORE_NAME", "a/b", "must be a valid object name"),
+        ("SECRET_REFRESH_INTERVAL", "0s", "must be a positive Go duration, such as 1h or 90s"),
+        ("DRUID_ROUTER_HOSTS", "https://a", "must be a lowercase host name"),
+        ("INIT_SQL_IMAGE", "two words", "must be an image reference"),
         ("INIT_SQL_SECONDS", "59", "input should be greater than or equal to 60"),
-        ("INIT_SQL_CPU", "much", "must be a Kubernetes quantity, as 128Mi"),
+        ("INIT_SQL_CPU", "much", "must be a Kubernetes quantity, such as 128Mi"),
     ],
 )
 def test_a_setting_that_cannot_be_used_is_explained(
@@ -161,7 +165,9 @@ def test_settings_that_need_each_other(environ: dict[str, str], tmp_path: Path) 
 def test_openbao_is_needed_by_tenants_only(environ: dict[str, str]) -> None:
     others = {name: text for name, text in environ.items() if not name.startswith("OPENBAO")}
     assert Settings.from_env(others | {"SERVE_POSTGRESQL": "false"}).openbao_address == ""
-    assert problems(others)[-1:] == ["OPENBAO_ADDRESS: is required to serve tenants"]
+    assert problems(others)[-1:] == [
+        "OPENBAO_ADDRESS: is required unless SERVE_POSTGRESQL is false"
+    ]
 
 
 @rows(
@@ -183,13 +189,13 @@ def test_resources_of_an_earlier_release_are_still_served(
 @rows(
     ("name", "told"),
     {
-        "misspelt": ("OPENBAO_ADRESS", "there is no such setting: did you mean OPENBAO_ADDRESS?"),
+        "misspelt": ("OPENBAO_ADRESS", "unknown setting: did you mean OPENBAO_ADDRESS?"),
         "misspelt, no word of ours": (
             "LISTEN_ADRESS",
-            "there is no such setting: did you mean LISTEN_ADDRESS?",
+            "unknown setting: did you mean LISTEN_ADDRESS?",
         ),
-        "unknown": ("DRUID_COLOUR", "there is no such setting"),
-        "earlier": ("THREADS", f"a setting of an earlier release: {THREADS}"),
+        "unknown": ("DRUID_COLOUR", "unknown setting"),
+        "earlier": ("THREADS", f"deprecated setting: {THREADS}"),
     },
 )
 def test_a_variable_that_is_no_setting_is_named(name: str, told: str) -> None:
@@ -211,7 +217,7 @@ def test_every_problem_is_told_at_once() -> None:
         "CONTROLLER_NAMESPACE: is required",
         "OPENBAO_ROLE_ID_FILE: is required with OPENBAO_AUTH=approle",
         "OPENBAO_SECRET_ID_FILE: is required with OPENBAO_AUTH=approle",
-        "OPENBAO_ADDRESS: is required to serve tenants",
+        "OPENBAO_ADDRESS: is required unless SERVE_POSTGRESQL is false",
     ]
 
 

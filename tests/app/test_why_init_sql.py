@@ -66,7 +66,7 @@ def failing_sql(world: World, server: MemberServer) -> None:
         (
             no_primary,
             "PrimaryRunning",
-            "Reconciling: no running instance takes writes",
+            "Reconciling: no writable primary is running",
             f"get pods -l postgres-operator.crunchydata.com/cluster={HIPPO}",
         ),
         (
@@ -100,7 +100,7 @@ def test_sql_that_was_changed_after_its_success_is_told_with_the_way_to_run_it_a
     world.ask(SQL)
     world.settle()
     world.write("SELECT 2;\n")
-    assert "is applied. Applied: the SQL was applied, and was changed since: to run it" in (
+    assert "is applied. Applied: the SQL was applied and has changed since: to run it" in (
         world.why()
     )
 
@@ -113,9 +113,7 @@ def test_a_cluster_without_the_label_is_told_how_to_get_it(
     world.change(metadata={**world.hippo()["metadata"], "labels": {}})
     world.settle()
     shown = world.why()
-    assert (
-        "the program is not called for it without the label database.ddupan.top/init-sql" in shown
-    )
+    assert "the controller ignores clusters without the label database.ddupan.top/init-sql" in shown
     *command, pair = shlex.split(shown.partition("Next: ")[2])[:7]
     assert command == ["kubectl", "-n", TEAM, "label", "postgrescluster", HIPPO]
     assert dict([pair.split("=")]) == LABELS
@@ -134,7 +132,7 @@ def test_a_laptop_sees_the_gates_as_far_as_its_rights_go(world: World) -> None:
     world.api.faults.append(Fault("GET", "/pods", times=9, status=403))
     code, shown = typed("postgrescluster", f"{TEAM}/{HIPPO}", user)
     assert (code, "-> " in shown) == (1, False)
-    assert "Reconciling: no running instance takes writes" in shown
+    assert "Reconciling: no writable primary is running" in shown
     assert " ".join(shown.split()).endswith(why.NOT_ALLOWED)
 
 
@@ -142,5 +140,5 @@ def test_a_cluster_that_asks_for_no_sql_is_told_which_field_to_set(world: World)
     world.ask(SQL)
     world.change(spec={})
     shown = world.why()
-    assert "NotCalled: it asks for no SQL: spec.databaseInitSQL is not set" in shown
+    assert "NotCalled: no init SQL is requested: spec.databaseInitSQL is not set" in shown
     assert f"Next: kubectl -n {TEAM} edit postgrescluster {HIPPO}" in shown

@@ -20,10 +20,10 @@ from tests.listener import Listener
 from tests.tables import rows
 
 SYSTEM = "the server"
-CLOSED = Unavailable(SYSTEM, "it closed the connection")
-LATE = Unavailable(SYSTEM, "no answer in time")
+CLOSED = Unavailable(SYSTEM, "the server closed the connection")
+LATE = Unavailable(SYSTEM, "the request timed out")
 NOBODY = Unavailable(SYSTEM, "no connection")
-NOT_HTTP = Misconfigured(SYSTEM, "the answer is not HTTP: check the server's address and port")
+NOT_HTTP = Misconfigured(SYSTEM, "the response is not HTTP: check the server's address and port")
 UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection: check the CA")
 HEAD = b"HTTP/1.1 200 OK\r\n"
 BIG = b"x" * 16_000_000
@@ -278,7 +278,7 @@ def silent(host: str, port: int) -> Iterator[None]:
         "a head without an end": (b"HTTP/1.1 100 Continue\r\n\r\n" * 100_000, NOT_HTTP),
         "a chunk for each byte": (
             HEAD + b"Transfer-Encoding: chunked\r\n\r\n" + b"1\r\n \r\n" * 100_000,
-            Unavailable(SYSTEM, "its answer is in crumbs"),
+            Unavailable(SYSTEM, "the response has too many chunks"),
         ),
         "nothing": (b"", CLOSED),
         "half a head": (HEAD + b"Content-", CLOSED),
@@ -307,5 +307,5 @@ def test_no_text_of_a_server_is_logged(caplog: pytest.LogCaptureFixture) -> None
 
 @pytest.mark.parametrize("url", ["", "127.0.0.1:80", "ftp://127.0.0.1", "http://", "http://a:b"])
 def test_an_address_that_is_none_is_named(url: str) -> None:
-    with pytest.raises(Misconfigured, match="its address is not a URL"):
+    with pytest.raises(Misconfigured, match="the address is not a valid URL"):
         Server(SYSTEM, url, trusting, check="the CA")

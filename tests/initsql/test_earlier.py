@@ -43,7 +43,7 @@ BOTH = pytest.mark.parametrize("label", ["composite", "decorator"])
 
 def told(label: str, text: str = "Applied: the SQL was applied") -> str:
     """Return the text of the state with the better way that there is now."""
-    return f"{text}; the label's value {label} still works, and is called enabled now"
+    return f"{text}; the label value {label} is deprecated: use enabled"
 
 
 def beside(parent: Manifest, job: Manifest) -> Decoration:
@@ -184,7 +184,7 @@ def test_attempts_end_where_an_annotation_says_so() -> None:
     assert len(sync(again, pod(), config_map(), failed, said).children) == 5
     wrong = merged(parent, {"metadata": {"annotations": {MAX_ATTEMPTS: "no"}}})
     assert sync(wrong, pod(), config_map()).annotations == {
-        STATE: f"InvalidSpec: metadata.annotations[{MAX_ATTEMPTS}]: must be a number above 0"
+        STATE: f"InvalidSpec: metadata.annotations[{MAX_ATTEMPTS}]: must be a positive integer"
     }
 
 

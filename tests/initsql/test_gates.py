@@ -41,7 +41,7 @@ FAILED = Job(
 MESSAGE = "the statement that ends on line 1 failed: syntax_error (SQLSTATE 42601)"
 RUNS = replace(FAILED, state="unfinished", finished=None, outcome=None)
 COMPLETE = replace(FAILED, state="complete", outcome=None)
-STARTING = "a Job is made to run the SQL, and has no Pod yet"
+STARTING = "waiting for the Pod of the init SQL Job"
 REPLICA = ObservedInstances.of([pod("replica")])
 
 
@@ -55,15 +55,15 @@ def tried(times: int, seconds: float) -> Job:
         "first-attempt": ({}, Act(Attempt("d1", 1), "Reconciling", STARTING)),
         "applied": ({"jobs": (COMPLETE,)}, Met()),
         "recorded-in-any-words": ({"spec": replace(FACTS.spec, applied="")}, Met()),
-        "running": ({"jobs": (RUNS,)}, Wait("Reconciling", "a Job runs the SQL")),
+        "running": ({"jobs": (RUNS,)}, Wait("Reconciling", "the Job is running")),
         "no-pod": ({"jobs": (replace(RUNS, waits=True),)}, Wait("Reconciling", STARTING)),
         "running-whatever-is-asked-for-now": (
             {"jobs": (replace(RUNS, digest="other"),), "idle": "x", "digest": None},
-            Wait("Reconciling", "a Job runs the SQL"),
+            Wait("Reconciling", "the Job is running"),
         ),
         "image": (
             {"jobs": (replace(RUNS, trouble="ImagePullBackOff"),)},
-            Wait("JobPending", "the Pod of the Job cannot start: ImagePullBackOff"),
+            Wait("JobPending", "the Job's Pod cannot start: ImagePullBackOff"),
         ),
         "invalid": (
             {"spec": replace(FACTS.spec, problem="spec.x: no")},
@@ -87,11 +87,11 @@ def tried(times: int, seconds: float) -> Job:
         ),
         "no-primary": (
             {"instances": REPLICA},
-            Wait("Reconciling", "no running instance takes writes"),
+            Wait("Reconciling", "no writable primary is running"),
         ),
         "no-primary-after-a-failure": (
             {"instances": REPLICA, "jobs": (FAILED,)},
-            Wait("SQLFailed", f"{MESSAGE}; no running instance takes writes"),
+            Wait("SQLFailed", f"{MESSAGE}; no writable primary is running"),
         ),
         "too-early-again": ({"jobs": (FAILED,)}, Wait("SQLFailed", MESSAGE, recheck=6.0)),
         "second-attempt": (

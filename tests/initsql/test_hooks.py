@@ -37,7 +37,7 @@ FIRST = sync(cluster(), pod(), config_map())
 JOB, *RIGHTS = made(FIRST)
 ATTEMPT = JOB["metadata"]["name"]
 DONE = ended(JOB, "Complete")
-STARTED = {STATE: "Reconciling: a Job is made to run the SQL, and has no Pod yet"}
+STARTED = {STATE: "Reconciling: waiting for the Pod of the init SQL Job"}
 MEMORY = {"pgbackrest": {"restore": {"id": "x"}}, "conditions": [{"type": "Other"}]}
 """What others remember in the status, and read back."""
 
@@ -145,8 +145,8 @@ def test_sql_that_was_changed_after_it_was_applied_is_told_and_not_run() -> None
     parent = cluster(status={"databaseInitSQL": "seed"})
     answer = sync(parent, pod(), config_map("SELECT 2;"), DONE)
     text = (
-        "Applied: the SQL was applied, and was changed since: to run it again, remove"
-        " spec.databaseInitSQL, wait until status.databaseInitSQL is gone, and set it again"
+        "Applied: the SQL was applied and has changed since: to run it again, remove"
+        " spec.databaseInitSQL, wait until status.databaseInitSQL is cleared, and set it again"
     )
     assert (answer.annotations, listed(answer)) == ({STATE: text}, [("Job", ATTEMPT)])
 
@@ -228,7 +228,7 @@ def test_when_nothing_is_asked_for_the_job_goes_and_then_the_record_and_nothing_
         ),
         (
             cluster(spec={"databaseInitSQL": {"name": "Not/A/Name"}}),
-            "spec.databaseInitSQL: the name of the ConfigMap is missing or not valid",
+            "spec.databaseInitSQL: the ConfigMap name is missing or invalid",
         ),
         (
             managed(metadata={"annotations": {FROM: "seed"}}),
@@ -255,7 +255,7 @@ def test_a_job_that_is_being_deleted_proves_nothing() -> None:
     [
         ({"spec": {"shutdown": True}}, "the cluster is shut down"),
         ({"spec": {"paused": True}}, "the cluster is paused"),
-        ({"spec": {"standby": {"enabled": True}}}, "the cluster is a standby of another"),
+        ({"spec": {"standby": {"enabled": True}}}, "the cluster is a standby"),
         ({"spec": {"users": [{"name": "app"}]}}, "the operator has not created the users yet"),
         ({"metadata": {"deletionTimestamp": EARLIER}}, "the cluster is being deleted"),
     ],
@@ -271,7 +271,7 @@ def test_a_config_map_that_is_not_related_is_read_for_the_cluster_that_asks_for_
     assert sync(managed(), pod(), api=api).children == FIRST.children
     for other in (managed(metadata={"uid": "x"}), managed(metadata={"annotations": {FROM: "a/b"}})):
         api.held["postgresclusters", NAME] = other
-        text = "Kubernetes: the cluster does not ask for this ConfigMap any more"
+        text = "Kubernetes: the cluster no longer references this ConfigMap"
         answer = sync(managed(), pod(), api=api)
         assert answer.annotations == {STATE: f"DependencyUnavailable: {text}"}
 

@@ -61,8 +61,8 @@ def test_if_all_is_as_it_was_the_sql_runs_under_the_clusters_own_name() -> None:
     assert pods.ran == [(NAMESPACE, MEMBER, "database", SQL)]
 
 
-GONE = "it does not ask for the SQL any more"
-CHANGED = "the SQL was changed in the meantime"
+GONE = "init SQL is no longer requested"
+CHANGED = "the SQL changed after the Job was created"
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ CHANGED = "the SQL was changed in the meantime"
         ({"postgresclusters": cluster(status={"databaseInitSQL": "seed"})}, GONE),
         ({"postgresclusters": cluster(metadata={"uid": "another"})}, CHANGED),
         ({"configmaps": config_map("SELECT 2;")}, CHANGED),
-        ({"pods": pod("replica")}, "no running instance takes writes"),
+        ({"pods": pod("replica")}, "no writable primary is running"),
     ],
 )
 def test_what_changed_since_the_decision_has_nothing_executed(

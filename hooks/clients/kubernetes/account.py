@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from kubernetes.client.configuration import Configuration
 
 SYSTEM = "Kubernetes"
-CHECK = "its address and its CA"
+CHECK = "the API server's address and CA"
 
 POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 """Where the kubelet puts the token of a Pod's ServiceAccount, again and again, and the CA."""
@@ -49,7 +49,7 @@ class Account:
             return self.trust()
         except OSError:
             # The cause may quote the key.
-            raise Misconfigured(SYSTEM, "its CA or our certificate cannot be read") from None
+            raise Misconfigured(SYSTEM, "cannot read the CA or the client certificate") from None
 
 
 def find(kubeconfig: Path | None) -> Account:

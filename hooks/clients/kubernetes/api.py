@@ -98,16 +98,16 @@ class ApiResponse:
             return self.body
         if self.status == _TOO_MANY or self.status >= _FIRST_SERVER_ERROR:
             raise Unavailable(
-                SYSTEM, "it cannot answer now", code=code, retry_after=self.retry_after
+                SYSTEM, "the API server is unavailable", code=code, retry_after=self.retry_after
             )
         if self.status == _UNAUTHORIZED:
-            raise Refused(SYSTEM, "the token of the hooks is not accepted", code=code)
+            raise Refused(SYSTEM, "the API server rejected the credentials", code=code)
         if self.status == _FORBIDDEN:
-            raise Denied(SYSTEM, f"the hooks may not {self.question}", code=code)
+            raise Denied(SYSTEM, f"no RBAC permission to {self.question}", code=code)
         if self.status == _NOT_FOUND:
             detail = f"the kind {self.question.kind} is not installed"
             raise Misconfigured(SYSTEM, detail, code=code)
-        raise Misconfigured(SYSTEM, f"no usable answer to {self.question}", code=code)
+        raise Misconfigured(SYSTEM, f"unexpected response to {self.question}", code=code)
 
 
 class ApiServer:
@@ -149,7 +149,7 @@ class ApiServer:
             headers["Authorization"] = authorization
         reply = self._server.send(dataclasses.replace(call, headers=headers), timeout)
         if not reply.whole:
-            raise TooLong(SYSTEM, "the answer is too long")
+            raise TooLong(SYSTEM, "the response is too large")
         return ApiResponse(question, reply.status, _object(reply.content), reply.retry_after)
 
 
@@ -177,7 +177,7 @@ class Kubernetes:
         found = answer.accepted()
         # Without a name the list was asked for.
         if not name or manifests.name(found) != name:
-            raise Misconfigured(SYSTEM, f"another object came back from {question}")
+            raise Misconfigured(SYSTEM, f"wrong object in the response to {question}")
         return found
 
     def secret(self, namespace: str, name: str) -> Secret | None:
@@ -204,7 +204,7 @@ class Kubernetes:
         while True:
             found = self.get(SECRETS, name, namespace)
             if found is None:
-                where = f"there is no Secret {name} in namespace {namespace}"
+                where = f"Secret {name} not found in namespace {namespace}"
                 raise Misconfigured(SYSTEM, f"{where}: apply the manifests again")
             added = lacking(decoded(found))
             if not added:
@@ -231,7 +231,7 @@ class Kubernetes:
             found = self._pages(question, query)
             if found is not None:
                 return found
-        raise Unavailable(SYSTEM, f"it changes too fast to {question}", code=str(_GONE))
+        raise Unavailable(SYSTEM, f"pagination expired while trying to {question}", code=str(_GONE))
 
     def labelled(self, resource: Resource, namespace: str, selector: str) -> dict[str, Manifest]:
         """List what has these labels, whole, by namespace/name."""
@@ -249,7 +249,7 @@ class Kubernetes:
                 return None
             listed = answer.accepted()
             if "items" not in listed:
-                raise Misconfigured(SYSTEM, f"no list came back from {question}")
+                raise Misconfigured(SYSTEM, f"no list in the response to {question}")
             found += ({"metadata": manifests.metadata(item)} for item in listed["items"] or ())
             token = manifests.metadata(listed).get("continue")
             if not token:
@@ -278,4 +278,4 @@ def decoded(found: Manifest) -> dict[str, bytes]:
     try:
         return {key: base64.b64decode(text) for key, text in (found.get("data") or {}).items()}
     except (binascii.Error, TypeError):
-        raise Misconfigured(SYSTEM, "the data of a Secret are not base64") from None
+        raise Misconfigured(SYSTEM, "Secret data is not valid base64") from None

@@ -152,9 +152,8 @@ def _unwanted(reply: HttpResponse) -> EffectError:
     if status in _LATER or status >= _FIRST_SERVER_ERROR:
         return Unavailable(SYSTEM, _why_later(reply), code=code, retry_after=reply.retry_after)
     if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
-        return Unavailable(
-            SYSTEM, "a standby responded: point OPENBAO_ADDRESS at the active node", code=code
-        )
+        detail = "a standby responded: point OPENBAO_ADDRESS at the active node"
+        return Unavailable(SYSTEM, detail, code=code)
     return Misconfigured(SYSTEM, "unexpected HTTP status: check OPENBAO_ADDRESS", code=code)
 
 

@@ -94,8 +94,8 @@ WHERE application_name || '-end' = pg_catalog.current_setting('application_name'
 ORDER BY backend_start DESC LIMIT 1
 """
 _NOT_NOW = {
-    "22012": "the server is in recovery: it takes no writes",
-    "22P02": "an earlier run of the SQL has not ended yet",
+    "22012": "the server is in recovery and is read-only",
+    "22P02": "an earlier attempt is still running",
 }
 
 # The first line undoes what of the script's settings would have a finished script seem unfinished.
@@ -122,12 +122,12 @@ _LAST_STATEMENT = 3
 """The line of the epilogue that ends a last statement without a semicolon."""
 
 _UNFINISHED = (
-    "its end is missing: a quote, a comment, a parenthesis, the rows of a COPY,"
-    r" an \if or a \restrict is not closed"
+    "unexpected end of script: unterminated quote, comment, parenthesis, COPY data,"
+    r" \if block or \restrict block"
 )
-_SKIPPED = r"none of its statements was executed: an \if skips them, or it has only psql's commands"
+_SKIPPED = r"no statement was executed: \if skips all of them, or there are only meta-commands"
 _NO_TERMINAL = (
-    r"\password has no terminal here, and took the password away: set it outside of the SQL"
+    r"\password cleared the password because there is no terminal: set it outside the script"
 )
 
 _SHORT, _TIME_IS_UP, _NOT_RUNNABLE, _MISSING, _KILLED = 97, 124, 126, 127, 137
@@ -191,12 +191,12 @@ class Psql:
         """Run the SQL on standard input; to return is to have succeeded."""
         seconds = self._deadline.left() - _STOPPING
         if seconds < 1:
-            raise NotNow(SYSTEM, "too little time is left to run the SQL")
+            raise NotNow(SYSTEM, "not enough time left to run the SQL")
         if "\0" in stdin:
-            raise ScriptFailed(SYSTEM, "it holds a NUL character, which no SQL may hold")
+            raise ScriptFailed(SYSTEM, "the script contains a NUL character: save it as UTF-8")
         stdin = without_final_quit(stdin)
         if not holds_statement(stdin):
-            raise ScriptFailed(SYSTEM, "it holds no statement")
+            raise ScriptFailed(SYSTEM, "the script is empty or has only comments")
         token = secrets.token_hex(16)
         script = stdin.encode() + _EPILOGUE.replace(b"%b", token.encode()) + _NO_ROW
         size = str(len(script))
@@ -229,12 +229,12 @@ def _not_executed(ended: Ended, problems: Problems) -> None:
     if ended.code in (_NOT_RUNNABLE, _MISSING):
         raise Misconfigured(SYSTEM, "the container lacks bash, coreutils, psql or a writable /tmp")
     if ended.code == _SHORT or not ended.delivered:
-        raise NotNow(SYSTEM, "the SQL did not arrive whole, so it was not executed")
+        raise NotNow(SYSTEM, "the script was truncated in transit and was not executed")
     if ended.code == _FAILED and problems.before is not None:
-        why = _NOT_NOW.get(problems.before, "the server could not be asked what it is")
+        why = _NOT_NOW.get(problems.before, "cannot check whether the server is writable")
         raise NotNow(SYSTEM, why, code=None if problems.before in _NOT_NOW else problems.before)
     if ended.code == _DISCONNECTED and problems.unconnected and problems.first is None:
-        raise NotNow(SYSTEM, "psql gets no connection in the container")
+        raise NotNow(SYSTEM, "psql cannot connect from the database container")
 
 
 def _judge(code: int | None, problems: Problems, *, lines: int) -> None:
@@ -242,33 +242,33 @@ def _judge(code: int | None, problems: Problems, *, lines: int) -> None:
     first = problems.first
     sqlstate = first.code if first else None
     if code is None:
-        raise OutcomeUnknown(SYSTEM, "the connection was lost before the end was seen")
+        raise OutcomeUnknown(SYSTEM, "the connection was lost before psql reported a result")
     if code == _TIME_IS_UP:
-        detail = "its time was over: the running statement was canceled"
+        detail = "the script timed out and was canceled: raise INIT_SQL_SECONDS"
         raise ScriptFailed(SYSTEM, detail, code=_CANCELED)
     if code == _DISCONNECTED and not (first and first.connecting):
-        detail = "the session was lost, and what ran last may have been executed"
+        detail = "the database session was lost"
         raise OutcomeUnknown(SYSTEM, detail, code=sqlstate)
     if first is not None and _beyond_the_end(first, lines):
         raise ScriptFailed(SYSTEM, _UNFINISHED)
     if first is not None:
         raise ScriptFailed(SYSTEM, _what(first, lines), code=sqlstate)
     if code == _SCRIPT_FAILED:
-        raise ScriptFailed(SYSTEM, "psql stopped and did not say where")
+        raise ScriptFailed(SYSTEM, "psql failed without reporting a line number")
     if code:
-        what = "was killed" if code == _KILLED else f"ended with code {code}"
+        what = "was killed" if code == _KILLED else f"exited with code {code}"
         raise OutcomeUnknown(SYSTEM, f"psql {what}")
 
 
 def _judge_end(report: Report, problems: Problems) -> None:
     """Raise unless the end was reached, with something done, nothing failed and nothing open."""
     if report.error is None:
-        raise ScriptFailed(SYSTEM, r"it stopped before its last line, as \q does")
+        raise ScriptFailed(SYSTEM, r"the script exited early: use \q only as its last command")
     if report.error != _SUCCESS:
-        detail = f"a statement failed, and it went on: {_name(report.error)}"
+        detail = f"a statement failed with ON_ERROR_STOP off: {_name(report.error)}"
         raise ScriptFailed(SYSTEM, detail, code=report.error)
     if report.open:
-        raise ScriptFailed(SYSTEM, "it leaves a transaction open: COMMIT is missing")
+        raise ScriptFailed(SYSTEM, "the script leaves a transaction open: add COMMIT")
     if problems.asked:
         raise ScriptFailed(SYSTEM, _NO_TERMINAL)
     if not report.executed:
@@ -286,15 +286,15 @@ def _what(problem: Problem, lines: int) -> str:
     """Say what failed, in our words."""
     place = f"line {min(problem.line, lines)}"
     if problem.included:
-        place = f"line {problem.line} of a file that it includes"
+        place = f"line {problem.line} of an included file"
     if problem.held:
-        return rf"\connect on {place} comes before COMMIT, or after SET application_name"
+        return rf"\connect on {place} is not allowed in a transaction or after SET application_name"
     if problem.missing:
         return rf"\connect on {place} failed: the {problem.missing} does not exist"
     if problem.connecting:
         return rf"\connect on {place} failed: check its arguments and the server log"
     if problem.code is None:
-        return f"psql refused {place}"
+        return f"psql meta-command failed on {place}"
     return f"the statement that ends on {place} failed{problem.code and ': '}{_name(problem.code)}"
 
 

@@ -89,7 +89,7 @@ class WebSocketExec:
         except WebSocketBadStatusException as error:
             raise _refused(question, error) from None  # the cause holds headers and the address
         except ssl.SSLCertVerificationError:
-            detail = "no trusted TLS connection: check its address and its CA"
+            detail = "no trusted TLS connection: check the API server's address and CA"
             raise Refused(SYSTEM, detail) from None
         except (WebSocketException, OSError):
             raise Unavailable(SYSTEM, f"no connection to {container.pod}") from None
@@ -180,9 +180,9 @@ def _cause(said: Manifest) -> int | None:
 def _refused(question: ApiRequest, error: WebSocketBadStatusException) -> EffectError:
     status = error.status_code
     if status == HTTPStatus.NOT_FOUND:
-        return NotFound(SYSTEM, f"there is no Pod {question.name}", code=str(int(status)))
+        return NotFound(SYSTEM, f"Pod {question.name} not found", code=str(int(status)))
     try:
         ApiResponse(question, status, {}, None).accepted()
     except EffectError as refusal:
         return refusal
-    return Unavailable(SYSTEM, "the answer to pods/exec is no WebSocket")
+    return Unavailable(SYSTEM, "pods/exec did not upgrade to a WebSocket")

@@ -31,7 +31,7 @@ def test_a_certificate_of_a_stranger_is_refused(server: Server, tmp_path: Path) 
     ca = f"    server: {server.url}\n    certificate-authority: {stranger.ca_file}\n"
     file.write_text(file.read_text().replace(f"    server: {server.url}\n", ca))
     assert failure(connect(file).bind(Deadline())) == Refused(
-        SYSTEM, "no trusted TLS connection: check its address and its CA"
+        SYSTEM, "no trusted TLS connection: check the API server's address and CA"
     )
 
 
@@ -115,7 +115,7 @@ def test_a_ca_that_is_not_there_is_named(pod: Pod) -> None:
     pod.token.write_text(TOKEN)
     pod.token.with_name("ca.crt").unlink()
     error = failure(connect(None).bind(Deadline()))
-    assert error == Misconfigured(SYSTEM, "its CA or our certificate cannot be read")
+    assert error == Misconfigured(SYSTEM, "cannot read the CA or the client certificate")
 
 
 def test_the_environment_sets_no_proxy(

@@ -23,7 +23,7 @@ GET = "get postgresqltenants.database.ddupan.top in namespace shop"
 NOT_SERVED = Misconfigured(
     SYSTEM, "the kind postgresqltenants.database.ddupan.top is not installed", code="404"
 )
-BUSY = "it cannot answer now"
+BUSY = "the API server is unavailable"
 
 
 def status(code: int, reason: str, **details: str) -> Answer:
@@ -51,17 +51,20 @@ def failure(kubernetes: Kubernetes) -> EffectError:
         "gateway-time-out": (Answer(504), Unavailable(SYSTEM, BUSY, code="504")),
         "unknown-token": (
             status(401, "Unauthorized"),
-            Refused(SYSTEM, "the token of the hooks is not accepted", code="401"),
+            Refused(SYSTEM, "the API server rejected the credentials", code="401"),
         ),
         "no-api-server": (
             Answer(200, b"<html>"),
-            Misconfigured(SYSTEM, f"no usable answer to {GET}", code="200"),
+            Misconfigured(SYSTEM, f"unexpected response to {GET}", code="200"),
         ),
         "bad-request": (
             status(400, "BadRequest"),
-            Misconfigured(SYSTEM, f"no usable answer to {GET}", code="400"),
+            Misconfigured(SYSTEM, f"unexpected response to {GET}", code="400"),
         ),
-        "redirect": (Answer(307), Misconfigured(SYSTEM, f"no usable answer to {GET}", code="307")),
+        "redirect": (
+            Answer(307),
+            Misconfigured(SYSTEM, f"unexpected response to {GET}", code="307"),
+        ),
     },
 )
 def test_a_fault_is_told_in_our_words(
@@ -106,7 +109,7 @@ def test_what_is_no_list_is_no_empty_list(beside: Kubernetes, bare: HttpServer) 
     with pytest.raises(EffectError) as raised:
         beside.list(TENANTS)
     assert raised.value == Misconfigured(
-        SYSTEM, "no list came back from list postgresqltenants.database.ddupan.top"
+        SYSTEM, "no list in the response to list postgresqltenants.database.ddupan.top"
     )
 
 

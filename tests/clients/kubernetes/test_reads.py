@@ -77,7 +77,8 @@ def test_an_empty_name_does_not_read_the_whole_list(kubernetes: Kubernetes) -> N
         kubernetes.get(TENANTS, "", "shop")
     assert raised.value == Misconfigured(
         SYSTEM,
-        "another object came back from get postgresqltenants.database.ddupan.top in namespace shop",
+        "wrong object in the response to get postgresqltenants.database.ddupan.top"
+        " in namespace shop",
     )
 
 
@@ -166,7 +167,9 @@ def test_a_list_that_goes_on_expiring_is_no_result(
     server.expired = len(many)
     with pytest.raises(EffectError) as raised:
         kubernetes.list(SECRETS)
-    assert raised.value == Unavailable(SYSTEM, "it changes too fast to list secrets", code="410")
+    assert raised.value == Unavailable(
+        SYSTEM, "pagination expired while trying to list secrets", code="410"
+    )
 
 
 def test_what_the_hooks_may_not_do_is_named(kubernetes: Kubernetes, server: Server) -> None:
@@ -182,8 +185,8 @@ def test_what_the_hooks_may_not_do_is_named(kubernetes: Kubernetes, server: Serv
             read()
         told.append(str(raised.value))
     assert told == [
-        "Kubernetes: the hooks may not get secrets in namespace shop (403)",
-        "Kubernetes: the hooks may not get externalsecrets.external-secrets.io (403)",
-        "Kubernetes: the hooks may not get postgresqlinstances.database.ddupan.top (403)",
-        "Kubernetes: the hooks may not list postgresqltenants.database.ddupan.top (403)",
+        "Kubernetes: no RBAC permission to get secrets in namespace shop (403)",
+        "Kubernetes: no RBAC permission to get externalsecrets.external-secrets.io (403)",
+        "Kubernetes: no RBAC permission to get postgresqlinstances.database.ddupan.top (403)",
+        "Kubernetes: no RBAC permission to list postgresqltenants.database.ddupan.top (403)",
     ]

@@ -66,4 +66,4 @@ def test_a_missing_ca_file_is_named(server: OpenBaoServer, token_file: Path, pat
 def test_an_address_that_is_none_is_named(token_file: Path) -> None:
     with pytest.raises(Misconfigured) as raised:
         OpenBao(address="openbao:8200", mount=MOUNT, auth=TokenFile(token_file))
-    assert raised.value == Misconfigured(SYSTEM, "its address is not a URL")
+    assert raised.value == Misconfigured(SYSTEM, "the address is not a valid URL")

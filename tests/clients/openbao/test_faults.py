@@ -62,7 +62,7 @@ def failure(store: CredentialStore, path: str) -> EffectError:
             Fault(status=200, body="<html>please log in</html>"),
             Misconfigured(SYSTEM, NOT_ITS, code="200"),
         ),
-        "connection-closed": (Fault(), Unavailable(SYSTEM, "it closed the connection")),
+        "connection-closed": (Fault(), Unavailable(SYSTEM, "the server closed the connection")),
         "standby": (
             Fault(status=307),
             Unavailable(

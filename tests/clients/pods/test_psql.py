@@ -33,8 +33,8 @@ from tests.clients.pods.local import LocalContainer
 MAKE = "CREATE TABLE t AS SELECT 1 AS n;\n"
 OPEN = "BEGIN;\nCREATE TABLE t (n int);\n"
 UNFINISHED = (
-    "its end is missing: a quote, a comment, a parenthesis, the rows of a COPY,"
-    r" an \if or a \restrict is not closed"
+    "unexpected end of script: unterminated quote, comment, parenthesis, COPY data,"
+    r" \if block or \restrict block"
 )
 
 
@@ -150,9 +150,7 @@ def test_the_containers_environment_does_not_change_the_text(
     assert db.rows("SELECT n FROM t") == [("数据🐘é",)]
 
 
-NOTHING_RAN = (
-    r"none of its statements was executed: an \if skips them, or it has only psql's commands"
-)
+NOTHING_RAN = r"no statement was executed: \if skips all of them, or there are only meta-commands"
 ON_LINE_2 = "the statement that ends on line 2 failed"
 FAILED = {
     "last-statement": ("SELECT 1;\nTABLE nope;\n", f"{ON_LINE_2}: undefined_table (42P01)"),
@@ -173,28 +171,31 @@ FAILED = {
     ),
     "final-quit-in-a-transaction": (
         f"{OPEN}\\q\n",
-        "it leaves a transaction open: COMMIT is missing",
+        "the script leaves a transaction open: add COMMIT",
     ),
     "early-and-final-quit": (
         f"SELECT 1;\n\\q\n{MAKE}\\q\n",
-        r"it stopped before its last line, as \q does",
+        r"the script exited early: use \q only as its last command",
     ),
-    "no-such-command": ("SELECT 1;\n\\foo\n", "psql refused line 2"),
-    "open-transaction": (OPEN, "it leaves a transaction open: COMMIT is missing"),
+    "no-such-command": ("SELECT 1;\n\\foo\n", "psql meta-command failed on line 2"),
+    "open-transaction": (OPEN, "the script leaves a transaction open: add COMMIT"),
     "autocommit-off": (
         f"\\set AUTOCOMMIT off\n{MAKE}",
-        "it leaves a transaction open: COMMIT is missing",
+        "the script leaves a transaction open: add COMMIT",
     ),
     "open-if": ("\\set ON_ERROR_STOP 0\nBEGIN;\n\\if false\nSELECT 1;\n", UNFINISHED),
     "open-quote": ("SELECT 'never closed;", UNFINISHED),
     "open-comment": ("SELECT 1; /* never closed", UNFINISHED),
     "open-parenthesis": ("CREATE TABLE t (n int;\nSELECT 1;", UNFINISHED),
     "restricted": ("\\restrict k\nSELECT 1;\n", UNFINISHED),
-    "quits": (f"SELECT 1;\n\\q\n{MAKE}", r"it stopped before its last line, as \q does"),
-    "question": (f"\\prompt 'which one? ' answer\n{MAKE}", "psql refused line 1"),
+    "quits": (
+        f"SELECT 1;\n\\q\n{MAKE}",
+        r"the script exited early: use \q only as its last command",
+    ),
+    "question": (f"\\prompt 'which one? ' answer\n{MAKE}", "psql meta-command failed on line 1"),
     "password": (
         "BEGIN; CREATE ROLE asks;\n\\password asks\nROLLBACK;\n",
-        r"\password has no terminal here, and took the password away: set it outside of the SQL",
+        r"\password cleared the password because there is no terminal: set it outside the script",
     ),
     "skipped": (f"-- first\n\\if false\n{MAKE}\\endif\n-- done\n", NOTHING_RAN),
     "skipped-by-what-is-not-set": (f"\\if :{{?all}}\n{MAKE}\\endif\n", NOTHING_RAN),
@@ -203,10 +204,16 @@ FAILED = {
     "commented-out": ("\\c -\n/* CREATE TABLE t (n int /* id */); */;\n", NOTHING_RAN),
     "discarded": ("CREATE TABLE t (n int)\n\\r\n", NOTHING_RAN),
     "only-commands": ("\\c -\n\\set n 1\n\\echo CREATE TABLE t;\n", NOTHING_RAN),
-    "empty": ("", "it holds no statement"),
-    "comments": ("\ufeff-- later\n/* or ** never */ ;\n", "it holds no statement"),
-    "comment-in-a-comment": ("/* CREATE TABLE t (n int /* id */); */\n", "it holds no statement"),
-    "nul": ("SELECT '\0';", "it holds a NUL character, which no SQL may hold"),
+    "empty": ("", "the script is empty or has only comments"),
+    "comments": (
+        "\ufeff-- later\n/* or ** never */ ;\n",
+        "the script is empty or has only comments",
+    ),
+    "comment-in-a-comment": (
+        "/* CREATE TABLE t (n int /* id */); */\n",
+        "the script is empty or has only comments",
+    ),
+    "nul": ("SELECT '\0';", "the script contains a NUL character: save it as UTF-8"),
 }
 
 
@@ -239,10 +246,10 @@ def test_the_log_of_psql_is_read_as_it_is_before_16_and_since(
         ("SELECT 1/0;", "the statement that ends on line 3 failed: division_by_zero (22012)"),
         ("BEGIN; SELECT 1/0; COMMIT;", "the statement that ends on line 3 failed"),
         ("SELECT 'SELECT 1/0' \\gexec", "the statement that ends on line 3 failed"),
-        ("\\i missing.sql", "psql refused line 3"),
-        ("\\lo_import missing", "psql refused line 3"),
+        ("\\i missing.sql", "psql meta-command failed on line 3"),
+        ("\\lo_import missing", "psql meta-command failed on line 3"),
         ("\\c nosuchdb", r"\connect on line 3 failed: the database does not exist"),
-        ("\\if maybe\n\\endif", "psql refused line 3"),
+        ("\\if maybe\n\\endif", "psql meta-command failed on line 3"),
         (
             "\\set ON_ERROR_ROLLBACK on\nBEGIN; SELECT 1/0; COMMIT;",
             "the statement that ends on line 4",
@@ -259,7 +266,7 @@ def test_a_failure_counts_though_the_script_goes_on_and_others_write_beside_psql
 def test_a_failure_counts_though_nothing_of_it_can_be_read(db: Database) -> None:
     """As when another program writes into the middle of psql's message."""
     told = db.fails("\\set ON_ERROR_STOP off\nSELECT 1/0;\nSELECT 1;\n", lose_errors=True)
-    assert told == "a statement failed, and it went on: division_by_zero (22012)"
+    assert told == "a statement failed with ON_ERROR_STOP off: division_by_zero (22012)"
 
 
 DROPS = {
@@ -275,7 +282,7 @@ DROPS = {
 
 @pytest.mark.parametrize("script", DROPS.values(), ids=DROPS)
 def test_a_connect_that_would_drop_a_transaction_is_refused(db: Database, script: str) -> None:
-    told = r"\connect on line 3 comes before COMMIT, or after SET application_name"
+    told = r"\connect on line 3 is not allowed in a transaction or after SET application_name"
     assert db.fails(script) == told
     assert db.rows("SELECT to_regclass('t')") == [(None,)]
 
@@ -283,10 +290,10 @@ def test_a_connect_that_would_drop_a_transaction_is_refused(db: Database, script
 def test_what_fails_in_an_included_file_has_that_files_line(db: Database, tmp_path: Path) -> None:
     included = tmp_path / "more.sql"
     included.write_text("SELECT 1;\nSELECT 1/0;\n")
-    place = "line 2 of a file that it includes"
+    place = "line 2 of an included file"
     assert db.fails(f"\\i {included}\n").startswith(f"the statement that ends on {place} failed")
     included.write_text("SELECT 1;\n\\c -\n")
-    assert db.fails(f"{OPEN}\\i {included}\n").startswith(rf"\connect on {place} comes before")
+    assert db.fails(f"{OPEN}\\i {included}\n").startswith(rf"\connect on {place} is not allowed")
 
 
 @pytest.mark.parametrize("options", ["", " (FORMAT csv)", " (ENCODING 'LATIN1')"])
@@ -301,7 +308,7 @@ def test_rows_without_an_end_are_not_copied_and_nothing_of_ours_is(
 def test_a_stream_that_is_cut_executes_nothing(db: Database, cut: int) -> None:
     db.run(MAKE)
     told = db.fails("DELETE FROM t WHERE n = 2;", NotNow, cut=cut)
-    assert told == "the SQL did not arrive whole, so it was not executed"
+    assert told == "the script was truncated in transit and was not executed"
     assert db.rows("SELECT n FROM t") == [(1,)]
 
 
@@ -311,28 +318,28 @@ def test_a_standby_is_not_written_to(authority: Authority, tmp_path: Path) -> No
         (Path(str(directory)) / "standby.signal").touch()
         server.restart()
         told = Database(server, "postgres", LocalContainer(server)).fails("SELECT 1;", NotNow)
-    assert told == "the server is in recovery: it takes no writes"
+    assert told == "the server is in recovery and is read-only"
 
 
 def test_an_earlier_run_that_still_works_is_waited_for(db: Database) -> None:
     parameters = db.server.parameters(db.server.superuser, database=db.name)
     with psycopg.connect(make_conninfo(**parameters, application_name=APPLICATION)):
-        assert db.fails(MAKE, NotNow) == "an earlier run of the SQL has not ended yet"
+        assert db.fails(MAKE, NotNow) == "an earlier attempt is still running"
         assert db.rows("SELECT to_regclass('t')") == [(None,)]
 
 
 def test_an_end_that_is_not_seen_is_an_unknown_outcome_and_the_work_stays(db: Database) -> None:
     ended = f"{MAKE}SELECT pg_terminate_backend(pg_backend_pid());\nSELECT 2;"
-    told = "the session was lost, and what ran last may have been executed (57P01)"
+    told = "the database session was lost (57P01)"
     assert db.fails(ended, OutcomeUnknown) == told
-    told = "the connection was lost before the end was seen"
+    told = "the connection was lost before psql reported a result"
     assert db.fails("UPDATE t SET n = 2;", OutcomeUnknown, lose_end=True) == told
     assert db.rows("SELECT n FROM t") == [(2,)]
 
 
 def test_a_server_that_is_down_is_no_failure_of_the_script(db: Database) -> None:
     told = db.fails("SELECT 1;", NotNow, env={"PGPORT": "1"})
-    assert told == "psql gets no connection in the container"
+    assert told == "psql cannot connect from the database container"
 
 
 @pytest.mark.parametrize("programs", [["bash"], ["bash", "head", "timeout", "mkfifo", "mktemp"]])
@@ -357,7 +364,7 @@ def test_a_script_that_takes_too_long_is_canceled_on_the_server(
         pid = int((tmp_path / "pid").read_text())
         assert re.match("timeout\0.*\x00300\0psql", Path(f"/proc/{pid}/cmdline").read_text())
         os.kill(pid, signal.SIGALRM)
-    assert told.result() == "its time was over: the running statement was canceled (57014)"
+    assert told.result() == "the script timed out and was canceled: raise INIT_SQL_SECONDS (57014)"
     assert db.rows(sleeping) == []
 
 

@@ -133,7 +133,7 @@ def test_an_end_that_is_not_told_is_unknown_and_never_success(remote: Remote, cu
     remote.fail(cut)
     with pytest.raises(OutcomeUnknown) as caught:
         remote.create()
-    assert caught.value.detail == "the connection was lost before the end was seen"
+    assert caught.value.detail == "the connection was lost before psql reported a result"
     assert remote.rows() == [(1,)]
 
 
@@ -148,8 +148,10 @@ def test_a_container_that_is_killed_in_the_middle_has_an_unknown_outcome(remote:
 @pytest.mark.parametrize(
     ("pod", "container", "error"),
     [
-        pytest.param("nobody", "database", NotFound("Kubernetes", "there is no Pod nobody")),
-        pytest.param("", "other", Misconfigured("Kubernetes", "no usable answer to create pods")),
+        pytest.param("nobody", "database", NotFound("Kubernetes", "Pod nobody not found")),
+        pytest.param(
+            "", "other", Misconfigured("Kubernetes", "unexpected response to create pods")
+        ),
     ],
 )
 def test_a_pod_or_container_that_is_not_there_is_named(

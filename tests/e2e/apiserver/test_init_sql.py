@@ -108,7 +108,7 @@ def test_a_job_whose_pod_is_refused_is_said_to_have_none(world: World) -> None:
     world.wants("kudu", SQL)
     until(lambda: any(event["reason"] == "FailedCreate" for event in world.events("Job")))
     world.rests("kudu")
-    told = "Reconciling: a Job is made to run the SQL, and has no Pod yet"
+    told = "Reconciling: waiting for the Pod of the init SQL Job"
     assert (world.told("kudu"), world.made("kudu", "pods")) == (told, [])
     world.who.kubectl("delete", "resourcequota", "no-more-pods", "-n", TEAM)
     world.ends(world.attempt("kudu"), APPLIED)
@@ -146,7 +146,7 @@ def test_the_jobs_account_may_enter_the_instance_and_read_what_it_needs(world: W
 def test_with_its_own_account_the_job_comes_as_far_as_to_the_container(world: World) -> None:
     """There is no kubelet behind the Pod: the API server says so, and refuses nothing before."""
     world.ask("gnu", SQL)
-    refused = "Kubernetes: no usable answer to create pods/exec in namespace team-a (400)"
+    refused = "Kubernetes: unexpected response to create pods/exec in namespace team-a (400)"
     assert world.runs(world.attempt("gnu")) == (75, Outcome("again", refused))
 
 

@@ -74,7 +74,7 @@ def test_secrets_are_read_in_the_namespaces_that_are_named(narrow: Operation) ->
     stranger = tenant()
     stranger["metadata"]["namespace"] = "team-b"
     narrow.administrator.apply(stranger)
-    says(narrow, stranger, "the hooks may not get secrets in namespace team-b")
+    says(narrow, stranger, "no RBAC permission to get secrets in namespace team-b")
     name = manifests.name(stranger)
     narrow.administrator.kubectl("delete", "pgtenant", name, "-n", "team-b")
 
@@ -95,14 +95,14 @@ def test_no_tenant_without(narrow: Operation, right: Right) -> None:
     wanted = tenant()
     with taken_away(narrow, right):
         narrow.administrator.apply(wanted)
-        says(narrow, wanted, f"the hooks may not {right.verb} {right.resource}")
+        says(narrow, wanted, f"no RBAC permission to {right.verb} {right.resource}")
 
 
 def test_nothing_is_done_for_a_tenant_that_cannot_be_read(narrow: Operation) -> None:
     wanted = tenant()
     with taken_away(narrow, GET_TENANT):
         narrow.administrator.apply(wanted)
-        until(lambda: f"the hooks may not get {TENANTS}" in narrow.pod.lines())
+        until(lambda: f"no RBAC permission to get {TENANTS}" in narrow.pod.lines())
         assert "status" not in narrow.get("pgtenant", manifests.name(wanted), "team-a")
 
 
@@ -110,7 +110,7 @@ def test_no_instance_without_its_admin_secret(narrow: Operation) -> None:
     wanted = instance(narrow)
     with taken_away(narrow, GET_ADMIN_SECRET):
         narrow.administrator.apply(wanted)
-        says(narrow, wanted, f"the hooks may not get secrets in namespace {NAMESPACE}")
+        says(narrow, wanted, f"no RBAC permission to get secrets in namespace {NAMESPACE}")
     narrow.administrator.kubectl("delete", "pginstance", manifests.name(wanted))
 
 
@@ -121,21 +121,21 @@ def test_no_end_of_an_instance_without_counting_tenants(narrow: Operation) -> No
     narrow.becomes_ready("pginstance", name)
     with taken_away(narrow, LIST_TENANTS):
         narrow.administrator.kubectl("delete", "pginstance", name, "--wait=false")
-        says(narrow, wanted, f"the hooks may not list {TENANTS}")
+        says(narrow, wanted, f"no RBAC permission to list {TENANTS}")
 
 
 def test_nothing_is_adopted_without_looking_for_instances(narrow: Operation) -> None:
     found = provided(narrow)
     with taken_away(narrow, LIST_INSTANCES):
         code, said = adopted(narrow, found)
-    assert (code, f"the hooks may not list {INSTANCES}" in said) == (1, True)
+    assert (code, f"no RBAC permission to list {INSTANCES}" in said) == (1, True)
 
 
 def test_no_ingestion_without_its_login(narrow: Operation) -> None:
     wanted = inserting("forbidden")
     with druid(narrow, "forbidden", seconds=None):
         narrow.administrator.apply(wanted)
-        says(narrow, wanted, "the hooks may not get secrets in namespace forbidden")
+        says(narrow, wanted, "no RBAC permission to get secrets in namespace forbidden")
         bind(narrow, DRUID_SECRETS, "forbidden")
         submitted(narrow, wanted)
         narrow.administrator.kubectl("delete", "namespace", "forbidden")
