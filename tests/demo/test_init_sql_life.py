@@ -12,9 +12,12 @@ from typing import TYPE_CHECKING
 
 import psycopg
 import pytest
+import yaml
 from psycopg.conninfo import make_conninfo
 from structlog.testing import capture_logs
 
+from hooks import initsql_job
+from hooks.commands import run_init_sql
 from hooks.core import manifests
 from hooks_demo.pods.postgres import MemberServer, PostgresPod
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
@@ -110,7 +113,8 @@ def test_a_retry_keeps_the_first_failure_as_documented(world: InitSqlWorld) -> N
 
     assert "undefined_object" in first
     assert world.told()[1].startswith(f"first failure: {first}; latest attempt: ")
-    assert "duplicate_table" in world.told()[1]
+    example = yaml.safe_load(blocks(ROOT / "docs" / "database-init-sql.md", "yaml")[-1].text)
+    assert manifests.annotations(example) == manifests.annotations(world.hippo())
 
     world.write("TABLE missing;")
     world.settle()
@@ -254,3 +258,4 @@ def test_the_example_of_the_page_drives_the_step(
     )
     assert (ended.stdout, ended.stderr, rows(server)) == (f"{SOURCE}\n", "", 1)
     assert manifests.name(world.cluster.get(CONFIG_MAP, TEAM, SOURCE) or {}) == SOURCE
+    assert initsql_job.connect is run_init_sql.connect  # the import that 0.1.0 documented

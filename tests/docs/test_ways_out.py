@@ -139,7 +139,7 @@ def take_away(world: TenantWorld, kind: Kind, name: str, namespace: str | None =
 
 def test_a_deleted_or_overwritten_credential_comes_back(world: TenantWorld, manual: Manual) -> None:
     before = password(world)
-    look, undelete, rollback = commands("A credential that was lost")
+    look, undelete, rollback = commands("Restore a credential")
     for harm, told, repair in (
         ("delete -mount=secret postgresql/team-a/orders", "was deleted or destroyed", undelete),
         ("put -mount=secret postgresql/team-a/orders a=b", "was overwritten", rollback),
@@ -205,5 +205,5 @@ def test_the_marks_of_a_credential_are_written_again(world: TenantWorld, manual:
         "TENANT_UID": manifests.uid(world.tenant()),
         "INSTANCE_UID": manifests.uid(world.get(INSTANCES, "shared")),
     }
-    manual.follow(*commands("The marks of a credential"))
+    manual.follow(*commands("Ownership metadata"))
     assert credential(world) == before
