@@ -108,7 +108,9 @@ def test_an_unusable_certificate_is_told_before_serving(
     monkeypatch.setenv("TLS_CERT_FILE", str(no_certificate))
     monkeypatch.setenv("TLS_KEY_FILE", str(no_certificate))
     assert main(["serve"]) == 2
-    assert capsys.readouterr().err.startswith("hooks: TLS_CERT_FILE, TLS_KEY_FILE: no usable pair")
+    assert capsys.readouterr().err.startswith(
+        "hooks: TLS_CERT_FILE, TLS_KEY_FILE: invalid key pair"
+    )
 
 
 @pytest.mark.usefixtures("settings", "asked")

@@ -91,7 +91,7 @@ class Administrator(Manual):
             "TENANT_UID": manifests.uid(self.world.tenant()),
             "INSTANCE_UID": manifests.uid(self.world.get(INSTANCES, "shared")),
         }
-        self.follow(*commands("The marks of a credential"))
+        self.follow(*commands("Ownership metadata"))
 
     def runs_inside(self, block: str) -> None:
         """Type SQL into psql, connected to the database as a superuser."""
@@ -451,9 +451,9 @@ TO_READY = [
     Case(
         "was deleted or destroyed",
         lambda world: world.kv.delete_latest_version_of_secret(world.path, mount_point="secret"),
-        reads("A credential that was lost", 1),
+        reads("Restore a credential", 1),
     ),
-    Case("was overwritten", lambda world: world.put(a="b"), reads("A credential that was lost", 2)),
+    Case("was overwritten", lambda world: world.put(a="b"), reads("Restore a credential", 2)),
     Case("has another owner", mark_as_anothers, Administrator.marks),
     Case("has another owner", occupy_the_path, reads("Free a path")),
     Case(

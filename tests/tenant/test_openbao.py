@@ -51,10 +51,13 @@ def test_nothing_is_made_before_openbao_says_that_there_is_nothing(world: Scene)
     world.openbao.seal()
     world.sync()
     world.openbao.unseal()
-    assert world.says() == ("DependencyUnavailable", "OpenBao: it is sealed: unseal it (503)")
+    assert world.says() == (
+        "DependencyUnavailable",
+        "OpenBao: the server is sealed: unseal it (503)",
+    )
     with fronted(world, Fault(silent=True)) as wrap:
         world.sync(wrap=lambda _services: wrap(world.services(2)))
-    assert world.says() == ("DependencyUnavailable", "OpenBao: no answer in time")
+    assert world.says() == ("DependencyUnavailable", "OpenBao: the request timed out")
     assert world.holdings() == NOTHING
     world.settle()
     assert world.reason() == "Ready"
@@ -91,7 +94,7 @@ def test_the_status_names_the_vault_that_answers(world: Scene) -> None:
     world.make_tenant()
     with fronted(world, Fault(status=503, path="/data/"), health=VAULT) as wrap:
         world.sync(wrap=wrap)
-    assert world.says() == ("DependencyUnavailable", "Vault: it cannot answer now (503)")
+    assert world.says() == ("DependencyUnavailable", "Vault: the server is unavailable (503)")
 
 
 # A standby that is late

@@ -12,10 +12,10 @@ from psycopg import OperationalError, connect
 from psycopg.conninfo import make_conninfo
 
 from hooks.account.external_secret import render
-from hooks.authorities import MOST_KIB, Authorities
 from hooks.commands.onboard import reader_policy
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
+from hooks.settings.ca_files import MOST_KIB, Authorities
 from hooks.tenant.hooks import TenantHooks
 from hooks.tenant.spec import parse
 from hooks_demo.external_secrets import EXTERNAL_SECRET

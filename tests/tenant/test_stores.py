@@ -90,6 +90,6 @@ def test_a_store_that_cannot_be_looked_for_is_told(world: Scene) -> None:
     world.settle()
     reason, message = world.says()
     assert reason == "DependencyUnavailable", message
-    assert "the hooks may not get secretstores.external-secrets.io" in message
+    assert "no RBAC permission to get secretstores.external-secrets.io" in message
     world.api.faults.clear()
     assert world.after()[0] == "Ready"

@@ -203,7 +203,7 @@ def test_a_router_that_was_restarted_is_asked_anew() -> None:
 
 @pytest.mark.parametrize("url", ["router:8888", "http://", "ftp://router", "http://[::1"])
 def test_an_address_that_is_none_is_named(url: str) -> None:
-    assert failure(cluster(Router(url))) == ProtocolError("Druid", "its address is not a URL")
+    assert failure(cluster(Router(url))) == ProtocolError("Druid", "the address is not a valid URL")
 
 
 def test_a_password_may_hold_anything() -> None:

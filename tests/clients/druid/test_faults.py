@@ -35,7 +35,7 @@ NO_PROXY = ProxyDisabled(
     "the Router has no such path: set druid.router.managementProxy.enabled=true on it",
     code="404",
 )
-NOT_HTTP = "the answer is not HTTP: check the server's address and port"
+NOT_HTTP = "the response is not HTTP: check the server's address and port"
 NOT_DRUIDS = "the answer is none of Druid's: check the Router"
 BATCH = native("ds", "2026-03-01T00:00:00Z,A", task_id="mine")
 
@@ -117,7 +117,7 @@ def test_without_a_leader_nothing_is_known(
 @rows(
     ("fault", "expected"),
     {
-        "closed": (Fault(), DruidUnavailable("Druid", "it closed the connection")),
+        "closed": (Fault(), DruidUnavailable("Druid", "the server closed the connection")),
         "a-proxy-without-a-router": (
             Fault(status=503, body="no healthy upstream"),
             DruidUnavailable("Druid", "it cannot answer now", code="503"),
@@ -198,7 +198,7 @@ def test_trouble_inside_druid_is_not_a_refusal(
 
 def test_a_router_that_never_answers_costs_the_time_that_is_left(server: DruidServer) -> None:
     server.faults.append(Fault(silent=True))
-    expected = DruidUnavailable("Druid", "no answer in time")
+    expected = DruidUnavailable("Druid", "the request timed out")
     assert failure(at(server.url, 1.1), QUESTIONS["submit"]) == expected
     assert at(server.url).task("mine") is None
 
@@ -221,7 +221,7 @@ def test_nothing_is_asked_without_time(server: DruidServer) -> None:
 )
 def test_an_answer_that_trickles_is_not_waited_for(answer: bytes) -> None:
     with Listener(answer, every=0.02) as raw:
-        expected = DruidUnavailable("Druid", "no answer in time")
+        expected = DruidUnavailable("Druid", "the request timed out")
         assert failure(at(raw.url, 1.5), QUESTIONS["task"]) == expected
 
 
@@ -230,11 +230,11 @@ def test_an_answer_that_trickles_is_not_waited_for(answer: bytes) -> None:
     {
         "endless head": (
             b"HTTP/1.1 100 Continue\r\n\r\n" * 100_000,
-            ProtocolError("Druid", "the answer is not HTTP: check the server's address and port"),
+            ProtocolError("Druid", "the response is not HTTP: check the server's address and port"),
         ),
         "a chunk for each byte": (
             b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + b"1\r\n \r\n" * 100_000,
-            DruidUnavailable("Druid", "its answer is in crumbs"),
+            DruidUnavailable("Druid", "the response has too many chunks"),
         ),
     },
 )
@@ -248,13 +248,13 @@ def test_an_answer_that_only_costs_time_is_given_up(answer: bytes, expected: Eff
     {
         "half-a-body": (
             b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{",
-            DruidUnavailable("Druid", "it closed the connection"),
+            DruidUnavailable("Druid", "the server closed the connection"),
         ),
         "half-a-chunk": (
             b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n{",
-            DruidUnavailable("Druid", "it closed the connection"),
+            DruidUnavailable("Druid", "the server closed the connection"),
         ),
-        "nothing": (b"", DruidUnavailable("Druid", "it closed the connection")),
+        "nothing": (b"", DruidUnavailable("Druid", "the server closed the connection")),
         "another-protocol": (b"SSH-2.0-OpenSSH_9.2\r\n", ProtocolError("Druid", NOT_HTTP)),
         "packed although nobody asked for it": (
             b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 2\r\n\r\nhi",
