@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from bench import attack, crowd, documents, idle, logins, memory, provisioning
+from bench import attack, crowd, documents, idle, logins, memory, provisioning, rotation
 from bench.figures import Figure, table
 from bench.stage import staged
 
@@ -92,6 +92,8 @@ def _measure(directory: Path, scale: Scale) -> list[Figure]:  # noqa: PLR0915  a
             found += memory.large(few, ten[0], scale.large)
         with _told("under attack"):
             found += attack.measure(few, range(1000, 1000 + scale.attacked))
+        with _told("between rotations"):
+            found += rotation.measure(few, ten[-2], ten[0], scale.idle)
         with _told("an idle login"):
             found += logins.measure(few, ten[-1], scale.idle, scale.tables)
     return found + documents.measure()

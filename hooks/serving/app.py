@@ -21,6 +21,7 @@ from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from werkzeug.datastructures import WWWAuthenticate
 from werkzeug.exceptions import HTTPException, TooManyRequests, Unauthorized
 
+from hooks.account.rotation_status import OVERDUE, ROTATED
 from hooks.clients import Services
 from hooks.clients.parents import Gone, Unread
 from hooks.core import contract, manifests
@@ -119,6 +120,8 @@ def answer(
     told |= {"finalized": response.finalized} if request.finalizing else {}
     if response.ready:
         told |= {"ready": response.ready.get("status"), "reason": response.ready.get("reason")}
+    if rotated := manifests.condition({"status": response.status}, ROTATED):
+        told |= {"rotation": rotated.get("reason")}
     return RenderedResponse(body, told)
 
 
@@ -231,6 +234,8 @@ class _Calls:
         self.metrics.duration.labels(resource, hook, outcome.code).observe(seconds)
         if outcome.reply.told.get("ready") == "False":
             self.metrics.count_unready(resource, str(outcome.reply.told["reason"]))
+        if outcome.reply.told.get("rotation") == OVERDUE:
+            self.metrics.rotation_overdue.labels(resource).inc()
         return outcome.response(request_id)
 
     def _guarded(

@@ -185,6 +185,12 @@ class Metrics:
             ("resource", "reason"),
             registry=self.registry,
         )
+        self.rotation_overdue = Counter(
+            "hooks_rotation_overdue",
+            "Responses that reported an overdue credential rotation",
+            ("resource",),
+            registry=self.registry,
+        )
         self._reasons: set[str] = set()
         self.in_flight = Gauge(
             "hooks_in_flight", "Requests in progress", ("resource",), registry=self.registry

@@ -61,6 +61,9 @@ class Stub:
         if do == "conflict":
             ready = {"type": "Ready", "status": "False", "reason": request.parent["spec"]["reason"]}
             return Response(status={"conditions": [ready]}, recheck=30.0)
+        if do == "rotation":
+            rotated = {"type": "CredentialRotated", "reason": request.parent["spec"]["reason"]}
+            return Response(status={"conditions": [rotated]})
         children = {
             "null-child": ({**CONFIG_MAP, "data": {"key": None}},),
             "secret-child": ({**CONFIG_MAP, "kind": "Secret"},),

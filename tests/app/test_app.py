@@ -188,6 +188,12 @@ def test_answers_about_objects_that_are_not_ready_are_counted_by_reason(
     assert len(counted) == MOST_REASONS + 1
 
 
+def test_overdue_rotations_are_counted(client: FlaskClient) -> None:
+    for reason in ("OnSchedule", "RotationOverdue"):
+        client.post("/stub/sync", data=call("rotation", reason=reason), headers=bearer())
+    assert 'hooks_rotation_overdue_total{resource="stub"} 1.0' in client.get("/metrics").text
+
+
 def test_calls_are_counted_by_resource_hook_and_result(client: FlaskClient) -> None:
     client.post("/stub/sync", data=call(), headers=bearer())
     with capture_logs():

@@ -6,6 +6,7 @@ import pytest
 
 from hooks.core import manifests
 from tests.builders import merged
+from tests.rotation.account import Account, assert_lifecycle
 from tests.tables import rows
 from tests.tenant.scene import Scene
 from tests.tenant.world import INSTANCES
@@ -110,3 +111,12 @@ def test_rds_iam_on_a_tenants_role_is_told_with_the_revoke_that_helps(rds: Scene
     rds.operator("REVOKE rds_iam FROM {me}")
     rds.sync_instance()
     assert rds.after()[0] == "Ready"
+
+
+@pytest.mark.parametrize("provider", ["azure", "rds"])
+def test_the_admin_role_of_a_provider_can_rotate_credentials(provider, request) -> None:
+    world = request.getfixturevalue(provider)
+    world.begin()
+    world.sync_instance()
+    world.born()
+    assert_lifecycle(Account(world))

@@ -44,6 +44,7 @@ def test_there_is_a_minimal_and_a_full_sample_of_each_kind() -> None:
         "postgresqlinstance-minimal.yaml",
         "postgresqllogin-full.yaml",
         "postgresqllogin-minimal.yaml",
+        "postgresqllogin-rotation.yaml",
         "postgresqltenant-full.yaml",
         "postgresqltenant-minimal.yaml",
     ]

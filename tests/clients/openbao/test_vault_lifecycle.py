@@ -1,4 +1,4 @@
-"""A Tenant and a PostgreSQLLogin, from creation to deletion, with their passwords in Vault."""
+"""A Tenant and a PostgreSQLLogin, from creation through rotation to deletion, on Vault."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import VaultServer
 from hooks_demo.servers.postgres import PostgresServer
 from tests.login.house import House
+from tests.rotation.account import assert_lifecycle_of_both_kinds
 
 
 def test_the_lifecycle_of_a_tenant_and_a_login(
@@ -17,11 +18,5 @@ def test_the_lifecycle_of_a_tenant_and_a_login(
         env.make_instance()
         env.begin()
         env.born()
-        env.hired()
-        env.owner("CREATE TABLE orders AS SELECT 1")
-        with env.session(env.login_of("reader")) as reader:
-            assert reader.execute("TABLE orders").fetchall() == [(1,)]
-        env.fire()
-        env.delete()
-        env.settle()
+        assert_lifecycle_of_both_kinds(env)
         assert env.left() | env.left_of_logins() == set()
