@@ -29,6 +29,7 @@ spec:
         - jsonPath: .spec.druidCluster
         - jsonPath: .spec.ingestion.type
         - jsonPath: .status.state
+        - jsonPath: .status.applied.datasource
       additionalPrinterColumns:
         - name: Type
           type: string

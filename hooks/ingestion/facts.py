@@ -1,6 +1,7 @@
 """What was read of Druid and Kubernetes: the only input of a DruidIngestion's decisions.
 
-Nobody is asked who need not be: a batch that ended asks nobody. What could not be read is a value.
+Only what is needed is read: a finished batch reads only its rules and compaction config. A
+failed read is a value.
 """
 
 from __future__ import annotations
@@ -13,8 +14,8 @@ from hooks.clients.druid.values import Document, Supervisor, Task
 from hooks.core.conditions import stamp
 from hooks.core.errors import EffectError
 from hooks.ingestion import policies
+from hooks.ingestion.applied import Applied
 from hooks.ingestion.document import hide
-from hooks.ingestion.policies import Applied
 from hooks.ingestion.reasons import Fault
 from hooks.ingestion.runs import LATE_SECONDS, Mark, Run, current, pause, retry_in, seconds_since
 from hooks.ingestion.secrets import ResolvedConnection
@@ -51,6 +52,8 @@ class Facts:
         former: the specification of a supervisor that Druid lost in an update that it refused.
         leftovers: tasks that a terminated supervisor has left.
         refused: what Druid said in this request to a supervisor that was sent again, or put back.
+        findings: how the rules and the compaction config in Druid differ from the spec.
+        written: the rules and compaction configs that Druid accepted in this request.
     """
 
     owner: Owner
@@ -71,6 +74,8 @@ class Facts:
     leftovers: tuple[str, ...] = ()
     refused: str = ""
     event: Event | None = None
+    findings: tuple[policies.Finding, ...] = ()
+    written: frozenset[policies.Policy] = frozenset()
 
     @property
     def time(self) -> str:
@@ -119,10 +124,15 @@ class Facts:
     @property
     def policy(self) -> policies.Policy | None:
         """Return the next write of compaction or rules."""
+        return policies.next_write(self.findings, self.applied, self.fingerprint, self.now)
+
+    @property
+    def manages_policies(self) -> bool:
+        """Return whether rules and compaction are reconciled: Druid must accept the run first."""
         run = self.current
         if self.spec is not None and (run is None or not run.accepted):
-            return None
-        return policies.wanted(self.spec, self.applied, self.fingerprint, self.now)
+            return False
+        return policies.is_managed(self.spec, self.applied)
 
     def with_run(self, old: Run | None, new: Run | None) -> Facts:
         """Return these facts with a run changed, forgotten (None), or begun."""
@@ -148,7 +158,7 @@ def at_rest(facts: Facts) -> bool:
     """Say whether nothing can have changed and nothing is wanted, so that nobody need be asked."""
     spec, run = facts.spec, facts.current
     if spec is None:
-        return not facts.unwanted and facts.policy is None
+        return not facts.unwanted and not facts.manages_policies
     if spec.streaming or not facts.recorded or facts.unwanted:
         return False
     ended = run is not None and (
@@ -157,7 +167,7 @@ def at_rest(facts: Facts) -> bool:
     )
     if run is None or not ended:
         return run is None and facts.held_back
-    due = facts.retry_in == 0 or next(policies.differences(spec, facts.applied), None) is not None
+    due = facts.retry_in == 0 or facts.manages_policies
     return (facts.judged or facts.held_back) and not due
 
 

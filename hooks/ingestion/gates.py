@@ -201,8 +201,8 @@ def policies_written(facts: Facts) -> Verdict[Action]:
     """Compaction and rules were sent to Druid."""
     policy = facts.policy
     if policy is None and facts.spec is None:
-        return _not_taken_now(facts) or Met()
-    if policy is None or facts.druid_error:
+        return _unresolved(facts) or Met()
+    if policy is None:
         return Met()
     verb = "writing" if policy.hash else "removing"
     return Act(WritePolicy(policy), "", f"{verb} {policy.kind} of {policy.datasource}")
@@ -281,13 +281,29 @@ def healthy(facts: Facts) -> Verdict[Action]:
 
 
 def policies_taken(facts: Facts) -> Verdict[Action]:
-    """Druid has accepted compaction and rules."""
+    """The retention rules and the compaction config in Druid match the spec."""
     for one in facts.applied.refusals:
         if not one.tried:
             rules = one.kind == "rules"
             reason = reasons.RULES_REJECTED if rules else reasons.COMPACTION_REJECTED
             return Stuck(reason, f"Druid refused {one.kind}: {one.error}")
-    return _not_taken_now(facts) or Met()
+    return _not_taken_now(facts) or _unresolved(facts) or Met()
+
+
+def _unresolved(facts: Facts) -> Wait | Stuck | None:
+    """Report drift in the rules or the compaction config, or a failure to read them."""
+    for one in facts.findings:
+        if isinstance(one, EffectError):
+            return Wait.on(one, subject="checking retention rules and compaction")
+        if isinstance(one, policies.Drift):
+            where = f"datasource {facts.applied.datasource} in Druid"
+            found = f"spec.ingestion.{one.path} differs from {where}"
+            if one.holder:
+                fix = f"specify the same {one.kind} in both objects, or in only one"
+                return Stuck(reasons.DRIFTED, f"{found}, which {one.holder} configures: {fix}")
+            restore = "" if one.after_write else ", or set spec.drift to Restore to overwrite it"
+            return Stuck(reasons.DRIFTED, f"{found}: copy Druid's value to the spec{restore}")
+    return None
 
 
 def _not_taken_now(facts: Facts) -> Wait | None:

@@ -28,8 +28,10 @@ from hooks.ingestion import (
     source,
     status,
 )
+from hooks.ingestion.applied import KINDS, Applied
 from hooks.ingestion.facts import Facts, at_rest
-from hooks.ingestion.policies import Applied
+from hooks.ingestion.peers import Peers
+from hooks.ingestion.policies import Observer
 from hooks.ingestion.reasons import (
     HADOOP_DISABLED,
     HADOOP_REMOVED,
@@ -151,9 +153,22 @@ class IngestionHooks:
             return facts
         way = read_or_error(lambda: self._access(facts, request, services))
         facts = replace(facts, access=way)
-        return (
-            look(facts, _cluster(facts, services)) if isinstance(way, ResolvedConnection) else facts
-        )
+        if not isinstance(way, ResolvedConnection):
+            return facts
+        facts = look(facts, _cluster(facts, services))
+        return self._observe_policies(facts, request.parent, services)
+
+    def _observe_policies(self, facts: Facts, parent: Manifest, services: Services) -> Facts:
+        """Compare the retention rules and the compaction config with Druid."""
+        if not facts.manages_policies or not isinstance(facts.access, ResolvedConnection):
+            return replace(facts, findings=())
+        if facts.druid_error:
+            return replace(facts, findings=(facts.druid_error,))
+        peers = Peers(parent, facts.access.router.url, services.kubernetes, self._router_hosts)
+        druid = _cluster(facts, services)
+        observer = Observer(facts.spec, facts.applied, druid, peers, facts.written)
+        findings = observer.observe()
+        return replace(facts, applied=observer.applied, findings=findings)
 
     def _reconcile(self, facts: Facts, request: Request, services: Services) -> Response:
         """Look, write what is wanted, and answer."""
@@ -166,7 +181,9 @@ class IngestionHooks:
             Reconciliation(
                 gather=lambda: facts,
                 decide=gates.evaluate,
-                act=lambda action, seen: act(action, seen, _cluster(seen, services)),
+                act=lambda action, seen: self._observe_policies(
+                    act(action, seen, _cluster(seen, services)), parent, services
+                ),
                 lock=lambda: True,
                 on_effect=self._on_effect,
             )
@@ -207,12 +224,12 @@ def _over(parent: Manifest) -> bool:
     generations = {ready.get("observedGeneration"), submitted.get("observedGeneration")}
     if generations != {manifests.generation(parent)} or submitted.get("status") != "True":
         return False
-    applied = Applied.of({"applied": {}, **parent["status"]})
-    if applied.compaction and not applied.compactor:
-        return False
+    ingestion = (parent.get("spec") or {}).get("ingestion") or {}
+    if parent["status"].get("applied") or any(map(ingestion.get, KINDS)):
+        return False  # rules and compaction are verified for as long as the object exists
     again = ((parent.get("spec") or {}).get("retryPolicy") or {}).get("maxRetries")
     reason = ready.get("reason")
-    return reason == TASK_SUCCEEDED or (reason in _FAILED and not (applied.refusals or again))
+    return reason == TASK_SUCCEEDED or (reason in _FAILED and not again)
 
 
 def _another(request: Request) -> bool:

@@ -1,113 +1,34 @@
-"""Compaction and retention rules of the datasource: has Druid taken what the spec wants?
+"""Reconcile the retention rules and the compaction config of a datasource.
 
-They are written once for each change. What Druid refuses does not undo the submission, and what it
-could not take is sent again.
+Both belong to the datasource, which several DruidIngestions and Druid's administrators may share.
+An object never overwrites or removes a value that another object specifies. Retention rules
+protect data that outlives the object, so only removing them from the spec clears them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, fields, replace
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Literal
 
 from hooks.clients.druid.cluster import Cluster
+from hooks.clients.druid.values import Forbidden
 from hooks.core.conditions import stamp
-from hooks.core.manifests import Manifest
-from hooks.ingestion import earlier
-from hooks.ingestion.document import canonical, digest, exact
-from hooks.ingestion.runs import pause
+from hooks.core.errors import EffectError
+from hooks.ingestion.applied import KINDS, Applied, Kind, Refusal, content_digest, is_digest_of
+from hooks.ingestion.document import digest, masked
+from hooks.ingestion.equivalence import difference
+from hooks.ingestion.peers import Peers
+from hooks.ingestion.runs import Mark, pause
 from hooks.ingestion.spec import AUTOCOMPACT, Spec
-
-Kind = Literal["compaction", "rules"]
-
-
-@dataclass(frozen=True, slots=True)
-class Refusal:
-    """A write that Druid did not take.
-
-    Attributes:
-        digest: of the content and of what else it was refused with; not sent again while so.
-        error: Druid's words, without secrets.
-        since, tried: when Druid could not take it first and last; empty when it refused the
-            content.
-    """
-
-    kind: Kind
-    digest: str
-    error: str
-    since: str = ""
-    tried: str = ""
-
-
-_REFUSAL = {
-    "kind": "kind",
-    "digest": "digest",
-    "error": "error",
-    "failingSince": "since",
-    "triedAt": "tried",
-}
-
-
-@dataclass(frozen=True, slots=True)
-class Applied:
-    """What Druid has from us, as status.applied remembers it.
-
-    Attributes:
-        datasource: whose they are.
-        compaction, rules: hashes; empty for none of ours.
-        compactor: what runs the compaction; empty when an earlier release has written it, which
-            did not look.
-        refusals: what Druid did not take, one of a kind.
-    """
-
-    datasource: str = ""
-    compaction: str = ""
-    rules: str = ""
-    compactor: str = ""
-    refusals: tuple[Refusal, ...] = ()
-
-    @classmethod
-    def of(cls, status: Manifest, datasource: str = "") -> Applied:
-        """Read status.applied, or the rules that the controller inside druid-operator applied."""
-        entry, rules = status.get("applied"), status.get("rules")
-        if isinstance(entry, dict):
-            texts = {name: str(entry.get(name) or "") for name in _TEXTS}
-            return cls(**texts, refusals=tuple(_refusals(entry)))
-        if "history" in status or not datasource or not isinstance(rules, list) or not rules:
-            return cls()
-        return cls(datasource, rules=digest(canonical([exact(rule) for rule in rules])))
-
-    def to_status(self) -> Manifest:
-        """Write status.applied; what is empty is left out."""
-        found: Manifest = {name: getattr(self, name) for name in _TEXTS}
-        found["refusals"] = [
-            {key: text for key, name in _REFUSAL.items() if (text := getattr(one, name))}
-            for one in self.refusals
-        ]
-        return {name: value for name, value in found.items() if value}
-
-
-_TEXTS = tuple(one.name for one in fields(Applied) if one.name != "refusals")
-
-
-def _refusals(entry: Manifest) -> Iterator[Refusal]:
-    for one in entry.get("refusals") or ():
-        texts: dict[str, Any] = {name: str(one.get(key) or "") for key, name in _REFUSAL.items()}
-        yield Refusal(**texts)
-    # Earlier releases remembered one, as "rules/<digest>" and "rules: <error>".
-    kind, _, known = str(entry.get("refused") or "").partition("/")
-    if kind in ("compaction", "rules"):
-        error = str(entry.get("error") or "").removeprefix(f"{kind}: ")
-        yield Refusal(kind, known, error)  # type: ignore[arg-type]  # one of the literals
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """One write that is wanted.
+    """A pending write.
 
     Attributes:
-        hash: of the content; empty: it is to be removed.
+        hash: digest of the content; empty for a removal.
     """
 
     kind: Kind
@@ -121,30 +42,152 @@ class Policy:
         return next(found, None)
 
 
-def differences(spec: Spec | None, applied: Applied) -> Iterator[Policy]:
-    """Yield every write that is wanted; without a spec all that is ours goes.
+@dataclass(frozen=True, slots=True)
+class Drift:
+    """A difference between the spec and Druid that is reported and not corrected.
 
-    What an earlier datasource has goes first.
+    Attributes:
+        path: the first field that differs, relative to spec.ingestion.
+        holder: the other DruidIngestion whose value is in effect; empty for none.
+        after_write: Druid returned the different value right after a write.
     """
-    have: dict[Kind, str] = {"compaction": applied.compaction, "rules": applied.rules}
-    datasource = spec.datasource if spec else ""
-    if applied.datasource not in ("", datasource):
-        yield from (Policy(kind, applied.datasource, "") for kind in have if have[kind])
-    elif spec and datasource:
-        want: dict[Kind, object] = {"compaction": spec.compaction, "rules": spec.rules}
-        for kind, content in want.items():
-            hash_ = digest(canonical(content)) if content else ""
-            same = hash_ == have[kind] or (have[kind] and have[kind] == earlier.digest(content))
-            if not same or (kind == "compaction" and hash_ and not applied.compactor):
-                yield Policy(kind, datasource, hash_)
+
+    kind: Kind
+    path: str
+    holder: str = ""
+    after_write: bool = False
 
 
-def wanted(spec: Spec | None, applied: Applied, fingerprint: str, now: datetime) -> Policy | None:
-    """Return the next write, or None when all is done that Druid takes now."""
-    for policy in differences(spec, applied):
-        refusal = policy.refused(applied, fingerprint)
-        if refusal is None or (refusal.tried and again_in(refusal, now) == 0):
+@dataclass(frozen=True, slots=True)
+class Unverified:
+    """The Druid user may write the compaction config, but not read it."""
+
+    error: Forbidden
+
+
+Finding = Policy | Drift | Unverified | EffectError
+
+
+def is_managed(spec: Spec | None, applied: Applied) -> bool:
+    """Return whether there are rules or a compaction config to apply, verify or remove."""
+    if spec is None:
+        return bool(applied.compaction)
+    return bool(applied.to_status() or (spec.datasource and (spec.rules or spec.compaction)))
+
+
+@dataclass(slots=True)
+class Observer:
+    """Compares one object's rules and compaction with Druid, without writing.
+
+    Attributes:
+        spec: None while the object is being deleted.
+        applied: updated where Druid already has the desired state.
+        written: the writes that this sync has made.
+    """
+
+    spec: Spec | None
+    applied: Applied
+    druid: Cluster
+    peers: Peers
+    written: frozenset[Policy]
+
+    def observe(self) -> tuple[Finding, ...]:
+        """Return the pending writes, the drift and the failed reads."""
+        datasource = self.spec.datasource if self.spec else ""
+        if self.applied.datasource != datasource:
+            # The previous datasource keeps its rules.
+            self.applied = self.applied.record("rules", None)
+            if finding := self._check("compaction", None):
+                return (finding,)
+            self.applied = replace(self.applied, datasource=datasource)
+        desired = {kind: getattr(self.spec, kind) if datasource else None for kind in KINDS}
+        found = {kind: self._check(kind, content) for kind, content in desired.items()}
+        pending = {kind for kind, one in found.items() if isinstance(one, Policy | EffectError)}
+        self.applied = replace(
+            self.applied,
+            datasource=datasource if pending or any(desired.values()) else "",
+            refusals=tuple(one for one in self.applied.refusals if one.kind in pending),
+        )
+        return tuple(filter(None, found.values()))
+
+    def _check(self, kind: Kind, desired: object) -> Finding | None:
+        try:
+            if desired:
+                return self._check_desired(kind, desired)
+            if getattr(self.applied, kind) and self._is_removable(kind):
+                return Policy(kind, self.applied.datasource, "")
+        except EffectError as error:
+            return error
+        self.applied = self.applied.record(kind, None)
+        return None
+
+    def _read(self, kind: Kind) -> object:
+        if kind == "rules":
+            return self.druid.rules(self.applied.datasource)
+        try:
+            return self.druid.compaction(self.applied.datasource)
+        except Forbidden as error:  # before Druid 33, CONFIG WRITE does not include CONFIG READ
+            return Unverified(error)
+
+    def _check_desired(self, kind: Kind, desired: object) -> Finding | None:
+        actual = self._read(kind)
+        policy = Policy(kind, self.applied.datasource, content_digest(desired))
+        edited = not is_digest_of(getattr(self.applied, kind), desired)
+        if isinstance(actual, Unverified) and not edited:
+            return actual
+        path = difference(kind, desired, actual)
+        if not actual and not edited and policy not in self.written:
             return policy
+        # A field that was removed from the compaction config does not show as a difference.
+        if path or (edited and kind == "compaction"):
+            holder = self._holder(policy, actual, edited=edited)
+            written = policy in self.written
+            restore = self.spec is not None and self.spec.restore_drift and not written
+            if not holder and (edited or restore):
+                return policy
+            if path:
+                return Drift(kind, path, holder, after_write=written)
+        self.applied = self.applied.record(kind, desired)
+        if kind == "compaction" and not self.applied.compactor:
+            supervisor = self.druid.supervisor_spec(f"{AUTOCOMPACT}{policy.datasource}")
+            compactor = "Coordinator" if supervisor is None else "Supervisor"
+            self.applied = replace(self.applied, compactor=compactor)
+        return None
+
+    def _holder(self, policy: Policy, actual: object, *, edited: bool) -> str:
+        """Return the name of an object whose different value takes precedence, or ""."""
+        if Mark.of({"spec": actual}):
+            return "a DruidIngestion with an autocompact supervisor"
+        for peer in self.peers.find(policy.kind, policy.datasource):
+            if is_digest_of(policy.hash, peer.content):
+                continue
+            holds = not difference(policy.kind, peer.content, actual)
+            if edited:
+                holds = peer.same_druid and (holds or is_digest_of(peer.applied, peer.content))
+            if holds:
+                return peer.name
+        return ""
+
+    def _is_removable(self, kind: Kind) -> bool:
+        """Return whether Druid still has what this object applied, and no peer needs it."""
+        actual, ours = self._read(kind), self.applied.contents.get(kind)
+        if not actual or Mark.of({"spec": actual}):
+            return False
+        if not isinstance(actual, Unverified) and difference(kind, ours, masked(actual)):
+            return False
+        peers = self.peers.find(kind, self.applied.datasource, unapplied=kind == "rules")
+        return not any(peer.same_druid for peer in peers)
+
+
+def next_write(
+    findings: tuple[Finding, ...], applied: Applied, fingerprint: str, now: datetime
+) -> Policy | None:
+    """Return the first pending write that is neither rejected nor backing off."""
+    for policy in findings:
+        if isinstance(policy, Policy):
+            refusal = policy.refused(applied, fingerprint)
+            if refusal is None or (refusal.tried and again_in(refusal, now) == 0):
+                return policy
     return None
 
 
@@ -192,18 +235,6 @@ def write(policy: Policy, spec: Spec | None, applied: Applied, writing: Writing)
             since = before.since if before and before.digest == known else ""
             refusal = replace(refusal, since=since or time, tried=time)
         return replace(applied, refusals=(*others, refusal))
-    applied = replace(applied, refusals=others)
-    if policy.kind == "rules":
-        applied = replace(applied, rules=policy.hash)
-    else:
-        compactor = _compactor(policy.datasource, druid) if policy.hash else ""
-        applied = replace(applied, compaction=policy.hash, compactor=compactor)
-    return replace(
-        applied, datasource=policy.datasource if applied.rules or applied.compaction else ""
-    )
-
-
-def _compactor(datasource: str, druid: Cluster) -> str:
-    """Return what runs a compaction that was written: where supervisors do, it is one."""
-    found = druid.supervisor_spec(f"{AUTOCOMPACT}{datasource}")
-    return "Coordinator" if found is None else "Supervisor"
+    content = getattr(spec, policy.kind) if policy.hash else None
+    compactor = applied.compactor if policy.kind == "rules" else ""  # observed after the write
+    return replace(applied.record(policy.kind, content), refusals=others, compactor=compactor)

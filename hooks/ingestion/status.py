@@ -15,6 +15,7 @@ from hooks.core.manifests import Manifest
 from hooks.ingestion import reasons
 from hooks.ingestion.druid_operator import CURRENT_SPEC, words
 from hooks.ingestion.facts import Facts
+from hooks.ingestion.policies import Unverified
 from hooks.ingestion.runs import State, to_status
 from hooks.ingestion.secrets import ResolvedConnection
 from hooks.ingestion.spec import LET_GO, Invalid
@@ -50,14 +51,11 @@ def write(facts: Facts, decision: Decision[Action], parent: Manifest) -> Manifes
         # An empty one says that Druid was asked and has nothing of ours.
         status["history"] = to_status(facts.runs)
     status["applied"] = facts.applied.to_status() or None
+    status |= facts.applied.contents
     if facts.spec is None:
         return _written(status, _deleting(decision, parent), parent, facts)
     status["task"] = _task(facts, previous)
     status["supervisor"] = _supervisor(facts) if asked else previous.get("supervisor")
-    if not facts.applied.rules:
-        status["rules"] = None
-    elif facts.applied.rules != (previous.get("applied") or {}).get("rules"):
-        status["rules"] = parent["spec"]["ingestion"].get("rules")
     return _written(status, _conditions(facts, decision, parent), parent, facts)
 
 
@@ -147,7 +145,12 @@ def _true(facts: Facts, type_: str) -> Condition:
     run, spec = facts.current, facts.spec
     assert spec is not None  # noqa: S101  as in write
     if type_ == "Accepted":
-        message = ". ".join(spec.warnings) or "the specification can be submitted"
+        unread = (one.error for one in facts.findings if isinstance(one, Unverified))
+        warnings = (
+            *spec.warnings,
+            *(f"compaction is not checked for drift: {one}" for one in unread),
+        )
+        message = ". ".join(warnings) or "the specification can be submitted"
         return Condition(type_, "True", reasons.ACCEPTED, message)
     id_ = run.id if run else ""
     if type_ == "Submitted":

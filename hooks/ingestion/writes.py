@@ -93,7 +93,8 @@ def act(action: Action, facts: Facts, druid: Cluster) -> Facts:
         case WritePolicy(policy):
             writing = policies.Writing(druid, facts.fingerprint, facts.now, facts.shown)
             applied = policies.write(policy, facts.spec, facts.applied, writing)
-            return replace(facts, applied=applied)
+            accepted = () if policy.refused(applied, facts.fingerprint) else (policy,)
+            return replace(facts, applied=applied, written=facts.written.union(accepted))
         case ShutDown(id_) | Terminate(id_):
             return _end(action, id_, facts, druid)
 

@@ -7,13 +7,13 @@ from urllib.parse import unquote
 
 from hooks_demo.druid.conduct import User
 from hooks_demo.druid.replies import Document, druid_exception, error, given
-from metalocal.http_server import Answer
+from metalocal.http_server import Answer, Request
 
 _COMPACTION = "/druid/coordinator/v1/config/compaction"
 _RULES = "/druid/coordinator/v1/rules/"
 _DONE = given({"success": True})
 # Before 32 this is empty.
-_NO_COMPACTION = druid_exception(
+NO_COMPACTION = druid_exception(
     404, "Datasource compaction config does not exist", code="notFound", category="NOT_FOUND"
 )
 _FORBIDDEN = given({"Access-Check-Result": "Unauthorized"}, status=403)
@@ -27,8 +27,9 @@ class Coordinator:
         self.compaction: dict[str, Document] = {}
         self.rules: dict[str, list[Document]] = {}
 
-    def answer(self, method: str, path: str, user: User | None, body: bytes) -> Answer:
+    def answer(self, request: Request, user: User | None) -> Answer:
         """Answer a request, empty 404 for a path that is none."""
+        method, path, body = request.method, request.path, request.body
         if path.startswith(_COMPACTION):
             if user and not user.config:
                 return _FORBIDDEN
@@ -37,6 +38,8 @@ class Coordinator:
             datasource = unquote(path[len(_RULES) :])
             if user and not user.may("read" if method == "GET" else "write", datasource):
                 return _FORBIDDEN
+            if method == "GET" and "full" in request.query:
+                return given([*self.rules.get(datasource, []), {"type": "loadForever"}])
             return self._rules(method, datasource, body)
         return Answer(404)
 
@@ -49,9 +52,14 @@ class Coordinator:
     def _compaction(self, method: str, datasource: str, body: bytes) -> Answer:
         if method == "POST" and not datasource:
             return self._set_compaction(json.loads(body))
+        if method == "GET" and not datasource:
+            return given({"compactionConfigs": list(self.compaction.values())})
+        if method == "GET":
+            config = self.compaction.get(datasource)
+            return given(config) if config else NO_COMPACTION
         if method != "DELETE":
             return Answer(405)
-        return _DONE if self.compaction.pop(datasource, None) else _NO_COMPACTION
+        return _DONE if self.compaction.pop(datasource, None) else NO_COMPACTION
 
     def _set_compaction(self, config: Document) -> Answer:
         datasource = config.get("dataSource")

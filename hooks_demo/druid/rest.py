@@ -13,7 +13,7 @@ from typing import Any, Literal
 from hooks_demo.druid import specs
 from hooks_demo.druid import sql as druid_sql
 from hooks_demo.druid.conduct import Conduct, Submission, User
-from hooks_demo.druid.coordinator import Coordinator
+from hooks_demo.druid.coordinator import NO_COMPACTION, Coordinator
 from hooks_demo.druid.login import who
 from hooks_demo.druid.replies import (
     Document,
@@ -104,14 +104,17 @@ class Api:
                 pass
         if match := _ONE.fullmatch(request.path):
             return self._one(request, user, match)
-        return self.coordinator.answer(request.method, request.path, user, request.body)
+        return self.coordinator.answer(request, user)
 
     def _compact(self, request: Request, user: User | None, datasource: str) -> Answer:
         """Hand a compaction on to what runs it."""
-        if user and not user.may("write", datasource):
+        if user and not user.may("read" if request.method == "GET" else "write", datasource):
             return _forbidden()
         if self.conduct.compacts == "Coordinator":
             return self.coordinator.compact(request.method, datasource, request.body)
+        if request.method == "GET":
+            found = self.supervisors.get(f"autocompact__{datasource}")
+            return given(found.spec["spec"]) if found else NO_COMPACTION
         if request.method == "DELETE":
             return self.supervisors.answer("POST", f"autocompact__{datasource}", "terminate")
         document = {"type": "autocompact", "spec": json.loads(request.body)}

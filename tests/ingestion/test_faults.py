@@ -112,7 +112,7 @@ def deleted_stream(world: IngestionWorld) -> None:
 
 Scene = Callable[[IngestionWorld], None]
 SCENES: dict[Scene, tuple[str, ...]] = {
-    batch: ("submit", "set_compaction", "set_rules"),
+    batch: ("submit", "set_rules", "set_compaction"),
     sql: ("submit",),
     own_id: ("submit",),
     update: ("shut_down", "submit"),
@@ -121,7 +121,7 @@ SCENES: dict[Scene, tuple[str, ...]] = {
     stream_moved: ("submit", "terminate"),
     stream_suspended: ("suspend",),
     stream_resumed: ("resume",),
-    deleted_batch: ("shut_down", "delete_compaction", "set_rules"),
+    deleted_batch: ("shut_down", "delete_compaction"),
     deleted_stream: ("terminate",),
 }
 CASES = [(scene, at) for scene, writes in SCENES.items() for at in range(len(writes))]

@@ -9,9 +9,10 @@ from typing import Any
 from hooks.clients.druid.values import DruidUnavailable, Router, Supervisor
 from hooks.core.decision import Met, Stuck, Wait
 from hooks.core.errors import OutOfTime
+from hooks.ingestion.applied import Applied, Refusal
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.gates import ABSENT, BATCH, STREAM, evaluate
-from hooks.ingestion.policies import Applied, Policy, Refusal
+from hooks.ingestion.policies import Policy
 from hooks.ingestion.reasons import Fault
 from hooks.ingestion.runs import Run, State
 from hooks.ingestion.secrets import ResolvedConnection
@@ -114,12 +115,12 @@ def test_what_is_as_asked_needs_nothing(facts: Facts) -> None:
             Resume(CLICKS),
         ),
         "write a policy while it runs": (
-            batch(applied=Applied(TASK.datasource, rules="x")),
+            batch(findings=(Policy("rules", TASK.datasource, ""),)),
             WritePolicy(Policy("rules", TASK.datasource, "")),
         ),
         "remove a policy of what is deleted": (
-            deleted(DONE, applied=Applied("d", rules="x")),
-            WritePolicy(Policy("rules", "d", "")),
+            deleted(DONE, findings=(Policy("compaction", "d", ""),)),
+            WritePolicy(Policy("compaction", "d", "")),
         ),
         "end what a supervisor has left": (
             deleted(

@@ -128,16 +128,18 @@ def test_refused_compaction_keeps_no_rules_from_druid(world: IngestionWorld) -> 
     assert [one for one in world.asked(world.settle) if one.startswith("POST")] == []
 
 
-def test_a_removal_that_druid_cannot_take_holds_the_deletion(world: IngestionWorld) -> None:
-    world.start(BATCH, ingestion={"rules": [{"type": "loadForever"}]})
+@pytest.mark.parametrize("method", ["GET", "DELETE"])
+def test_a_failed_removal_of_compaction_holds_the_deletion(
+    world: IngestionWorld, method: str
+) -> None:
+    world.start(BATCH, ingestion={"compaction": {"skipOffsetFromLatest": "P1D"}})
     world.succeed()
-    world.druid.faults.extend(failing("/rules/", "java.lang.IllegalStateException: no"))
+    world.druid.faults.append(Fault(method, "/compaction/", status=500))
     world.delete()
     world.sync()
-    assert "Druid could not take rules" in world.message()
-    world.wait(60)
+    assert world.condition() == ("False", "DruidUnavailable")
     world.settle()
-    assert (world.parents, world.druid.coordinator.rules) == ({}, {"bike_dock_events": []})
+    assert (world.parents, world.druid.coordinator.compaction) == ({}, {})
 
 
 def test_compaction_goes_to_what_compacts() -> None:

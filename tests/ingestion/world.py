@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import json
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from functools import reduce
 from pathlib import Path
 from typing import Any, Self, cast
 
@@ -91,6 +92,8 @@ class FakeKubernetes(Kubernetes):
     objects: dict[tuple[str, str], Manifest] = field(default_factory=dict)
     down: EffectError | None = None
     objects_down: EffectError | None = None
+    list_down: EffectError | None = None
+    parents: Callable[[], Iterable[Manifest]] = tuple
     reads: list[str] = field(default_factory=list)
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Manifest | None:  # noqa: ARG002
@@ -109,7 +112,15 @@ class FakeKubernetes(Kubernetes):
     def list(
         self, resource: Resource, *, fields: Mapping[str, str] | None = None
     ) -> list[Manifest]:
-        raise AssertionError((resource, fields))
+        assert resource.plural == "druidingestions"
+        if self.list_down:
+            raise self.list_down
+        ((path, value),) = fields.items()
+        return [
+            {"metadata": one["metadata"]}
+            for one in self.parents()
+            if reduce(lambda held, key: held.get(key, {}), path.split("."), one) == value
+        ]
 
 
 @dataclass(frozen=True)
@@ -138,9 +149,9 @@ class IngestionWorld:
         self.now = START
         self.druid = DruidServer(conduct)
         self.druid.conduct.now = self._time
-        self.kubernetes = FakeKubernetes(find=self._find)
-        self.kubernetes.objects["namespaces", NAMESPACE] = {"metadata": {"name": NAMESPACE}}
         self.parents: dict[str, Manifest] = {}
+        self.kubernetes = FakeKubernetes(find=self._find, parents=self.parents.values)
+        self.kubernetes.objects["namespaces", NAMESPACE] = {"metadata": {"name": NAMESPACE}}
         self.effects: list[tuple[object, str]] = []
         self.hidden: set[str] = set()
         self.writes = 0

@@ -136,7 +136,12 @@ INGESTION = Contract(
         ("Ready", "string", f"{READY}status"),
         AGE,
     ],
-    selectable=[".spec.druidCluster", ".spec.ingestion.type", ".status.state"],
+    selectable=[
+        ".spec.druidCluster",
+        ".spec.ingestion.type",
+        ".status.state",
+        ".status.applied.datasource",
+    ],
     open=frozenset(
         {
             "spec.ingestion.nativeSpec",

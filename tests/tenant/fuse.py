@@ -56,6 +56,8 @@ READS = frozenset(
         "supervisor_spec",
         "last_spec",
         "running_tasks",
+        "rules",
+        "compaction",
     }
 )
 

@@ -128,10 +128,7 @@ class Cluster:
         One that has ended must be listed with them.
         """
         path = f"/druid/indexer/v1/tasks?max=1&datasource={part(datasource)}"
-        reply = self._asker.ask(DruidRequest("GET", path, _READ))
-        if reply.status == _NOT_FOUND:
-            raise not_found(reply)
-        found = map(_object, _list(reply))
+        found = self._read_list(path)
         running = (string(one.get("id")) for one in found if one.get("statusCode") == "RUNNING")
         return tuple(islice(running, _MOST_TASKS))
 
@@ -147,12 +144,29 @@ class Cluster:
         """End a supervisor; unknown is success. It may take longer than our time: look again."""
         self._tell(f"{_SUPERVISOR}{part(id)}/terminate")
 
+    def compaction(self, datasource: str) -> Document | None:
+        """Read the compaction config of a datasource, or None if it has none."""
+        reply = self._asker.ask(DruidRequest("GET", f"{_COMPACTIONS}/{part(datasource)}", _READ))
+        if _no_such_path(reply):
+            # An older Coordinator's 404 for one datasource looks like a disabled management proxy.
+            configs = (self._read(_COMPACTION, "CONFIG READ", _COPY) or {}).get("compactionConfigs")
+            if not isinstance(configs, list):
+                raise ProtocolError(SYSTEM, "the response contains no compaction configs")
+            found = (one for one in map(_object, configs) if one.get("dataSource") == datasource)
+            return next(found, None)
+        config = _found(reply)
+        if config is not None and config.get("dataSource") != datasource:
+            raise ProtocolError(SYSTEM, "the response contains no compaction config")
+        return config
+
     def set_compaction(self, datasource: str, config: Mapping[str, object]) -> WriteResult:
         """Write the automatic compaction of a datasource.
 
         From 33 on the Overlord gives it to whatever compacts. Older ones do not know that path, and
         there the Coordinator compacts.
         """
+        if config.get("dataSource", datasource) != datasource:  # only Druid 33 and later check it
+            return WriteResult(_BAD_REQUEST, None, f"dataSource must be {datasource!r} or omitted")
         body = _json({"dataSource": datasource, **config})
         path = f"{_COMPACTIONS}/{part(datasource)}"
         reply = self._asker.ask(DruidRequest("POST", path, _WRITE, body, SHORT))
@@ -170,6 +184,16 @@ class Cluster:
         if not taken(reply) and reply.status != _NOT_FOUND:
             raise _unexpected(reply)
 
+    def rules(self, datasource: str) -> list[Document]:
+        """Read the retention rules of a datasource, without the cluster's default rules."""
+        path = f"{_RULES}{part(datasource)}"
+        if rules := self._read_list(path):
+            return rules
+        # Until a new leader has polled the metadata store, even the default rules are empty.
+        if not self._read_list(f"{path}?full=true"):
+            raise DruidUnavailable(SYSTEM, "the Coordinator has not loaded the retention rules yet")
+        return self._read_list(path)
+
     def set_rules(self, datasource: str, rules: Sequence[Mapping[str, object]]) -> WriteResult:
         """Write the retention rules of a datasource; an empty list takes them away."""
         path = f"{_RULES}{part(datasource)}"
@@ -178,6 +202,12 @@ class Cluster:
 
     def _read(self, path: str, right: str, limit: int = LONG) -> Document | None:
         return _found(self._asker.ask(DruidRequest("GET", path, right, limit=limit)))
+
+    def _read_list(self, path: str) -> list[Document]:
+        reply = self._asker.ask(DruidRequest("GET", path, _READ))
+        if reply.status == _NOT_FOUND:
+            raise not_found(reply)
+        return [_object(one) for one in _list(reply)]
 
     def _tell(self, path: str, *, done: str = "") -> None:
         """Have something ended or changed; `done` is how Druid says that it is so already.
@@ -231,7 +261,11 @@ def _says_none(reply: HttpResponse, shown: Document | None) -> bool:
     if shown is None:
         return False
     null = "task" in shown and shown.get("status") is None and shown.get("payload") is None
-    return null or "does not exist" in string(shown.get("error"))
+    return (
+        null
+        or shown.get("category") == "NOT_FOUND"
+        or "does not exist" in string(shown.get("error"))
+    )
 
 
 def _unexpected(reply: HttpResponse) -> EffectError:

@@ -52,6 +52,8 @@ QUESTIONS: dict[str, Callable[[Cluster], object]] = {
     "suspend": lambda cluster: cluster.suspend("mine"),
     "resume": lambda cluster: cluster.resume("mine"),
     "terminate": lambda cluster: cluster.terminate("mine"),
+    "compaction": lambda cluster: cluster.compaction("ds"),
+    "rules": lambda cluster: cluster.rules("ds"),
     "set-compaction": lambda cluster: cluster.set_compaction("ds", {}),
     "set-rules": lambda cluster: cluster.set_rules("ds", []),
 }

@@ -1,0 +1,118 @@
+"""The record of applied retention rules and compaction in a DruidIngestion's status."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from typing import Any, Literal
+
+from hooks.core.manifests import Manifest
+from hooks.ingestion import earlier
+from hooks.ingestion.document import canonical, digest, masked, write
+
+Kind = Literal["compaction", "rules"]
+KINDS: tuple[Kind, ...] = ("rules", "compaction")
+
+
+@dataclass(frozen=True, slots=True)
+class Refusal:
+    """A write that Druid did not take.
+
+    Attributes:
+        digest: of the content and of what else it was refused with; not sent again while so.
+        error: Druid's words, without secrets.
+        since, tried: when Druid could not take it first and last; empty when it refused the
+            content.
+    """
+
+    kind: Kind
+    digest: str
+    error: str
+    since: str = ""
+    tried: str = ""
+
+
+_REFUSAL = {
+    "kind": "kind",
+    "digest": "digest",
+    "error": "error",
+    "failingSince": "since",
+    "triedAt": "tried",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Applied:
+    """What Druid has from us, as status.applied remembers it.
+
+    Attributes:
+        datasource: whose they are.
+        compaction, rules: hashes; empty for none of ours.
+        compactor: what runs the compaction; empty when an earlier release has written it, which
+            did not look.
+        refusals: what Druid did not take, one of a kind.
+        contents: status.rules and status.compaction, the values behind the hashes.
+    """
+
+    datasource: str = ""
+    compaction: str = ""
+    rules: str = ""
+    compactor: str = ""
+    refusals: tuple[Refusal, ...] = ()
+    contents: Mapping[str, object] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, status: Manifest, datasource: str = "") -> Applied:
+        """Read status.applied, or the rules that the controller inside druid-operator applied."""
+        entry, rules = status.get("applied"), status.get("rules")
+        contents: Manifest = {kind: status[kind] for kind in KINDS if status.get(kind)}
+        if isinstance(entry, dict):
+            texts = {name: str(entry.get(name) or "") for name in _TEXTS}
+            return cls(**texts, refusals=tuple(_refusals(entry)), contents=contents)
+        if "history" in status or not datasource or not isinstance(rules, list) or not rules:
+            return cls(contents=contents)
+        return cls(datasource, rules=content_digest(rules), contents=contents)
+
+    def record(self, kind: Kind, content: object) -> Applied:
+        """Return a copy in which this content is applied; None forgets the kind."""
+        contents = {**self.contents, kind: masked(json.loads(write(content)))}
+        hash_ = content_digest(content) if content else ""
+        if kind == "rules":
+            return replace(self, rules=hash_, contents=contents)
+        compactor = self.compactor if content else ""
+        return replace(self, compaction=hash_, compactor=compactor, contents=contents)
+
+    def to_status(self) -> Manifest:
+        """Write status.applied; what is empty is left out."""
+        found: Manifest = {name: getattr(self, name) for name in _TEXTS}
+        found["refusals"] = [
+            {key: text for key, name in _REFUSAL.items() if (text := getattr(one, name))}
+            for one in self.refusals
+        ]
+        return {name: value for name, value in found.items() if value}
+
+
+_TEXTS = ("datasource", "compaction", "rules", "compactor")
+
+
+def _refusals(entry: Manifest) -> Iterator[Refusal]:
+    for one in entry.get("refusals") or ():
+        texts: dict[str, Any] = {name: str(one.get(key) or "") for key, name in _REFUSAL.items()}
+        yield Refusal(**texts)
+    # Earlier releases remembered one, as "rules/<digest>" and "rules: <error>".
+    kind, _, known = str(entry.get("refused") or "").partition("/")
+    if kind in ("compaction", "rules"):
+        error = str(entry.get("error") or "").removeprefix(f"{kind}: ")
+        yield Refusal(kind, known, error)  # type: ignore[arg-type]  # one of the literals
+
+
+def content_digest(content: object) -> str:
+    """Return the digest of rules or a compaction config, from a manifest or a parsed spec."""
+    return digest(canonical(json.loads(write(content), parse_float=Decimal)))
+
+
+def is_digest_of(recorded: str, content: object) -> bool:
+    """Return whether a digest, in the current or the legacy format, belongs to this content."""
+    return recorded == content_digest(content) or recorded == earlier.digest(content)

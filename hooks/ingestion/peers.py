@@ -1,0 +1,118 @@
+"""Find the other DruidIngestions that configure the same datasource.
+
+Druid does not record who set retention rules or compaction, so the objects are read from the API
+server. This happens only before a write and while there is drift, never in an idle sync.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Iterator
+from dataclasses import dataclass
+from urllib.parse import urlsplit
+
+from hooks.clients import Kubernetes
+from hooks.core import manifests
+from hooks.core.manifests import Manifest
+from hooks.ingestion import router, source
+from hooks.ingestion.document import Unreadable, exact
+from hooks.ingestion.spec import INGESTIONS, Spec, connection, parse
+
+_SERVICE_HOST = re.compile(r"[^.]+\.[^.]+\.svc(?=[.:])")
+
+
+@dataclass(frozen=True, slots=True)
+class Peer:
+    """Another DruidIngestion that sets rules or compaction for a datasource of the same name.
+
+    Attributes:
+        name: how a message refers to it; names from other namespaces are not disclosed.
+        content: the rules or compaction config in its spec.
+        applied: the digest of what it applied last.
+        same_druid: False if its Router has another host name, which may or may not be an alias.
+    """
+
+    name: str
+    content: object
+    applied: str
+    same_druid: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Peers:
+    """The peers of one DruidIngestion."""
+
+    parent: Manifest
+    router_url: str
+    kubernetes: Kubernetes
+    router_hosts: Container[str]
+
+    def find(self, field: str, datasource: str, *, unapplied: bool = False) -> Iterator[Peer]:
+        """Yield the peers that set a field of spec.ingestion.
+
+        Args:
+            field: "rules" or "compaction".
+            datasource: the datasource that they configure.
+            unapplied: include objects of this namespace that have not been reconciled yet.
+
+        Raises:
+            EffectError: a Kubernetes read failed.
+        """
+        namespace = manifests.namespace(self.parent)
+        for other in self._candidates(datasource, unapplied=unapplied):
+            content = _content(other, field)
+            applied = (other.get("status") or {}).get("applied") or {}
+            if not content or (applied.get("datasource") or self._datasource(other)) != datasource:
+                continue
+            name = "a DruidIngestion in another namespace"
+            if manifests.namespace(other) == namespace:
+                name = f"DruidIngestion {manifests.name(other)}"
+            hosts = {_host(self.router_url), _host(self._router_url(other))}
+            if len(hosts) == 1 or (all(hosts) and not all(one.endswith(".svc") for one in hosts)):
+                yield Peer(name, content, applied.get(field, ""), same_druid=len(hosts) == 1)
+
+    def _candidates(self, datasource: str, *, unapplied: bool) -> Iterator[Manifest]:
+        selectors = [{"status.applied.datasource": re.sub(r"[\\,=]", r"\\\g<0>", datasource)}]
+        if unapplied:
+            selectors.append({"metadata.namespace": manifests.namespace(self.parent)})
+        for fields in selectors:
+            for listed in self.kubernetes.list(INGESTIONS, fields=fields):
+                if manifests.uid(listed) == manifests.uid(self.parent) or manifests.deleting(
+                    listed
+                ):
+                    continue
+                name, namespace = manifests.name(listed), manifests.namespace(listed)
+                if found := self.kubernetes.get(INGESTIONS, name, namespace):
+                    yield found
+
+    def _datasource(self, other: Manifest) -> str:
+        spec = parse(other, source.read(other, self.kubernetes))
+        return spec.datasource if isinstance(spec, Spec) else ""
+
+    def _router_url(self, other: Manifest) -> str:
+        """Return the URL of another object's Router, or "" if it has none."""
+        namespace, theirs = manifests.namespace(other), connection(other)
+        if theirs is None:
+            return ""
+        ours = (manifests.namespace(self.parent), self.parent["spec"]["druidCluster"])
+        if (namespace, theirs.druid_cluster) == ours:
+            return self.router_url
+        services = self.kubernetes.labelled(router.SERVICES, namespace, "component=router")
+        related = {"Service.v1": services}
+        found = router.find(related, self.kubernetes, namespace, theirs, self.router_hosts)
+        return found.url if isinstance(found, router.Address) else ""
+
+
+def _content(other: Manifest, field: str) -> object:
+    """Return a field of spec.ingestion, or None if it is unset or invalid."""
+    try:
+        return exact({field: other["spec"]["ingestion"].get(field)})[field]
+    except Unreadable:
+        return None
+
+
+def _host(url: str) -> str:
+    """Return `name.namespace.svc` for a Service, and `host:port` for any other Router."""
+    address = urlsplit(url).netloc
+    service = _SERVICE_HOST.match(address)
+    return service[0] if service else address

@@ -1,0 +1,191 @@
+"""Retention rules and compaction of a shared datasource, on both Druids."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from hooks.ingestion.equivalence import difference
+from tests.clients.druid.contract import ADMIN, World
+from tests.e2e.druid import users
+from tests.e2e.druid.server import DruidServer
+from tests.e2e.druid.world import IngestionWorld
+
+FOREVER = [{"type": "loadForever"}]
+COMPACTION = {"skipOffsetFromLatest": "P2D"}
+CONFIGS = "/druid/coordinator/v1/config/compaction"
+
+RULES = [
+    {"type": "loadByInterval", "interval": "2020/2021-06", "tieredReplicants": {"hot": "1"}},
+    {"type": "loadByInterval", "interval": "2020-01-31T01:00+02:00/P1M", "unknown": 1},
+    {"type": "broadcastByInterval", "interval": "P1W/2020-3-1"},
+    {"type": "dropByInterval", "interval": "0000/1000-01-01T00:00:00.000Z"},
+    {"type": "loadByPeriod", "period": "P0Y1M", "useDefaultTierForNull": False},
+    {"type": "loadByPeriod", "period": "p30d", "tieredReplicants": {}, "includeFuture": "false"},
+    {"type": "dropBeforeByPeriod", "period": "PT1.5S"},
+    {"type": "dropByPeriod", "period": "P0D"},
+    {"type": "broadcastByPeriod", "period": "P1M"},
+    {"type": "loadForever", "tieredReplicants": None},
+]
+COMPACTIONS = [
+    {
+        "skipOffsetFromLatest": "P0D",
+        "taskPriority": "30",
+        "engine": "native",
+        "granularitySpec": {"segmentGranularity": "day", "queryGranularity": "none"},
+        "dimensionsSpec": {
+            "dimensions": ["dock", {"type": "long", "name": "bikes", "createBitmapIndex": True}]
+        },
+        "metricsSpec": [{"type": "longSum", "name": "n", "fieldName": "n"}],
+        "transformSpec": {"filter": {"type": "in", "dimension": "dock", "values": ["b", "a"]}},
+        "ioConfig": {"dropExisting": True},
+        "taskContext": {"ratio": 0.5},
+        "tuningConfig": {
+            "type": "kafka",
+            "forceGuaranteedRollup": True,
+            **dict.fromkeys(("maxRowsInMemory", "maxBytesInMemory", "maxTotalRows"), 1000),
+            **dict.fromkeys(("maxRowsPerSegment", "maxPendingPersists", "pushTimeout"), 1000),
+            **dict.fromkeys(("maxNumConcurrentSubTasks", "maxRetry", "maxColumnsToMerge"), 3),
+            **dict.fromkeys(("maxNumSegmentsToMerge", "totalNumMergeTasks"), 3),
+            "appendableIndexSpec": {"type": "onheap", "preserveExistingMetrics": True},
+            "chatHandlerTimeout": "PT10.0S",
+            "splitHintSpec": {"type": "maxSize", "maxSplitSize": "1GiB"},
+            "indexSpec": {"bitmap": {"type": "roaring"}, "dimensionCompression": "LZ4"},
+            "partitionsSpec": {"type": "dynamic", "maxRowsPerSegment": -1},
+        },
+    },
+    {
+        "granularitySpec": {"segmentGranularity": {"type": "period", "period": "P1D"}},
+        "tuningConfig": {"partitionsSpec": {"type": "hashed", "targetRowsPerSegment": 1000}},
+        "metricsSpec": [],
+    },
+    {
+        "granularitySpec": {
+            "segmentGranularity": {
+                "type": "period",
+                "period": "P1D",
+                "timeZone": "Asia/Tokyo",
+                "origin": "2020-01-01",
+            },
+            "queryGranularity": {
+                "type": "duration",
+                "duration": 7200000,
+                "origin": "2020-01-01T00:30Z",
+            },
+        },
+        "dimensionsSpec": {"dimensions": [{"type": "json", "name": "extra"}]},
+        "tuningConfig": {
+            "partitionsSpec": {
+                "type": "range",
+                "partitionDimensions": ["dock"],
+                "targetRowsPerSegment": 1000,
+            }
+        },
+    },
+    {
+        "maxRowsPerSegment": 1000,
+        "tuningConfig": {
+            "partitionsSpec": {
+                "type": "single_dim",
+                "partitionDimension": "dock",
+                "targetPartitionSize": 1000,
+            }
+        },
+    },
+]
+
+
+@pytest.fixture
+def create(
+    ingestions: IngestionWorld,
+    server: DruidServer,
+    druid: World,  # noqa: ARG001  sets the admin's password
+    datasource: str,
+) -> Callable[..., None]:
+    """Return a function that creates a batch whose task ends at once."""
+
+    def create(name: str, **policies: object) -> None:
+        task = {"type": "noop", "dataSource": datasource, "runTime": 1}
+        auth = {"auth": ingestions.log_in(ADMIN)} if server.release.authenticated else {}
+        ingestion = {"type": "native-batch", "nativeSpec": task, **policies}
+        ingestions.make("native-batch", {}, name=name, ingestion=ingestion, **auth)
+
+    return create
+
+
+def in_druid(server: DruidServer, datasource: str) -> tuple[list[str], list[str]]:
+    """Return the rule types and the compaction offset of a datasource."""
+    rules = server.call("GET", f"/druid/coordinator/v1/rules/{datasource}")
+    configs = server.call("GET", CONFIGS)["compactionConfigs"]
+    offsets = [one["skipOffsetFromLatest"] for one in configs if one["dataSource"] == datasource]
+    return [rule["type"] for rule in rules], offsets
+
+
+def test_rules_outlive_the_batches_that_share_them(
+    create: Callable[..., None], ingestions: IngestionWorld, server: DruidServer, datasource: str
+) -> None:
+    for name in ("april", "may"):
+        create(name, rules=FOREVER, compaction=COMPACTION)
+        ingestions.until("TaskSucceeded", name=name)
+    ingestions.delete("april")
+    ingestions.until_gone("april")
+    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+
+    server.call("POST", f"/druid/coordinator/v1/rules/{datasource}", [])
+    server.call("DELETE", f"{CONFIGS}/{datasource}")
+    ingestions.sync("may")
+    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert ingestions.ready("may") == ("True", "TaskSucceeded")
+
+    ingestions.delete("may")
+    ingestions.until_gone("may")
+    assert in_druid(server, datasource) == (["loadForever"], [])
+
+
+def test_different_values_are_drift_and_objects_do_not_fight(
+    create: Callable[..., None], ingestions: IngestionWorld, server: DruidServer, datasource: str
+) -> None:
+    create("april", rules=FOREVER, compaction=COMPACTION)
+    ingestions.until("TaskSucceeded", name="april")
+    server.call("POST", f"/druid/coordinator/v1/rules/{datasource}", [{"type": "broadcastForever"}])
+    server.call("POST", CONFIGS, {"dataSource": datasource, "skipOffsetFromLatest": "P9D"})
+    ingestions.sync("april")
+    assert ingestions.ready("april") == ("False", "Drifted")
+    assert in_druid(server, datasource) == (["broadcastForever"], ["P9D"])
+
+    create("may", rules=[{"type": "dropForever"}])
+    for name, reason in (("april", "TaskSucceeded"), ("may", "Drifted")):
+        ingestions.edit(name=name, drift="Restore")
+        ingestions.until(reason, name=name)
+    assert "DruidIngestion april" in ingestions.message(name="may")
+    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+
+
+def test_the_documented_permissions_suffice(
+    create: Callable[..., None], ingestions: IngestionWorld, server: DruidServer, datasource: str
+) -> None:
+    create("load", rules=FOREVER, compaction=COMPACTION)
+    restricted = server.release.authenticated
+    if restricted:
+        ingestions.log_in(users.make_user(server, *users.INGESTS, ("CONFIG", ".*", "WRITE")))
+    ingestions.until("TaskSucceeded")
+    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert ("CONFIG READ" in ingestions.message("Accepted")) == restricted
+
+
+@pytest.mark.parametrize("rule", RULES)
+def test_a_normalized_rule_is_not_drift(druid: World, datasource: str, rule: dict) -> None:
+    cluster = druid.cluster()
+    assert cluster.set_rules(datasource, [rule]).text == ""
+    actual = cluster.rules(datasource)
+    assert difference("rules", [rule], actual) == "", str(actual)
+
+
+@pytest.mark.parametrize("config", COMPACTIONS)
+def test_normalized_compaction_is_not_drift(
+    druid: World, server: DruidServer, datasource: str, config: dict
+) -> None:
+    server.call("POST", CONFIGS, {"dataSource": datasource, **config})
+    actual = druid.cluster().compaction(datasource)
+    assert difference("compaction", config, actual) == "", str(actual)
