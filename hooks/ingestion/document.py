@@ -73,6 +73,8 @@ _PLACEHOLDER = re.compile(
     r"\{\{[^\n]{0,80}?\}\}|\$\{[^\n}]{0,80}\}|\$\([^\n)]{0,80}\)|<[^\n>]{1,80}>|%\(\w{1,80}\)s|@\w{1,80}@"
 )
 """What templates of Helm, shells, manuals, Python and Maven leave for somebody to fill in."""
+_LEADING_COMMENTS = re.compile(r"\A(?:\s|#.*)*")
+"""YAML has these too, so what follows decides which format it is."""
 
 
 def _explained(text: str, error: json.JSONDecodeError) -> str:
@@ -81,7 +83,7 @@ def _explained(text: str, error: json.JSONDecodeError) -> str:
     for at in (error.pos, max(error.pos - 1, 0)):
         if left := _PLACEHOLDER.match(text, at):
             return f"{where}: the placeholder {left[0]} was left in: put its value there"
-    if text.lstrip()[0] not in '{["':
+    if _LEADING_COMMENTS.sub("", text)[:1] not in '{["/':
         return (
             f"{where}: this is YAML, and spec is JSON as text: write it as JSON, or put it into"
             " spec.ingestion.nativeSpec as an object"

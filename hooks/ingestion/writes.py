@@ -78,6 +78,15 @@ def look(facts: Facts, druid: Cluster) -> Facts:
 
 def act(action: Action, facts: Facts, druid: Cluster) -> Facts:
     """Make one write and return the facts after it, or raise EffectError."""
+    try:
+        return _act(action, facts, druid)
+    except DruidUnavailable as error:
+        if error.druid_message:
+            error.detail += f": {facts.shown(error.druid_message)}"
+        raise
+
+
+def _act(action: Action, facts: Facts, druid: Cluster) -> Facts:
     match action:
         case Submit():
             return _submit(facts, druid)

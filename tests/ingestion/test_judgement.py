@@ -174,3 +174,32 @@ def test_compaction_that_an_earlier_release_only_stored_begins_to_run() -> None:
         world.settle()
         assert list(world.druid.supervisors) == ["autocompact__bike_dock_events"]
         assert json.dumps(world.status()["applied"]) == json.dumps(applied)
+
+
+@pytest.mark.parametrize(
+    ("status", "category", "reason"),
+    [(429, "CAPACITY_EXCEEDED", "TooManyRequests"), (504, "TIMEOUT", "DruidUnavailable")],
+)
+def test_druids_message_is_shown_masked_while_retrying(
+    world: IngestionWorld, status: int, category: str, reason: str
+) -> None:
+    body = json.dumps({"category": category, "errorMessage": "no slot for s3cr3t"})
+    world.druid.faults.extend([Fault("POST", "/task", status=status, body=body)] * 20)
+    world.hidden.add("s3cr3t")
+    world.start(edited(BATCH, "context", "password", value="s3cr3t"))
+    assert world.condition() == ("False", reason)
+    assert "no slot for ***" in world.message()
+    world.druid.faults.clear()
+    world.settle()
+    assert world.condition() == ("Unknown", "TaskRunning")
+
+
+@pytest.mark.parametrize("comment", ["// daily\n", "/* a\n b */ ", "\ufeff# a\r\n# b\r\n"])
+@pytest.mark.parametrize("type_", ["native-batch", "sql"])
+def test_json_with_a_leading_comment_is_not_called_yaml(
+    world: IngestionWorld, comment: str, type_: str
+) -> None:
+    world.start(comment + BATCH, type_)
+    assert "comments" in world.message()
+    world.start("# daily\ntype: index", type_)
+    assert "YAML" in world.message()

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 from urllib.parse import quote
 
-from hooks.clients.druid.text import document, title
+from hooks.clients.druid.text import document, exception, message, title
 from hooks.clients.druid.transport import Transport
 from hooks.clients.druid.trust import SYSTEM
 from hooks.clients.druid.values import (
@@ -84,7 +84,11 @@ class RouterClient:
             headers["Content-Type"] = "application/json"
         call = Call(question.method, question.path, headers, question.body, question.limit)
         reply = self._transport.send(self._router, call, self._deadline.timeout(SYSTEM))
-        self._check(question, reply)
+        try:
+            self._check(question, reply)
+        except DruidUnavailable as error:
+            error.druid_message = message(reply) or exception(reply)
+            raise
         return reply
 
     def _check(self, question: DruidRequest, reply: HttpResponse) -> None:

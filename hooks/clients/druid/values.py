@@ -84,6 +84,8 @@ class DruidUnavailable(Unavailable):
     """Nobody answers, or the answer is "later"."""
 
     reason = "DruidUnavailable"
+    druid_message = ""
+    """Druid's own message. It is not masked, so it is not part of str()."""
 
 
 class NoLeader(DruidUnavailable):
