@@ -51,7 +51,7 @@ RIGHTS = {
     "druid": {
         "database-hooks-druid": [
             "get namespaces",
-            "get druidingestions.druid.apache.org",
+            "get list druidingestions.druid.apache.org",
             "get list services",
             "get configmaps",
         ],

@@ -26,7 +26,7 @@ metadata:
 {{- if .Values.druid.enabled }}
 {{- $rules := list
   (dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" (list "get"))
-  (dict "apiGroups" (list "druid.apache.org") "resources" (list "druidingestions") "verbs" (list "get"))
+  (dict "apiGroups" (list "druid.apache.org") "resources" (list "druidingestions") "verbs" (list "get" "list"))
   (dict "apiGroups" (list "") "resources" (list "services") "verbs" (list "get" "list"))
   (dict "apiGroups" (list "") "resources" (list "configmaps") "verbs" (list "get")) }}
 ---

@@ -12,7 +12,7 @@ rules:
     verbs: [get]  # a deletion does not wait for Druid in a namespace that is being deleted
   - apiGroups: [druid.apache.org]
     resources: [druidingestions]
-    verbs: [get]
+    verbs: [get, list]  # list: objects that share a datasource
   - apiGroups: [""]
     resources: [services]
     verbs: [get, list]  # the Routers; list: hooks why looks for them by label
