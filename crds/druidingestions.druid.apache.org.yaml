@@ -314,8 +314,9 @@ spec:
             status:
               description: What was found. Written by the controller only; passwords are masked.
               type: object
-              # druid-operator requires both; they are always there, and empty before a submission.
-              required: [taskId, currentIngestionSpec.json]
+              # kstatus (Helm, Flux) treats an object without a status as ready.
+              default:
+                observedGeneration: 0
               properties:
                 observedGeneration:
                   description: >-

@@ -169,7 +169,10 @@ def _unmet(type_: str, decision: Decision[Action], parent: Manifest) -> Conditio
         case Act(message=message):
             reason = reasons.RECONCILING
         case Wait(reason=reason, message=message, inconclusive=inconclusive):
-            if inconclusive and reason == reasons.RECONCILING and before:
+            # kstatus would take Ready=True of an older generation for the result of an edit.
+            is_current = before.get("observedGeneration") == manifests.generation(parent)
+            stale = before.get("status") == "True" and not is_current
+            if inconclusive and reason == reasons.RECONCILING and before and not stale:
                 return _carried(type_, parent)
         case Stuck(reason=reason, message=message):
             if not reason:
@@ -211,7 +214,7 @@ def _deleting(decision: Decision[Action], parent: Manifest) -> list[Condition]:
     ready = Condition(READY, "Unknown", reasons.RECONCILING, "nothing is left to end")
     if not isinstance(decision.verdict, Met):
         ready = _unmet(READY, decision, parent)
-        if WAY_OUT not in ready.message:  # what was carried on has it already
+        if ready.conclusive:  # a message that is carried over has the hint already
             ready = replace(ready, message=f"{ready.message}; {WAY_OUT}")
     carried = [_carried(type_, parent) for type_ in (*TYPES[:-1], SUSPENSION)]
     return [*carried[:-1], ready, carried[-1]]

@@ -211,3 +211,21 @@ def test_an_api_server_keeps_every_part_of_the_status(world: IngestionWorld) -> 
     statuses.append(world.status("sql"))
     shape = schema("DruidIngestion")["properties"]["status"]
     assert [unknown_fields(status, shape) for status in statuses] == [[]] * len(statuses)
+
+
+def test_the_default_status_is_treated_as_no_status(world: IngestionWorld) -> None:
+    world.make(BATCH)
+    world.sync()
+    expected = world.status()
+    world.make(BATCH)["status"] = {"observedGeneration": 0}
+    world.sync()
+    assert (world.status(), world.condition()) == (expected, ("Unknown", "Submitting"))
+
+
+def test_an_edit_is_not_ready_when_the_sync_runs_out_of_time(world: IngestionWorld) -> None:
+    world.start(A)
+    world.succeed()
+    world.edit(B)
+    world.sync(wrap=lambda _: world.services(seconds=0))
+    assert world.status()["observedGeneration"] == 2
+    assert world.condition() == ("Unknown", "Reconciling")
