@@ -44,12 +44,12 @@ def read(text: str, twice: list[str] | None = None) -> Document:
     try:
         size = len(text.encode())
     except UnicodeEncodeError as error:
-        raise Unreadable(_at(text, error.start, "half of a surrogate pair")) from None
+        raise Unreadable(_at(text, error.start, "unpaired UTF-16 surrogate")) from None
     if size > MAX_BYTES:
-        raise Unreadable(f"{size} bytes are too many: {MAX_BYTES} are allowed")
+        raise Unreadable(f"{size} bytes exceed the limit of {MAX_BYTES}")
     text = text.removeprefix("\ufeff")  # of an editor; Druid takes it too
     if not text.strip():
-        raise Unreadable("line 1, column 1: it is empty")
+        raise Unreadable("line 1, column 1: the ingestion spec is empty")
     try:
         value = read_json(text, lambda pairs: _members(pairs, twice))
     except json.JSONDecodeError as error:
@@ -57,7 +57,7 @@ def read(text: str, twice: list[str] | None = None) -> Document:
     except ValueError as error:
         raise Unreadable(str(error)) from None
     if not isinstance(value, dict):
-        raise Unreadable("line 1, column 1: it is valid JSON, but not an object ({...})")
+        raise Unreadable("line 1, column 1: expected a JSON object ({...})")
     return value
 
 
@@ -82,16 +82,16 @@ def _explained(text: str, error: json.JSONDecodeError) -> str:
     # Of "{{" the first brace is read as JSON's.
     for at in (error.pos, max(error.pos - 1, 0)):
         if left := _PLACEHOLDER.match(text, at):
-            return f"{where}: the placeholder {left[0]} was left in: put its value there"
+            return f"{where}: the placeholder {left[0]} is unresolved: replace it with a value"
     if _LEADING_COMMENTS.sub("", text)[:1] not in '{["/':
         return (
-            f"{where}: this is YAML, and spec is JSON as text: write it as JSON, or put it into"
+            f"{where}: expected JSON, but this looks like YAML: convert it, or move it to"
             " spec.ingestion.nativeSpec as an object"
         )
     if rest.startswith(("//", "/*", "#")):
-        return f"{where}: JSON has no comments: remove them"
+        return f"{where}: JSON does not allow comments: remove them"
     if rest.startswith(("}", "]")) or rest.removeprefix(",").lstrip().startswith(("}", "]")):
-        return f"{where}: {error.msg}; JSON has no comma after the last member"
+        return f"{where}: {error.msg}; JSON does not allow trailing commas"
     return f"{where}: {error.msg}"
 
 
@@ -156,12 +156,12 @@ def digest(*parts: str) -> str:
 _REFUSED = (
     (re.compile(r"\Z"), "it is empty"),
     (re.compile(r"\."), "it begins with '.'"),
-    (re.compile(r".*/", re.DOTALL), "it holds '/'"),
-    (re.compile(r"(?s).*[^\S ]"), "it holds white space other than ' '"),
-    (re.compile(r"(?s).*[\x00-\x1f\x7f]"), "it holds control characters"),
+    (re.compile(r".*/", re.DOTALL), "it contains '/'"),
+    (re.compile(r"(?s).*[^\S ]"), "it contains whitespace other than a space"),
+    (re.compile(r"(?s).*[\x00-\x1f\x7f]"), "it contains control characters"),
     (
         re.compile(r"(?s).*[^\u0000-\uffff]"),
-        "it holds characters outside of Unicode's first plane, such as emoji",
+        "it contains characters outside the Basic Multilingual Plane, such as emoji",
     ),
     (re.compile(rf"(?s).{{{MAX_ID + 1}}}"), f"it is longer than {MAX_ID} characters"),
 )

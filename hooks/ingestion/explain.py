@@ -19,9 +19,9 @@ from hooks.ingestion.spec import INGESTIONS, Invalid
 from hooks.standing import Kind, Standing, Step, kubectl
 
 CONDITIONS = (
-    ("Accepted", "The spec can be used, and the Router and all Secrets are there."),
-    ("Submitted", "Druid has this content."),
-    (READY, "The batch has succeeded, or the supervisor is healthy and as the spec wants it."),
+    ("Accepted", "The spec is valid, and the Router's Service and all referenced Secrets exist."),
+    ("Submitted", "Druid has accepted the ingestion spec."),
+    (READY, "The batch has succeeded, or the supervisor is healthy and matches the spec."),
 )
 """In their order."""
 
@@ -70,7 +70,7 @@ def _unanswered(seen: Facts) -> tuple[Step, ...]:
     named = [(gate.name, gate.requirement) for gate in gates.of(seen)]
     at = [name for name, _ in named].index("RouterFound") + 1
     where = f" at {seen.access.router.url}" if isinstance(seen.access, ResolvedConnection) else ""
-    named.insert(at, ("DruidAnswers", f"Druid answers{where}, and knows the login."))
+    named.insert(at, ("DruidAnswers", f"Druid responds{where} and accepts the credentials."))
     return standing.steps(named, at)
 
 

@@ -38,24 +38,24 @@ _STREAM_CHANGE = ("Update of the input source stream", "Cannot update supervisor
 
 
 def not_taken(facts: Facts) -> Verdict[Action]:
-    """No other controller serves this object."""
+    """No other controller manages this object."""
     if facts.spec is None or not facts.spec.taken_by_other:
         return Met()
     return Stuck(
         reasons.OTHER_CONTROLLER,
-        "druid-operator's own controller has its finalizer in this object: stop that controller,"
-        ' then take the object over with annotation druid.apache.org/take-over: "true"',
+        "this object has druid-operator's finalizer: disable that operator's ingestion controller,"
+        ' then set the annotation druid.apache.org/take-over: "true"',
     )
 
 
 def unchanged(facts: Facts) -> Verdict[Action]:
-    """spec.druidCluster and spec.ingestion.type are as they were first submitted."""
+    """spec.druidCluster and spec.ingestion.type are unchanged since the first submission."""
     field = immutable_changed(facts)
     if not field:
         return Met()
     return Stuck(
         reasons.IMMUTABLE_FIELD,
-        f"{field}: it cannot change once something was submitted: restore the earlier value, or"
+        f"{field} is immutable after the first submission: restore the previous value, or"
         " create another DruidIngestion",
     )
 
@@ -78,19 +78,19 @@ def unusable(facts: Facts) -> bool:
 
 
 def reachable(facts: Facts) -> Verdict[Action]:
-    """The Router's Service and all Secrets are there."""
+    """The Router's Service and all referenced Secrets exist."""
     if isinstance(facts.access, Fault):
         return Wait(facts.access.reason, facts.access.message)
     return Wait.on(facts.access) if isinstance(facts.access, EffectError) else Met()
 
 
 def id_free(facts: Facts) -> Verdict[Action]:
-    """The id is nobody else's, and was not used for other content."""
+    """The id is not in use by another task, supervisor or ingestion spec."""
     return Stuck(facts.conflict.reason, facts.conflict.message) if facts.conflict else Met()
 
 
 def others_ended(facts: Facts) -> Verdict[Action]:
-    """No earlier task or supervisor of this object runs."""
+    """All previous tasks and supervisors of this object have stopped."""
     if facts.held_back and facts.current is None:
         return _held_back(facts)
     if facts.unwanted and facts.druid_error:
@@ -102,7 +102,7 @@ def others_ended(facts: Facts) -> Verdict[Action]:
 
 def _held_back(facts: Facts) -> Wait:
     running = facts.unwanted
-    left = f"; the earlier task {running[0].id} still runs" if running else ""
+    left = f"; the previous task {running[0].id} is still running" if running else ""
     return Wait(reasons.SUSPENDED, f"spec.suspend is true, so nothing is submitted{left}")
 
 
@@ -111,18 +111,18 @@ def _end(run: Run, facts: Facts) -> Verdict[Action]:
     age = seconds_since(run.stopping, facts.now)
     if run.state in ("Submitting", "Lost"):
         what = f"Druid does not list {kind} {run.id}, which may still be starting"
-        late = f"{what}: it counts as ended if it is still missing after two minutes"
+        late = f"{what}: it is considered stopped if it is still missing after two minutes"
         return Wait(reasons.STOPPING, late, recheck=LOOK_AGAIN)
     if facts.leftovers and run.state == "Stopping":
         if age >= PUBLISHING:
             left = facts.leftovers[0]
-            return Act(ShutDown(left), "", f"ending task {left}, left over from {kind} {run.id}")
-        what = f"the tasks of {kind} {run.id} to publish what they read"
+            return Act(ShutDown(left), "", f"stopping leftover task {left} of {kind} {run.id}")
+        what = f"the tasks of {kind} {run.id} to publish their segments"
         return Wait(reasons.STOPPING, f"waiting for {what}", recheck=LOOK_AGAIN)
     if run.state == "Stopping" and age < ASK_AGAIN:
-        return Wait(reasons.STOPPING, f"waiting for {kind} {run.id} to end", recheck=LOOK_AGAIN)
+        return Wait(reasons.STOPPING, f"waiting for {kind} {run.id} to stop", recheck=LOOK_AGAIN)
     stop = Terminate(run.id) if run.type in STREAMING else ShutDown(run.id)
-    return Act(stop, "", f"ending {kind} {run.id}")
+    return Act(stop, "", f"stopping {kind} {run.id}")
 
 
 def recorded(facts: Facts) -> Verdict[Action]:
@@ -140,7 +140,7 @@ def recorded(facts: Facts) -> Verdict[Action]:
 
 
 def submitted(facts: Facts) -> Verdict[Action]:
-    """Druid has taken the specification."""
+    """Druid has accepted the ingestion spec."""
     run = _current(facts)
     if run.accepted:
         return Met()
@@ -165,17 +165,17 @@ def _refusal(run: Run, facts: Facts) -> Wait | Stuck:
     if fault := for_good(run.error):
         return Stuck(fault.reason, fault.message)
     if run.tried:
-        left = "; until then the earlier supervisor is gone" if facts.former else _left(facts)
-        text = f"Druid could not take the specification{left}. The program sends it again. {told}"
+        left = "; the previous supervisor is not running" if facts.former else _left(facts)
+        text = f"the submission failed and will be retried{left}. {told}"
         again = max(SOON, pause(run.submitted, run.tried, facts.now))
         return Wait(reasons.SUBMISSION_FAILED, text, recheck=again)
     if facts.former:
-        lost = f"supervisor {run.id} is gone, and could not be restored"
-        return Stuck(reasons.SUPERVISOR_LOST, f"{lost}, after Druid refused the update. {told}")
+        lost = f"supervisor {run.id} stopped and could not be restored"
+        return Stuck(reasons.SUPERVISOR_LOST, f"{lost} after Druid rejected the update. {told}")
     now = _left(facts)
     if not now and run.number > 1 and run.type in STREAMING:
-        lost = f"supervisor {run.id} is gone: somebody terminated it"
-        return Stuck(reasons.SUPERVISOR_LOST, f"{lost}. Druid refused the update. {told}")
+        lost = f"supervisor {run.id} was terminated outside Kubernetes"
+        return Stuck(reasons.SUPERVISOR_LOST, f"{lost}. Druid rejected the update. {told}")
     if any(words in run.error for words in _STREAM_CHANGE):
         return Stuck(
             reasons.STREAM_CHANGE_NOT_ALLOWED,
@@ -185,7 +185,7 @@ def _refusal(run: Run, facts: Facts) -> Wait | Stuck:
         )
     return Stuck(
         reasons.SUBMISSION_REJECTED,
-        f"Druid refused the specification{now}. The program sends it again when spec, the Router's"
+        f"Druid rejected the ingestion spec{now}. It is resubmitted when the spec, the Router's"
         f" address or the Secret changes. {told}",
     )
 
@@ -194,18 +194,18 @@ def _left(facts: Facts) -> str:
     """Say what runs in the place of a supervisor that was not taken."""
     if facts.supervisor is None:
         return ""
-    return f"; supervisor {facts.supervisor.id} runs with its earlier specification"
+    return f"; supervisor {facts.supervisor.id} is still running with its previous spec"
 
 
 def policies_written(facts: Facts) -> Verdict[Action]:
-    """Compaction and rules were sent to Druid."""
+    """Changes to retention rules and compaction have been sent to Druid."""
     policy = facts.policy
     if policy is None and facts.spec is None:
         return _unresolved(facts) or Met()
     if policy is None:
         return Met()
     verb = "writing" if policy.hash else "removing"
-    return Act(WritePolicy(policy), "", f"{verb} {policy.kind} of {policy.datasource}")
+    return Act(WritePolicy(policy), "", f"{verb} {policy.kind} of datasource {policy.datasource}")
 
 
 def succeeded(facts: Facts) -> Verdict[Action]:
@@ -216,40 +216,40 @@ def succeeded(facts: Facts) -> Verdict[Action]:
     if run.state == "Succeeded":
         return Met()
     if run.state == "Running":
-        held = "; it was submitted before spec.suspend, and runs on" if facts.held_back else ""
+        held = "; spec.suspend does not stop a submitted task" if facts.held_back else ""
         return Wait(reasons.TASK_RUNNING, f"task {run.id} is running{held}")
     reason, text = reasons.TASK_FAILED, f"task {run.id} failed: {run.error}"
     if run.state == "Lost":
         reason = reasons.TASK_LOST
         text = (
-            f"Druid no longer knows task {run.id}, and how it ended is unknown: check whether its"
-            " data are in the datasource"
+            f"Druid no longer lists task {run.id}, so its result is unknown: check whether its"
+            " data is in the datasource"
         )
     if facts.retry_in is not None:
-        again = f"{text}. It is run again, as spec.retryPolicy says"
+        again = f"{text}. It will be retried according to spec.retryPolicy"
         return Wait(reason, again, recheck=max(SOON, facts.retry_in))
     fault = for_good(run.error)
     return Stuck(fault.reason, fault.message) if fault else Stuck(reason, text)
 
 
 def as_asked(facts: Facts) -> Verdict[Action]:
-    """Druid has the supervisor as it was sent, and suspended only if spec.suspend is true."""
+    """The supervisor in Druid matches the ingestion spec and spec.suspend."""
     run, restore = _current(facts), facts.spec is not None and facts.spec.restore_drift
     if facts.druid_error:
         return Wait.on(facts.druid_error)
     found = ""
     if run.state == "Lost":
-        found = f"Druid has no supervisor {run.id} any more: somebody terminated it"
+        found = f"supervisor {run.id} was terminated outside Kubernetes"
     elif facts.drift:
         found = f"supervisor {run.id} was changed in Druid: {facts.drift}"
     if not found:
         return _suspension(facts) or Met()
     reason = reasons.SUPERVISOR_LOST if run.state == "Lost" else reasons.DRIFTED
     if facts.refused:
-        return Stuck(reason, f"{found}, and Druid refuses to change it back: {facts.refused}")
+        return Stuck(reason, f"{found}, and restoring it failed: {facts.refused}")
     if restore:
         return Act(Submit(run.id), "", found)
-    return Stuck(reason, f"{found}. Set spec.drift to Restore, or undo it in Druid")
+    return Stuck(reason, f"{found}. Set spec.drift to Restore, or revert the change in Druid")
 
 
 def _suspension(facts: Facts) -> Verdict[Action] | None:
@@ -262,10 +262,10 @@ def _suspension(facts: Facts) -> Verdict[Action] | None:
     if asked != spec.suspend or spec.restore_drift:
         verb = "suspending" if spec.suspend else "resuming"
         return Act(change, "", f"{verb} supervisor {seen.id}")
-    state, asked_for = ("runs", "true") if spec.suspend else ("is suspended", "false")
+    state, asked_for = ("is running", "true") if spec.suspend else ("is suspended", "false")
     return Stuck(
         reasons.DRIFTED,
-        f"supervisor {seen.id} {state}, and spec.suspend is {asked_for}: set spec.drift to Restore,"
+        f"supervisor {seen.id} {state}, but spec.suspend is {asked_for}: set spec.drift to Restore,"
         f" correct spec.suspend, or {'suspend' if spec.suspend else 'resume'} it in Druid",
     )
 
@@ -286,7 +286,7 @@ def policies_taken(facts: Facts) -> Verdict[Action]:
         if not one.tried:
             rules = one.kind == "rules"
             reason = reasons.RULES_REJECTED if rules else reasons.COMPACTION_REJECTED
-            return Stuck(reason, f"Druid refused {one.kind}: {one.error}")
+            return Stuck(reason, f"spec.ingestion.{one.kind} was rejected: {one.error}")
     return _not_taken_now(facts) or _unresolved(facts) or Met()
 
 
@@ -311,7 +311,7 @@ def _not_taken_now(facts: Facts) -> Wait | None:
     one = next((one for one in facts.applied.refusals if one.tried), None)
     if one is None:
         return None
-    text = f"Druid could not take {one.kind}. The program sends it again. Druid: {one.error}"
+    text = f"writing {one.kind} failed and will be retried. Druid: {one.error}"
     again = max(SOON, policies.again_in(one, facts.now))
     return Wait(reasons.SUBMISSION_FAILED, text, recheck=again)
 

@@ -199,7 +199,7 @@ class IngestionHooks:
         """Find the way to the cluster that has the runs, which spec may not name any more."""
         way = connection(request.parent)
         if way is None:
-            return Fault(INVALID_SPEC, "spec does not say which cluster it is: correct spec")
+            return Fault(INVALID_SPEC, "spec.druidCluster, spec.auth or spec.tls is invalid")
         clusters = (run.cluster for run in facts.unwanted if run.cluster and facts.spec is None)
         way = way.model_copy(update={"druid_cluster": next(clusters, way.druid_cluster)})
         kubernetes, hosts = services.kubernetes, self._router_hosts

@@ -58,7 +58,7 @@ class Fault:
 
 _NO_HADOOP = Fault(
     HADOOP_REMOVED,
-    "this Druid has no Hadoop ingestion any more: write the specification as native-batch or sql,"
+    "this Druid version does not support Hadoop ingestion: use type native-batch or sql"
     " in a new DruidIngestion",
 )
 _FOR_GOOD = {
@@ -67,11 +67,11 @@ _FOR_GOOD = {
     "allowHadoopTaskExecution": Fault(
         HADOOP_DISABLED,
         "this Druid runs Hadoop tasks only with druid.indexer.task.allowHadoopTaskExecution=true:"
-        " set that, or write the specification as native-batch or sql",
+        " set that property, or use type native-batch or sql",
     ),
     "__query_select": Fault(
         TASK_FAILED,
-        "the query is a SELECT, and ingests nothing: begin it with INSERT INTO or REPLACE INTO",
+        "the query is a SELECT and ingests nothing: start it with INSERT INTO or REPLACE INTO",
     ),
 }
 

@@ -78,8 +78,8 @@ def find(
     wanted = ",".join(f"{key}={value}" for key, value in labels(connection.druid_cluster).items())
     return Fault(
         ROUTER_NOT_FOUND,
-        f"no Service in namespace {namespace} has the labels {wanted}: label the"
-        " Router's Service so, or correct spec.druidCluster",
+        f"no Service in namespace {namespace} has the labels {wanted}: add them to the"
+        " Router's Service, or correct spec.druidCluster",
     )
 
 
@@ -113,8 +113,8 @@ def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address 
     if outside and host not in hosts and where not in hosts:
         return Fault(
             ROUTER_NOT_ALLOWED,
-            f"Service {name} selects no Pods, and points to {where}: give it the selector of the"
-            " Router's Pods, or have an administrator add that host to DRUID_ROUTER_HOSTS",
+            f"Service {name} has no selector and points to {where}: add a selector for the"
+            " Router's Pods, or ask an administrator to add that host to DRUID_ROUTER_HOSTS",
         )
     return Address(f"{'https' if tls or _encrypted(port) else 'http'}://{where}", outside)
 

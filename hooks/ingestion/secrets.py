@@ -78,8 +78,8 @@ def find(
     if auth.secret_ref.name and found.outside and not verified:
         return Fault(
             ROUTER_NOT_ALLOWED,
-            f"a login goes to {found.url} only over https with a certificate that is verified: set"
-            " spec.tls without insecureSkipVerify, and name the port of the Service https",
+            f"sending credentials to {found.url} requires HTTPS with a verified certificate: set"
+            " spec.tls without insecureSkipVerify, and name the Service port https",
         )
     try:
         trusted = _trusted(found.url, tls, owner, kubernetes)
@@ -136,7 +136,7 @@ def _lent(
     command = ("kubectl", "-n", namespace, "annotate", "secret", name, f"{ALLOWED}={user}")
     text = (
         f"{where}: Secret {namespace}/{name} does not exist, or does not allow this"
-        " DruidIngestion. Its owner allows it by:"
+        " DruidIngestion. To allow it, the Secret's owner runs:"
         f" {shlex.join(command)}"
     )
     raise Missing(Fault(SECRET_NOT_ALLOWED, text))

@@ -65,7 +65,7 @@ def _text(found: Manifest | None, name: str, key: str) -> Text:
         return None
     where = "spec.ingestion.specFrom"
     if found is None:
-        return Fault(SPEC_NOT_FOUND, f"{where}: there is no ConfigMap {name}: create it")
+        return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} not found: create it")
     text = (found.get("data") or {}).get(key)
     if isinstance(text, str):
         return text

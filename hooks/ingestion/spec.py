@@ -339,7 +339,7 @@ def _written(ingestion: _Ingestion, text: str | None) -> tuple[str, str]:
     source = ingestion.spec_from
     if source is not None:
         if ingestion.spec or ingestion.native_spec:
-            both = "spec.ingestion.specFrom is set beside spec or nativeSpec: remove one of them"
+            both = "spec.ingestion.specFrom cannot be combined with spec or nativeSpec: remove one"
             raise Unreadable(both)
         named = source.config_map_key_ref
         return f"ConfigMap {named.name}, key {named.key}", text or ""
@@ -350,13 +350,13 @@ def _written(ingestion: _Ingestion, text: str | None) -> tuple[str, str]:
         except Unreadable as error:
             raise Unreadable(f"{where}: {error}") from None
     if not ingestion.spec:
-        raise Unreadable("spec.ingestion: there is nothing to submit: set nativeSpec")
+        raise Unreadable("spec.ingestion: one of nativeSpec, spec or specFrom is required")
     return "spec.ingestion.spec", ingestion.spec
 
 
 def _twice(where: str, names: list[str]) -> Iterator[str]:
     if names:
-        yield f"{where}: the member {names[0]!r} is there twice, and Druid takes the last one"
+        yield f"{where}: duplicate key {names[0]!r}; Druid uses the last value"
 
 
 def _content(document: Document, kind: Type) -> Document:
@@ -409,9 +409,9 @@ def _problems(spec: Spec) -> Iterator[str]:
     if not isinstance(_written_id(content, spec.type) or "", str):
         yield f"{where}: the id is not a string"
     if spec.own_id and (problem := id_problem(spec.own_id)):
-        yield f"{where}: Druid does not take the id: {problem}"
+        yield f"{where}: invalid id: {problem}"
     if spec.datasource and (problem := id_problem(spec.datasource)):
-        yield f"{where}: Druid does not take the dataSource: {problem}"
+        yield f"{where}: invalid dataSource: {problem}"
     if spec.streaming and spec.names_itself and not spec.datasource:
         holder = "spec" if content.get("type") == "autocompact" else "dataSchema"
         yield f"{where}: {holder}.dataSource is missing"
@@ -424,19 +424,19 @@ def _type_problems(spec: Spec) -> Iterator[str]:
         if not isinstance(query, str) or not query.strip():
             yield "query is missing: it must be a string with SQL"
         elif first_word(query) == "EXPLAIN":
-            yield "query is an EXPLAIN, which Druid answers without running a task"
+            yield "query is an EXPLAIN, which does not start a task"
     elif not isinstance(inner, str) or not inner:
         yield "type is missing"
     elif inner in (_TASKS if spec.streaming else _SUPERVISORS):
         right = "native-batch" if spec.streaming else "supervisor"
-        other = f"type {inner!r} does not go with spec.ingestion.type {spec.type!r}"
-        yield f"{other}: that is {right!r}"
+        other = f"type {inner!r} does not match spec.ingestion.type {spec.type!r}"
+        yield f"{other}: use {right!r}"
 
 
 def _warnings(content: Document, given: _Spec, kind: Type) -> Iterator[str]:
     if (given.ingestion.compaction or given.ingestion.rules) and not datasource_of(content):
-        yield "compaction and rules are not applied: only Druid knows the datasource"
+        yield "compaction and rules are not applied: the ingestion spec has no dataSource field"
     if given.retry_policy.max_retries and kind in STREAMING:
-        yield "retryPolicy is not applied: a supervisor starts its tasks again by itself"
+        yield "retryPolicy is not applied: a supervisor restarts its own tasks"
     elif given.retry_policy.max_retries and _own_id(content, kind):
-        yield "retryPolicy is not applied: Druid runs an id of your own choice only once"
+        yield "retryPolicy is not applied: Druid runs a task with an explicit id only once"

@@ -28,7 +28,7 @@ MAX_MESSAGE = 16 * 1024
 MAX_ERRORS = 5
 
 WAY_OUT = (
-    "to delete the object without waiting for Druid, where tasks may run on, set the annotation"
+    "to delete the object now, which may leave tasks running in Druid, set the annotation"
     f' {LET_GO}: "true"'
 )
 
@@ -150,15 +150,15 @@ def _true(facts: Facts, type_: str) -> Condition:
             *spec.warnings,
             *(f"compaction is not checked for drift: {one}" for one in unread),
         )
-        message = ". ".join(warnings) or "the specification can be submitted"
+        message = ". ".join(warnings) or "the spec is valid"
         return Condition(type_, "True", reasons.ACCEPTED, message)
     id_ = run.id if run else ""
     if type_ == "Submitted":
-        return Condition(type_, "True", reasons.SUBMITTED, f"Druid has it as {id_}")
+        return Condition(type_, "True", reasons.SUBMITTED, f"submitted to Druid as {id_}")
     if not spec.streaming:
         return Condition(type_, "True", reasons.TASK_SUCCEEDED, f"task {id_} succeeded")
     if spec.suspend:
-        message = f"supervisor {id_} is suspended, as asked"
+        message = f"supervisor {id_} is suspended as specified"
         return Condition(type_, "True", reasons.SUSPENDED, message)
     return Condition(type_, "True", reasons.SUPERVISOR_RUNNING, f"supervisor {id_} is running")
 
@@ -202,16 +202,16 @@ def _suspension(facts: Facts, parent: Manifest) -> Condition:
     if suspended is None:
         return _carried(SUSPENSION, parent)
     if suspended:
-        message = "it is suspended" if streaming else "nothing is submitted"
+        message = "the supervisor is suspended" if streaming else "submission is suspended"
         return Condition(SUSPENSION, "True", reasons.SUSPENDED, message)
-    late = "the task was submitted before spec.suspend"
-    message = late if facts.held_back else "it is not suspended"
+    late = "the task was submitted before spec.suspend was set"
+    message = late if facts.held_back else "the ingestion is not suspended"
     return Condition(SUSPENSION, "False", reasons.NOT_SUSPENDED, message)
 
 
 def _deleting(decision: Decision[Action], parent: Manifest) -> list[Condition]:
     """Say what a deletion waits for, and how to end the waiting."""
-    ready = Condition(READY, "Unknown", reasons.RECONCILING, "nothing is left to end")
+    ready = Condition(READY, "Unknown", reasons.RECONCILING, "cleanup in Druid is complete")
     if not isinstance(decision.verdict, Met):
         ready = _unmet(READY, decision, parent)
         if ready.conclusive:  # a message that is carried over has the hint already

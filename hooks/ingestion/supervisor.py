@@ -144,7 +144,7 @@ def _compared(run: Run, copy: Document, facts: Facts) -> Facts:
     seen = digest(canonical(projected))
     if not run.copy or (run.copy != seen and run.copy == earlier.digest(projected)):
         return facts.with_run(run, replace(run, copy=seen))
-    return replace(facts, drift="" if seen == run.copy else "its specification was edited")
+    return replace(facts, drift="" if seen == run.copy else "its spec was edited")
 
 
 def _autoscaled(document: Document) -> bool:
@@ -203,7 +203,7 @@ def _leftovers(run: Run, facts: Facts, druid: Cluster) -> Iterator[str]:
 def _taken(id_: str) -> Fault:
     return Fault(
         ID_CONFLICT,
-        f"there is a supervisor {id_!r} already, and it is not of this DruidIngestion: give the"
-        " specification another id or dataSource, terminate that one, or adopt it with annotation"
+        f"supervisor {id_!r} already exists and does not belong to this DruidIngestion: use"
+        " another id or dataSource, terminate that supervisor, or adopt it with the annotation"
         f" druid.apache.org/adopt-id: {id_}",
     )

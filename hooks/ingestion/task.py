@@ -95,7 +95,7 @@ def _judged(run: Run, task: Task, report: Report | None, facts: Facts) -> Run:
     told = [report.error or task.error, *report.parse_errors] if report else [task.error]
     if task.state == "SUCCESS":
         told = [SELECTED]
-    error = "\n".join(filter(None, told)).strip() or "Druid gives no cause"
+    error = "\n".join(filter(None, told)).strip() or "Druid reported no cause"
     return replace(run, state="Failed", ended=facts.time, error=facts.shown(error))
 
 
@@ -175,7 +175,7 @@ def _adopt(new: Run, facts: Facts, druid: Cluster) -> Facts:
     id_ = facts.spec.adopt_id if facts.spec else ""
     if druid.task(id_) is None:
         text = (
-            f"Druid knows no task {id_!r} to adopt: correct or remove annotation"
+            f"cannot adopt task {id_!r}, which is not in Druid: correct or remove the annotation"
             " druid.apache.org/adopt-id"
         )
         return replace(facts, conflict=Fault(TASK_LOST, text))
@@ -187,7 +187,7 @@ def taken(id_: str) -> Fault:
     """Explain that Druid has a task of this id."""
     return Fault(
         ID_CONFLICT,
-        f"Druid already has a task {id_!r}, which has other content, or is not of this"
-        " DruidIngestion: change the id in the specification, or adopt the task with annotation"
+        f"task {id_!r} already exists with a different spec, or does not belong to this"
+        " DruidIngestion: change the id in the ingestion spec, or adopt it with the annotation"
         f" druid.apache.org/adopt-id: {id_}",
     )

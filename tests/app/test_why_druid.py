@@ -70,7 +70,7 @@ def unhealthy_supervisor(world: World) -> None:
         (
             no_druid,
             "DruidAnswers",
-            "at http://druid-router.team-a.svc:8888, and knows the login. DruidUnavailable:",
+            "at http://druid-router.team-a.svc:8888 and accepts the credentials. DruidUnavailable:",
             "kubectl -n team-a get pods,endpointslices -l druid_cr=tiny",
         ),
         (

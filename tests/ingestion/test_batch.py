@@ -144,7 +144,7 @@ def test_a_retry_that_is_held_back_is_not_announced_and_made_when_it_may(
     world.edit(suspend=True)
     world.wait(100)
     assert world.asked(world.settle) == []
-    assert "run again" not in world.message()
+    assert "will be retried" not in world.message()
     world.edit(suspend=False)
     world.settle()
     assert len(world.runs) == 2
@@ -189,7 +189,7 @@ def test_a_task_that_druid_has_lost_is_run_again_after_two_minutes(world: Ingest
     id_ = world.task()
     world.druid.tasks.forget(id_)
     world.settle()
-    assert "run again" in world.message()
+    assert "will be retried" in world.message()
     assert world.runs == [id_]
     world.wait(120)
     world.settle()
@@ -428,7 +428,7 @@ def test_a_running_batch_runs_on_when_it_is_suspended_and_that_is_said(
     world.edit(suspend=True)
     world.settle()
     assert world.condition("Suspended") == ("False", "NotSuspended")
-    assert "runs on" in world.message()
+    assert "does not stop a submitted task" in world.message()
     world.succeed()
     assert world.condition() == ("True", "TaskSucceeded")
 

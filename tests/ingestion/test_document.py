@@ -35,57 +35,60 @@ def problem(text: str) -> str:
 @rows(
     ("text", "expected"),
     {
-        "NaN": ('{"a":\n NaN}', "NaN is no JSON number"),
-        "infinity": ('{"a": -Infinity}', "-Infinity is no JSON number"),
-        "escaped half of a surrogate pair": (
+        "NaN": ('{"a":\n NaN}', "NaN is not a valid JSON number"),
+        "infinity": ('{"a": -Infinity}', "-Infinity is not a valid JSON number"),
+        "escaped unpaired UTF-16 surrogate": (
             '{"a": "\\ud800"}',
-            "a string holds half of a surrogate pair",
+            "a string contains an unpaired UTF-16 surrogate",
         ),
-        "half of a surrogate pair": (
+        "unpaired UTF-16 surrogate": (
             '{"a": "\ud800"}',
-            "line 1, column 8: half of a surrogate pair",
+            "line 1, column 8: unpaired UTF-16 surrogate",
         ),
         "nested too deeply": ("[" * 201 + "]" * 201, "nested deeper than 200 levels"),
         "too large": (
             "{}" + " " * MAX_BYTES,
-            f"{MAX_BYTES + 2} bytes are too many: {MAX_BYTES} are allowed",
+            f"{MAX_BYTES + 2} bytes exceed the limit of {MAX_BYTES}",
         ),
         "a placeholder of Helm": (
             '{"a": {{ .Values.rows }}}',
-            "line 1, column 8: the placeholder {{ .Values.rows }} was left in: put its value there",
+            (
+                "line 1, column 8: the placeholder {{ .Values.rows }} is unresolved:"
+                " replace it with a value"
+            ),
         ),
         "a placeholder of a manual": (
             '{"a":\n <task_id>}',
-            "line 2, column 2: the placeholder <task_id> was left in: put its value there",
+            "line 2, column 2: the placeholder <task_id> is unresolved: replace it with a value",
         ),
         "a placeholder of a shell": (
             "${SPEC}",
-            "line 1, column 1: the placeholder ${SPEC} was left in: put its value there",
+            "line 1, column 1: the placeholder ${SPEC} is unresolved: replace it with a value",
         ),
-        "empty": (" \n", "line 1, column 1: it is empty"),
-        "a list": ("[]", "line 1, column 1: it is valid JSON, but not an object ({...})"),
-        "null": ("null", "line 1, column 1: it is valid JSON, but not an object ({...})"),
+        "empty": (" \n", "line 1, column 1: the ingestion spec is empty"),
+        "a list": ("[]", "line 1, column 1: expected a JSON object ({...})"),
+        "null": ("null", "line 1, column 1: expected a JSON object ({...})"),
         "a very long number": (
             '{"a": ' + "9" * 5000 + "}",
-            "a number of more than 1000 characters",
+            "a number is longer than 1000 characters",
         ),
-        "a comment": (text_of(10), "line 2, column 3: JSON has no comments: remove them"),
+        "a comment": (text_of(10), "line 2, column 3: JSON does not allow comments: remove them"),
         "YAML": (
             text_of(11),
             (
-                "line 1, column 1: this is YAML, and spec is JSON as text: write it as JSON, or put"
-                " it into spec.ingestion.nativeSpec as an object"
+                "line 1, column 1: expected JSON, but this looks like YAML: convert it, or move"
+                " it to spec.ingestion.nativeSpec as an object"
             ),
         ),
         "a comma too many in a list": (
             '{"a": [1,\n]}',
-            "line 2, column 1: Expecting value; JSON has no comma after the last member",
+            "line 2, column 1: Expecting value; JSON does not allow trailing commas",
         ),
         "a comma too many in an object": (
             '{"a": 1,}',
             (
-                "line 1, column 9: Expecting property name enclosed in double quotes; JSON has no"
-                " comma after the last member"
+                "line 1, column 9: Expecting property name enclosed in double quotes; JSON does"
+                " not allow trailing commas"
             ),
         ),
         "a word that is none": ('{"a": tru}', "line 1, column 7: Expecting value"),
@@ -197,11 +200,11 @@ def test_an_id_is_of_one_object_and_one_run() -> None:
         ("x" * 255, ""),
         ("", "it is empty"),
         (".a", "it begins with '.'"),
-        ("a/b", "it holds '/'"),
-        ("a\tb", "it holds white space other than ' '"),
-        ("a\u00a0b", "it holds white space other than ' '"),
-        ("a\x01b", "it holds control characters"),
-        ("🚲", "it holds characters outside of Unicode's first plane, such as emoji"),
+        ("a/b", "it contains '/'"),
+        ("a\tb", "it contains whitespace other than a space"),
+        ("a\u00a0b", "it contains whitespace other than a space"),
+        ("a\x01b", "it contains control characters"),
+        ("🚲", "it contains characters outside the Basic Multilingual Plane, such as emoji"),
         ("x" * 256, "it is longer than 255 characters"),
     ],
 )

@@ -185,7 +185,7 @@ TOPIC = "Update of the input source stream from [a] to [b] is not supported"
         "lost": (batch("Lost"), "Submitted", Stuck, "TaskLost"),
         "terminated": (stream("Lost"), "Submitted", Stuck, "SupervisorLost"),
         "edited": (stream(drift="edited"), "Submitted", Stuck, "Drifted"),
-        "edited, and Druid refuses to change it back": (
+        "edited, and restoring it failed": (
             stream(drift="edited", refused="no", spec=RESTORES),
             "Submitted",
             Stuck,

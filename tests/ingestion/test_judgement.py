@@ -39,9 +39,7 @@ def test_what_druid_cannot_take_now_is_taken_later_without_an_edit(
 def test_the_object_says_what_druid_said(world: IngestionWorld) -> None:
     world.druid.faults.extend(failing("/task"))
     world.start(BATCH)
-    assert world.message() == (
-        f"Druid could not take the specification. The program sends it again. Druid: {FULL}"
-    )
+    assert world.message() == (f"the submission failed and will be retried. Druid: {FULL}")
     assert world.status()["reason"] == world.message()
 
 
@@ -77,7 +75,7 @@ def test_an_update_that_druid_cannot_take_leaves_the_supervisor_running(
     world.edit(SLOWER)
     world.settle()
     assert world.condition() == ("False", "SubmissionFailed")
-    assert f"supervisor {CLICKS} runs with its earlier specification" in world.message()
+    assert f"supervisor {CLICKS} is still running with its previous spec" in world.message()
     world.wait(60)
     world.settle()
     assert world.condition() == ("True", "SupervisorRunning")
@@ -106,7 +104,7 @@ def test_compaction_and_rules_are_sent_again_too(
     world.start(BATCH, ingestion={kind: content})
     world.succeed()
     assert world.condition() == ("False", "SubmissionFailed")
-    assert f"Druid could not take {kind}." in world.message()
+    assert f"writing {kind} failed" in world.message()
     assert "not now" in world.message()
     for _ in range(8):
         world.wait(world.sync().recheck or 1)

@@ -112,7 +112,7 @@ def test_an_edit_that_druid_does_not_undo_is_told_in_its_words(world: IngestionW
     world.druid.faults.append(Fault("POST", "/supervisor", 999, status=400, body='{"error":"no"}'))
     minutes(world, 12)
     assert world.condition() == ("False", "Drifted")
-    assert "Druid refuses to change it back: no" in world.message()
+    assert "restoring it failed: no" in world.message()
     written = world.writes
     minutes(world, 12)
     assert world.writes == written
@@ -184,7 +184,7 @@ class TestARefusedUpdate:
         assert list(world.druid.supervisors) == [CLICKS]
         assert of_task_duration(world) == "PT1800S"
         assert world.condition() == ("False", "SubmissionRejected")
-        assert "runs with its earlier specification" in world.message()
+        assert "is still running with its previous spec" in world.message()
 
     def test_what_was_terminated_after_it_is_not_put_back(self, world: IngestionWorld) -> None:
         self.refused(world)
@@ -193,7 +193,7 @@ class TestARefusedUpdate:
         minutes(world, 3)
         assert dict(world.druid.supervisors) == {}
         assert world.condition() == ("False", "SupervisorLost")
-        assert "somebody terminated it" in world.message()
+        assert "terminated outside Kubernetes" in world.message()
 
     def test_undoing_it_runs_what_ran_before(self, world: IngestionWorld) -> None:
         self.refused(world)

@@ -53,15 +53,15 @@ def test_an_object_of_the_original_is_valid() -> None:
             "spec.retryPolicy.maxRetries",
         ),
         "a list": ({"ingestion": {"spec": "[]"}}, "InvalidSpec", "spec.ingestion.spec: line 1"),
-        "half of a surrogate pair in an object": (
+        "unpaired UTF-16 surrogate in an object": (
             {"ingestion": {"nativeSpec": {"a": "\ud800"}}},
             "InvalidSpec",
-            "spec.ingestion.nativeSpec: a string holds half of a surrogate pair",
+            "spec.ingestion.nativeSpec: a string contains an unpaired UTF-16 surrogate",
         ),
         "a number without end in an object": (
             {"ingestion": {"nativeSpec": {"a": float("inf")}}},
             "InvalidSpec",
-            "Infinity is no JSON number",
+            "Infinity is not a valid JSON number",
         ),
         "no type inside": ({"ingestion": {"spec": "{}"}}, "InvalidSpec", "type is missing"),
         "an id that is a number": (
@@ -77,12 +77,12 @@ def test_an_object_of_the_original_is_valid() -> None:
         "a stream as a batch": (
             {"ingestion": {"spec": KAFKA}},
             "InvalidSpec",
-            "does not go with spec.ingestion.type 'native-batch': that is 'supervisor'",
+            "does not match spec.ingestion.type 'native-batch': use 'supervisor'",
         ),
         "a batch as a stream": (
             {"ingestion": {"spec": BATCH, "type": "kafka"}},
             "InvalidSpec",
-            "type 'index_parallel' does not go with",
+            "type 'index_parallel' does not match",
         ),
         "no SQL": (
             {"ingestion": {"spec": '{"query": 5}', "type": "sql"}},
@@ -117,7 +117,7 @@ def test_an_object_of_the_original_is_valid() -> None:
         "id": (
             {"ingestion": {"spec": edited(BATCH, "id", value="a/b")}},
             "InvalidSpec",
-            "Druid does not take the id: it holds '/'",
+            "invalid id: it contains '/'",
         ),
         "datasource": (
             {
@@ -126,7 +126,7 @@ def test_an_object_of_the_original_is_valid() -> None:
                 }
             },
             "InvalidSpec",
-            "outside of Unicode's first plane",
+            "outside the Basic Multilingual Plane",
         ),
     },
 )
@@ -155,7 +155,7 @@ def test_what_is_wrong_is_told_at_the_field_that_has_it(where: str) -> None:
     document = edited(BATCH, "id", value="a/b")
     given: object = document if where == "spec" else json.loads(document)
     found = problem(text="", ingestion={where: given})
-    assert found.message.startswith(f"spec.ingestion.{where}: Druid does not take the id")
+    assert found.message.startswith(f"spec.ingestion.{where}: invalid id")
 
 
 @pytest.mark.parametrize("text", [HADOOP, BATCH])
@@ -164,14 +164,14 @@ def test_a_batch_may_be_any_task_as_for_druid_operator(text: str) -> None:
 
 
 def test_an_ingestion_of_nothing_names_the_field_to_set() -> None:
-    told = "spec.ingestion: there is nothing to submit: set nativeSpec"
+    told = "spec.ingestion: one of nativeSpec, spec or specFrom is required"
     assert problem(text="").message == told
 
 
 def test_a_member_that_is_there_twice_is_a_warning() -> None:
     found = spec("native-batch", BATCH.replace("{", '{"type": "index", ', 1))
     assert found.warnings == (
-        "spec.ingestion.spec: the member 'type' is there twice, and Druid takes the last one",
+        "spec.ingestion.spec: duplicate key 'type'; Druid uses the last value",
     )
     assert found.hash == spec().hash
 
@@ -196,7 +196,7 @@ def test_what_a_statement_may_say_druid_judges(statement: str) -> None:
 
 def test_yaml_is_told_for_sql_too() -> None:
     found = problem(text="query: |\n  SELECT 1", ingestion={"type": "sql"})
-    assert "this is YAML" in found.message
+    assert "looks like YAML" in found.message
 
 
 SCHEDULE = {
@@ -270,17 +270,17 @@ def test_datasource_and_own_id_are_found(
         (
             ("sql", SQL),
             {"ingestion": {"rules": [{"type": "loadForever"}]}},
-            "compaction and rules are not applied: only Druid knows the datasource",
+            "compaction and rules are not applied: the ingestion spec has no dataSource field",
         ),
         (
             ("native-batch", text_of(9)),
             {"retryPolicy": {"maxRetries": 1}},
-            "retryPolicy is not applied: Druid runs an id of your own choice only once",
+            "retryPolicy is not applied: Druid runs a task with an explicit id only once",
         ),
         (
             ("kafka", KAFKA),
             {"retryPolicy": {"maxRetries": 1}},
-            "retryPolicy is not applied: a supervisor starts its tasks again by itself",
+            "retryPolicy is not applied: a supervisor restarts its own tasks",
         ),
     ],
 )

@@ -65,7 +65,7 @@ def test_the_config_map_is_related(world: IngestionWorld) -> None:
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ({}, "there is no ConfigMap specs: create it"),
+        ({}, "ConfigMap specs not found: create it"),
         ({"data": {"other": "{}"}}, "ConfigMap specs has no key 'load.json': add it"),
         ({"binaryData": {"load.json": "/w=="}}, "is not UTF-8 text"),
     ],
@@ -145,7 +145,7 @@ def test_two_places_are_one_too_many(world: IngestionWorld) -> None:
     config_map(world, data={"load.json": A})
     world.make(A, ingestion={"specFrom": REFERENCE})
     world.sync()
-    assert "specFrom is set beside spec or nativeSpec" in world.message()
+    assert "specFrom cannot be combined with spec or nativeSpec" in world.message()
 
 
 def test_a_config_map_that_cannot_be_read_changes_nothing(world: IngestionWorld) -> None:

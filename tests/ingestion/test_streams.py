@@ -107,7 +107,7 @@ def test_an_invalid_update_is_refused_and_the_old_supervisor_runs_on(
     world.edit(edited(KAFKA, "spec", "ioConfig", "consumerProperties", value=None))
     world.settle()
     assert world.conditions()["Submitted"] == ("False", "SubmissionRejected")
-    assert "runs with its earlier specification" in world.message()
+    assert "is still running with its previous spec" in world.message()
     assert world.status()["taskId"] == CLICKS
     assert world.status()["type"] == "DruidIngestionControllerUpdateFail"
     assert world.status()["status"] == "False"
@@ -234,7 +234,7 @@ def test_another_datasource_that_druid_refuses_leaves_the_old_supervisor(
     world.edit(of_datasource("clicks_2"))
     world.settle()
     assert world.condition() == ("False", "SubmissionRejected")
-    assert f"supervisor {CLICKS} runs with its earlier specification" in world.message()
+    assert f"supervisor {CLICKS} is still running with its previous spec" in world.message()
     assert list(world.druid.supervisors) == [CLICKS]
     world.edit(suspend=True)
     world.settle()

@@ -95,7 +95,7 @@ def test_a_suspend_that_the_other_controller_never_read_stops_nothing(
     world.settle()
     assert not world.druid.supervisors[CLICKS].suspended
     assert world.condition() == ("False", "Drifted")
-    assert f"supervisor {CLICKS} runs, and spec.suspend is true" in world.message()
+    assert f"supervisor {CLICKS} is running, but spec.suspend is true" in world.message()
     for suspend, reason in ((False, "SupervisorRunning"), (True, "Suspended")):
         world.edit(suspend=suspend)
         world.settle()

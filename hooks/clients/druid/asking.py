@@ -32,8 +32,8 @@ from hooks.core.deadline import Deadline
 SHORT, LONG = 64 * 1024, 2 * 1024 * 1024
 """How much of an answer is read: of one that only says yes or no, and of a document."""
 
-NO_PROXY = "the Router has no such path: set druid.router.managementProxy.enabled=true on it"
-NO_SQL = "it has no SQL-based ingestion: load the extension druid-multi-stage-query"
+NO_PROXY = "API path not found: set druid.router.managementProxy.enabled=true on the Router"
+NO_SQL = "SQL-based ingestion is not available: load the extension druid-multi-stage-query"
 
 _NO_DESTINATION = "Unable to determine destination"
 _FIRST_REDIRECT, _FIRST_CLIENT_ERROR, _FIRST_SERVER_ERROR = 300, 400, 500
@@ -94,13 +94,13 @@ class RouterClient:
     def _check(self, question: DruidRequest, reply: HttpResponse) -> None:
         status, code = reply.status, str(reply.status)
         if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
-            text = "it redirects, as an Overlord does: let the Service lead to the Router"
+            text = "unexpected redirect: point the Service at the Router, not at an Overlord"
             raise Redirected(SYSTEM, text, code=code)
         match status:
             case 401 if "Authorization" in self._headers:
-                raise Unauthorized(SYSTEM, "user name or password are not accepted", code=code)
+                raise Unauthorized(SYSTEM, "invalid username or password", code=code)
             case 401:
-                raise Unauthorized(SYSTEM, "it wants a user name and a password", code=code)
+                raise Unauthorized(SYSTEM, "authentication is required: set spec.auth", code=code)
             case 403:
                 text = f"the user lacks a permission: {question.right}"
                 raise Forbidden(SYSTEM, text, code=code)
@@ -109,7 +109,7 @@ class RouterClient:
                 text = "too many tasks or requests"
                 raise TooManyRequests(SYSTEM, text, code=code, retry_after=wait)
             case 408:
-                raise DruidUnavailable(SYSTEM, "no answer in time", code=code)
+                raise DruidUnavailable(SYSTEM, "the request timed out", code=code)
             case _:
                 pass
         if status >= _FIRST_SERVER_ERROR and status not in _ABOUT_THE_QUESTION:
@@ -127,7 +127,7 @@ def part(name: str) -> str:
     except UnicodeEncodeError:
         encoded = ""
     if encoded in {"", ".", ".."} or "/" in name:
-        raise ProtocolError(SYSTEM, "no task, supervisor or datasource can have this name")
+        raise ProtocolError(SYSTEM, "invalid task, supervisor or datasource name")
     return encoded
 
 
@@ -139,9 +139,9 @@ def not_found(reply: HttpResponse) -> ProxyDisabled:
 def _later(reply: HttpResponse) -> DruidUnavailable:
     code, wait = str(reply.status), reply.retry_after
     if reply.status == 503 and (not reply.content or _NO_DESTINATION in str(document(reply))):  # noqa: PLR2004  as above
-        text = "the Router knows no leading Coordinator or Overlord that is ready"
+        text = "the Router found no Coordinator or Overlord leader that is ready"
         return NoLeader(SYSTEM, text, code=code, retry_after=wait)
     if reply.status == 502 and title(reply).startswith("Error 502"):  # noqa: PLR2004  as above
-        text = "the Router does not reach the leading Coordinator or Overlord"
+        text = "the Router cannot reach the Coordinator or Overlord leader"
         return NoLeader(SYSTEM, text, code=code, retry_after=wait)
-    return DruidUnavailable(SYSTEM, "it cannot answer now", code=code, retry_after=wait)
+    return DruidUnavailable(SYSTEM, "temporarily unavailable", code=code, retry_after=wait)

@@ -86,7 +86,7 @@ class Cluster:
         if shown is None or ("payload" in shown and shown["payload"] is None):
             return None
         if not isinstance(shown.get("payload"), dict):
-            raise ProtocolError(SYSTEM, "no task came back")
+            raise ProtocolError(SYSTEM, "the response contains no task")
         return _object(shown["payload"])
 
     def report(self, id: str) -> Report | None:  # noqa: A002
@@ -110,7 +110,7 @@ class Cluster:
         """Read a supervisor's specification as Druid holds it."""
         shown = self._read(f"{_SUPERVISOR}{part(id)}", _READ, _COPY)
         if shown is not None and not string(shown.get("type")):
-            raise ProtocolError(SYSTEM, "no supervisor came back")
+            raise ProtocolError(SYSTEM, "the response contains no supervisor")
         return shown
 
     def last_spec(self, id: str) -> Document | None:  # noqa: A002
@@ -219,7 +219,7 @@ class Cluster:
             return
         if reply.status == _NOT_FOUND and _found(reply) is None:
             if done:
-                raise DruidUnavailable(SYSTEM, "the supervisor is gone: look again", code="404")
+                raise DruidUnavailable(SYSTEM, "the supervisor no longer exists", code="404")
             return
         told = string((document(reply) or {}).get("error"))
         if not (done and reply.status == _BAD_REQUEST and told.endswith(done)):
@@ -271,10 +271,10 @@ def _says_none(reply: HttpResponse, shown: Document | None) -> bool:
 def _unexpected(reply: HttpResponse) -> EffectError:
     code = str(reply.status)
     if reply.status == _THROWN:
-        return DruidUnavailable(SYSTEM, "it failed inside", code=code)
+        return DruidUnavailable(SYSTEM, "internal server error", code=code)
     if taken(reply) and not reply.whole:
-        return ProtocolError(SYSTEM, f"its answer is longer than {len(reply.content)} bytes")
-    return ProtocolError(SYSTEM, "the answer is none of Druid's: check the Router", code=code)
+        return ProtocolError(SYSTEM, f"the response is longer than {len(reply.content)} bytes")
+    return ProtocolError(SYSTEM, "unexpected response: check the Router's Service", code=code)
 
 
 def _list(reply: HttpResponse) -> list[Any]:
@@ -286,7 +286,7 @@ def _list(reply: HttpResponse) -> list[Any]:
 
 def _object(found: object) -> Document:
     if not isinstance(found, dict):
-        raise ProtocolError(SYSTEM, "no list of objects came back")
+        raise ProtocolError(SYSTEM, "the response is not a list of objects")
     return found
 
 

@@ -25,7 +25,7 @@ def task(shown: dict[str, Any]) -> Task | None:
     if "task" in shown and status is None:
         return None
     if not isinstance(status, dict) or not string(status.get("id")):
-        raise ProtocolError(SYSTEM, "no task's status came back")
+        raise ProtocolError(SYSTEM, "the response contains no task status")
     duration, created = status.get("duration"), string(status.get("createdTime"))
     return Task(
         id=status["id"],
@@ -48,7 +48,7 @@ def supervisor(shown: dict[str, Any]) -> Supervisor:
     # A schedule that never ran has none.
     payload = {} if shown.get("payload", "") is None else shown.get("payload")
     if not isinstance(payload, dict) or not string(shown.get("id")):
-        raise ProtocolError(SYSTEM, "no supervisor's status came back")
+        raise ProtocolError(SYSTEM, "the response contains no supervisor status")
     healthy, suspended = payload.get("healthy"), payload.get("suspended")
     states = (payload.get(key) for key in ("state", "scheduleStatus", "status"))
     return Supervisor(
@@ -86,7 +86,7 @@ def _state(status: dict[str, Any]) -> TaskState:
     for state in get_args(TaskState):
         if found == state:
             return state  # type: ignore[no-any-return]  # one of the literals
-    raise ProtocolError(SYSTEM, "a task is in a state that is none of Druid's")
+    raise ProtocolError(SYSTEM, "the response contains an unknown task state")
 
 
 def _errors(recent: object) -> tuple[str, ...]:

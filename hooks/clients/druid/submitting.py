@@ -61,7 +61,7 @@ def written(reply: HttpResponse, datasource: str) -> WriteResult:
     if taken(reply):
         return WriteResult(reply.status, datasource, "")
     if reply.status == _THROWN and not reply.content:
-        text = "it failed inside, or cannot read what was sent: see the Coordinator's log"
+        text = "internal server error or invalid configuration: see the Coordinator's log"
         raise DruidUnavailable(SYSTEM, text, code=str(reply.status))
     return _refused(reply)
 
@@ -72,9 +72,9 @@ def _refused(reply: HttpResponse, chosen: str = "", *, supervisor: bool = False)
     failure = Failure.of(reply)
     text = failure.text
     if reply.status == _THROWN and not text:
-        raise DruidUnavailable(SYSTEM, "it failed inside", code=str(reply.status))
+        raise DruidUnavailable(SYSTEM, "internal server error", code=str(reply.status))
     if chosen and f"[{chosen}] already exists" in text:
         return WriteResult(reply.status, None, text, exists=True)
-    silent = f"it answers {reply.status} without a message: see the Overlord's log"
+    silent = f"HTTP {reply.status} without a message: see the Overlord's log"
     transient = failure.is_transient(supervisor=supervisor)
     return WriteResult(reply.status, None, text or silent, passing=transient)

@@ -12,9 +12,7 @@ from hooks.clients.http import Call, HttpResponse, Server
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 
 _SERVERS = 64
-_CHECK = (
-    "the Router's port, its certificate's names, the CA and whether it wants a client certificate"
-)
+_CHECK = "the Router's port, its certificate's names, the CA and whether it requires mutual TLS"
 _OURS: dict[type[EffectError], type[EffectError]] = {
     Misconfigured: ProtocolError,
     Refused: Untrusted,

@@ -16,7 +16,7 @@ from hooks.clients.http import trusting
 
 SYSTEM = "Druid"
 
-_NO_CA = "the CA holds no certificate in PEM form"
+_NO_CA = "the CA bundle contains no PEM certificate"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Trust:
             try:
                 ca_pem = ca_file.read_bytes()
             except OSError as error:
-                raise Untrusted(SYSTEM, "the CA file of the hooks cannot be read") from error
+                raise Untrusted(SYSTEM, "DRUID_CA_FILE cannot be read") from error
         return cls(ca_pem, router.client_pem, router.verify)
 
     def context(self) -> ssl.SSLContext:
@@ -61,7 +61,7 @@ class Trust:
                 _show(context, chain, key)
             except (OSError, ValueError):
                 # The cause may quote the key.
-                text = "the client certificate or its key cannot be used"
+                text = "the client certificate or its key is invalid"
                 raise Untrusted(SYSTEM, text) from None
         return context
 

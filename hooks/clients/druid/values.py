@@ -47,7 +47,7 @@ def read_json(text: str, pairs: Callable[[list[tuple[str, Any]]], Document] = di
             object_pairs_hook=pairs,
         )
     except InvalidOperation:
-        raise ValueError("a number has an exponent that is out of all range") from None
+        raise ValueError("a number has an exponent that is out of range") from None
     except RecursionError:
         raise ValueError(f"nested deeper than {MAX_DEPTH} levels") from None
     if isinstance(value, dict | list):
@@ -56,18 +56,18 @@ def read_json(text: str, pairs: Callable[[list[tuple[str, Any]]], Document] = di
         try:
             json.dumps(value, ensure_ascii=False, default=str).encode()
         except UnicodeEncodeError:
-            raise ValueError("a string holds half of a surrogate pair") from None
+            raise ValueError("a string contains an unpaired UTF-16 surrogate") from None
     return value
 
 
 def _short(digits: str) -> str:
     if len(digits) > MAX_NUMBER:
-        raise ValueError(f"a number of more than {MAX_NUMBER} characters")
+        raise ValueError(f"a number is longer than {MAX_NUMBER} characters")
     return digits
 
 
 def _no_number(constant: str) -> NoReturn:
-    raise ValueError(f"{constant} is no JSON number")
+    raise ValueError(f"{constant} is not a valid JSON number")
 
 
 def _check_depth(value: Any) -> None:  # noqa: ANN401  JSON

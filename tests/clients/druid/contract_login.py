@@ -22,8 +22,8 @@ from tests.clients.druid.contract import (
 from tests.clients.druid.contract_tasks import ROWS, ended
 from tests.tables import rows
 
-REFUSED = Unauthorized("Druid", "user name or password are not accepted", code="401")
-WANTED = Unauthorized("Druid", "it wants a user name and a password", code="401")
+REFUSED = Unauthorized("Druid", "invalid username or password", code="401")
+WANTED = Unauthorized("Druid", "authentication is required: set spec.auth", code="401")
 CANNOT_READ = Forbidden("Druid", "the user lacks a permission: DATASOURCE READ", code="403")
 CANNOT_WRITE = Forbidden("Druid", "the user lacks a permission: DATASOURCE WRITE", code="403")
 

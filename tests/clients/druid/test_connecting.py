@@ -31,7 +31,7 @@ LOGIN = Login("operator", 'pä:ss "w"\n')
 NO_TLS = Untrusted(
     "Druid",
     "no trusted TLS connection: check the Router's port, its certificate's names, the CA and "
-    "whether it wants a client certificate",
+    "whether it requires mutual TLS",
 )
 
 
@@ -157,13 +157,13 @@ def test_a_key_that_cannot_be_used_is_named(
         ca_pem=authority.ca_file.read_bytes(),
         client_pem=(files.cert.read_bytes(), keys[kind]),
     )
-    unusable = Untrusted("Druid", "the client certificate or its key cannot be used")
+    unusable = Untrusted("Druid", "the client certificate or its key is invalid")
     assert failure(cluster(router)) == unusable
 
 
 @pytest.mark.parametrize("ca_pem", [b"", b"no certificate", "kein Zertifikät".encode()])
 def test_a_ca_that_is_none_is_named(secure: DruidServer, ca_pem: bytes) -> None:
-    none = Untrusted("Druid", "the CA holds no certificate in PEM form")
+    none = Untrusted("Druid", "the CA bundle contains no PEM certificate")
     assert failure(cluster(Router(secure.url, ca_pem=ca_pem))) == none
 
 
@@ -176,7 +176,7 @@ def test_people_write_what_they_like_beside_a_certificate(
 
 def test_a_missing_ca_file_is_named(secure: DruidServer) -> None:
     asked = cluster(Router(secure.url), ca_file=Path("/nowhere"))
-    assert failure(asked) == Untrusted("Druid", "the CA file of the hooks cannot be read")
+    assert failure(asked) == Untrusted("Druid", "DRUID_CA_FILE cannot be read")
 
 
 def test_a_router_without_tls_is_not_trusted(server: DruidServer) -> None:
@@ -223,7 +223,7 @@ def test_nobody_else_gets_what_was_meant_for_the_router(server: DruidServer, sta
             asked.submit("task", b"{}")
         assert raised.value == Redirected(
             "Druid",
-            "it redirects, as an Overlord does: let the Service lead to the Router",
+            "unexpected redirect: point the Service at the Router, not at an Overlord",
             code=str(status),
         )
         assert elsewhere.seen == []

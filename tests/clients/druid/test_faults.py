@@ -29,14 +29,14 @@ from tests.listener import Listener
 from tests.tables import rows
 
 LOGIN = Login("an-operator-in-no-text", "a-password-in-no-text")
-NO_LEADER = "the Router knows no leading Coordinator or Overlord that is ready"
+NO_LEADER = "the Router found no Coordinator or Overlord leader that is ready"
 NO_PROXY = ProxyDisabled(
     "Druid",
-    "the Router has no such path: set druid.router.managementProxy.enabled=true on it",
+    "API path not found: set druid.router.managementProxy.enabled=true on the Router",
     code="404",
 )
 NOT_HTTP = "the response is not HTTP: check the server's address and port"
-NOT_DRUIDS = "the answer is none of Druid's: check the Router"
+NOT_DRUIDS = "unexpected response: check the Router's Service"
 BATCH = native("ds", "2026-03-01T00:00:00Z,A", task_id="mine")
 
 QUESTIONS: dict[str, Callable[[Cluster], object]] = {
@@ -98,7 +98,7 @@ def test_a_404_of_somebody_else_is_not_absence(
             "killed",
             NoLeader(
                 "Druid",
-                "the Router does not reach the leading Coordinator or Overlord",
+                "the Router cannot reach the Coordinator or Overlord leader",
                 code="502",
             ),
         ),
@@ -122,15 +122,15 @@ def test_without_a_leader_nothing_is_known(
         "closed": (Fault(), DruidUnavailable("Druid", "the server closed the connection")),
         "a-proxy-without-a-router": (
             Fault(status=503, body="no healthy upstream"),
-            DruidUnavailable("Druid", "it cannot answer now", code="503"),
+            DruidUnavailable("Druid", "temporarily unavailable", code="503"),
         ),
         "a-proxy-that-cannot-reach-it": (
             Fault(status=502, body="<html><title>502 Bad Gateway</title></html>"),
-            DruidUnavailable("Druid", "it cannot answer now", code="502"),
+            DruidUnavailable("Druid", "temporarily unavailable", code="502"),
         ),
         "a-proxy-that-waited": (
             Fault(status=504),
-            DruidUnavailable("Druid", "it cannot answer now", code="504"),
+            DruidUnavailable("Druid", "temporarily unavailable", code="504"),
         ),
         "a-limit": (
             Fault(status=429),
@@ -138,7 +138,7 @@ def test_without_a_leader_nothing_is_known(
         ),
         "a-500-of-somebody-else": (
             Fault(status=500, body="stream timeout"),
-            DruidUnavailable("Druid", "it failed inside", code="500"),
+            DruidUnavailable("Druid", "internal server error", code="500"),
         ),
     },
 )
@@ -158,7 +158,7 @@ def test_an_empty_500_may_be_a_refusal_of_a_configuration(
     server: DruidServer, cluster: Cluster, name: str
 ) -> None:
     server.faults.append(Fault(status=500))
-    text = "it failed inside, or cannot read what was sent: see the Coordinator's log"
+    text = "internal server error or invalid configuration: see the Coordinator's log"
     assert failure(cluster, QUESTIONS[name]) == DruidUnavailable("Druid", text, code="500")
 
 
@@ -194,7 +194,7 @@ def test_trouble_inside_druid_is_not_a_refusal(
 ) -> None:
     page = f"<html><title>Error 500 java.lang.RuntimeException: {body}</title></html>"
     server.faults.append(Fault(status=500, body=page))
-    expected = DruidUnavailable("Druid", "it failed inside", code="500")
+    expected = DruidUnavailable("Druid", "internal server error", code="500")
     assert failure(cluster, QUESTIONS["submit"]) == expected
 
 
@@ -337,7 +337,7 @@ def test_a_report_that_is_too_long_says_nothing(server: DruidServer, cluster: Cl
 
 def test_a_document_that_is_too_long_is_refused(server: DruidServer, cluster: Cluster) -> None:
     server.faults.append(Fault(status=200, body='{"x": "' + "x" * 9_000_000 + '"}'))
-    expected = ProtocolError("Druid", "its answer is longer than 8388608 bytes")
+    expected = ProtocolError("Druid", "the response is longer than 8388608 bytes")
     assert failure(cluster, QUESTIONS["supervisor-spec"]) == expected
 
 
@@ -345,7 +345,7 @@ def test_a_document_that_is_too_long_is_refused(server: DruidServer, cluster: Cl
 def test_a_name_that_leads_elsewhere_is_not_asked_for(
     server: DruidServer, cluster: Cluster, name: str
 ) -> None:
-    expected = ProtocolError("Druid", "no task, supervisor or datasource can have this name")
+    expected = ProtocolError("Druid", "invalid task, supervisor or datasource name")
     for ask in (cluster.task, cluster.shut_down, cluster.terminate, cluster.running_tasks):
         assert failure(cluster, lambda _, ask=ask: ask(name)) == expected  # type: ignore[misc]  # bound in a loop
     assert server.seen == []

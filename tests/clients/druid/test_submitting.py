@@ -21,10 +21,12 @@ from tests.clients.druid.recordings import Recording, recording, replayed, told
 
 SYSTEM = "Druid"
 NO_LEADER = NoLeader(
-    SYSTEM, "the Router knows no leading Coordinator or Overlord that is ready", code="503"
+    SYSTEM, "the Router found no Coordinator or Overlord leader that is ready", code="503"
 )
 NO_SQL = ProxyDisabled(
-    SYSTEM, "it has no SQL-based ingestion: load the extension druid-multi-stage-query", code="405"
+    SYSTEM,
+    "SQL-based ingestion is not available: load the extension druid-multi-stage-query",
+    code="405",
 )
 
 
@@ -127,7 +129,7 @@ def test_of_a_page_that_druids_code_has_thrown_the_exception_is_shown(
 
 
 def test_without_a_message_of_druid_nobody_can_tell_whether_it_passes() -> None:
-    silent = "it answers 415 without a message: see the Overlord's log"
+    silent = "HTTP 415 without a message: see the Overlord's log"
     assert submitted("33/ct33", "task") == WriteResult(415, None, silent, passing=True)
 
 
@@ -142,7 +144,7 @@ def test_of_a_page_of_somebody_else_nothing_is_shown(page: str) -> None:
     answer = Recording("POST", "/druid/indexer/v1/task", 500, {}, page)
     with replayed(answer) as cluster, pytest.raises(DruidUnavailable) as raised:
         cluster.submit("task", b"{}")
-    assert str(raised.value) == "Druid: it failed inside (500)"
+    assert str(raised.value) == "Druid: internal server error (500)"
 
 
 def test_of_a_refusal_with_a_stack_trace_the_message_is_shown() -> None:
@@ -162,7 +164,7 @@ def test_of_a_refusal_with_a_stack_trace_the_message_is_shown() -> None:
         (
             "37auth/post-nohdr",
             "task",
-            Unauthorized(SYSTEM, "it wants a user name and a password", code="401"),
+            Unauthorized(SYSTEM, "authentication is required: set spec.auth", code="401"),
         ),
         (
             "37auth/post-nobody",

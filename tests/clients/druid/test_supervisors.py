@@ -96,7 +96,7 @@ def test_what_is_gone_or_done_already_is_no_error(
 
 
 def test_one_that_is_gone_cannot_be_suspended() -> None:
-    gone = DruidUnavailable("Druid", "the supervisor is gone: look again", code="404")
+    gone = DruidUnavailable("Druid", "the supervisor no longer exists", code="404")
     assert told("37/unknown-sup-suspend", lambda cluster: cluster.suspend("nope")) == gone
 
 

@@ -236,5 +236,5 @@ def test_an_update_that_makes_druid_lose_the_supervisor_is_taken_back(
     ingestions.edit(idle)
     ingestions.sync()
     ingestions.until("SubmissionRejected")
-    assert "runs with its earlier specification" in ingestions.message()
+    assert "is still running with its previous spec" in ingestions.message()
     assert copy(server, datasource) == before

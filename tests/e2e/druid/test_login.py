@@ -31,7 +31,7 @@ def test_a_wrong_password_sends_nothing_and_the_right_one_sends_it_once(
 def test_no_login_is_told_to_be_wanted(ingestions: IngestionWorld, datasource: str) -> None:
     ingestions.make("native-batch", specs.batch(datasource))
     ingestions.until("Unauthorized")
-    assert "it wants a user name and a password" in ingestions.message()
+    assert "authentication is required: set spec.auth" in ingestions.message()
 
 
 def test_a_missing_permission_is_named_and_sent_once_it_is_there(
