@@ -1,6 +1,5 @@
-# Serves every object that druid-operator's own CRD serves, with the same meaning, and adds fields.
-# Where druid-operator is installed too, its upgrades put its smaller schema back: keep this one, or
-# the added fields are pruned from what is written. Needs Kubernetes 1.32 or later.
+# A superset of druid-operator's CRD. Do not let an upgrade of druid-operator replace it: the API
+# server would prune the additional fields. Requires Kubernetes 1.32 or later.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -8,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
   annotations:
-    # Deleting a CRD deletes every object of its kind: the Helm chart of the CRDs leaves it.
+    # Deleting a CRD deletes all its objects, so helm uninstall keeps it.
     helm.sh/resource-policy: keep
 spec:
   group: druid.apache.org
@@ -61,10 +60,10 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            DruidIngestion is one ingestion of Apache Druid: a batch task, an SQL
-            ingestion or a streaming supervisor. It is submitted once for each content
-            of its spec, followed to its end, updated, suspended, and stopped when it is
-            deleted. For example:
+            DruidIngestion declares a batch task, SQL-based ingestion or supervisor in
+            Apache Druid. The controller submits it once, tracks its progress, updates
+            it when the spec changes, and stops it when the object is deleted.
+            For example:
 
               apiVersion: druid.apache.org/v1alpha1
               kind: DruidIngestion
@@ -79,8 +78,8 @@ spec:
                     query: INSERT INTO boardings SELECT ... PARTITIONED BY DAY
           type: object
           required: [spec]
-          # What was accepted by one Druid cannot be followed on another, nor as another kind of
-          # work. Short and long names of a type are the same type.
+          # A submitted run cannot be tracked on another cluster or as another type. A type and its
+          # alias are equivalent.
           x-kubernetes-validations:
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.taskId) ||
@@ -112,35 +111,35 @@ spec:
             metadata:
               type: object
             spec:
-              description: What is ingested, into which Druid, and what becomes of it.
+              description: The desired ingestion and the Druid cluster that runs it.
               type: object
               required: [druidCluster, ingestion]
               properties:
                 suspend:
                   description: >-
-                    A batch is not submitted while true; one that runs is left alone. A supervisor
-                    is suspended, and resumed with false. Default false.
+                    Suspends a supervisor, or prevents a batch from being submitted. A running task
+                    continues. Defaults to false.
                   type: boolean
                   default: false
                 druidCluster:
                   description: >-
-                    The Druid cluster, by the value of the label druid_cr of its Router's Service
-                    in this namespace, such as tiny-cluster. Immutable once something was
-                    submitted.
+                    Value of the druid_cr label on the Router's Service in this namespace, such as
+                    tiny-cluster. Immutable after the first submission.
                   type: string
                   maxLength: 253
                 auth:
                   description: >-
-                    Basic authentication. Left out, or with an empty name of the Secret, there is
-                    none.
+                    Basic authentication. Disabled if omitted or if the Secret name is empty.
                   type: object
                   properties:
                     type:
-                      description: Kept from druid-operator; decides nothing. For example basic-auth.
+                      description: >-
+                        Ignored. Accepted for compatibility with druid-operator, which uses
+                        basic-auth.
                       type: string
                       maxLength: 253
                     secretRef:
-                      description: The Secret with user name and password.
+                      description: The Secret that contains the username and password.
                       type: object
                       x-kubernetes-map-type: atomic
                       properties:
@@ -150,53 +149,53 @@ spec:
                           maxLength: 253
                         namespace:
                           description: >-
-                            Its namespace. Omitted, it is that of the DruidIngestion. A Secret of
-                            another one must allow it by its annotation
+                            Namespace of the Secret. Defaults to that of the DruidIngestion. A
+                            Secret in another namespace must grant access with the annotation
                             druid.apache.org/allowed-ingestions.
                           type: string
                           maxLength: 63
                     usernameKey:
                       description: >-
-                        Key of the user name. Default OperatorUserName. For another key the Secret
-                        must allow it by its annotation druid.apache.org/allowed-ingestions.
+                        Key of the username. Defaults to OperatorUserName. Any other key requires
+                        the annotation druid.apache.org/allowed-ingestions on the Secret.
                       type: string
                       maxLength: 253
                       default: OperatorUserName
                     passwordKey:
                       description: >-
-                        Key of the password. Default OperatorPassword. For another key as above.
+                        Key of the password. Defaults to OperatorPassword. Any other key requires
+                        the annotation druid.apache.org/allowed-ingestions on the Secret.
                       type: string
                       maxLength: 253
                       default: OperatorPassword
                 ingestion:
-                  description: The work itself.
+                  description: The task or supervisor to submit, and its datasource settings.
                   type: object
                   required: [type]
                   properties:
                     type:
                       description: >-
-                        native-batch for any task, supervisor for any supervisor, sql, kafka,
-                        kinesis or index-hadoop; or a long name: NativeBatchIndexParallel,
-                        QueryControllerSQL, Kafka, Kinesis or HadoopIndexHadoop. Immutable once
-                        something was submitted.
+                        One of native-batch (any task), supervisor (any supervisor), sql, kafka,
+                        kinesis and index-hadoop, or the aliases NativeBatchIndexParallel,
+                        QueryControllerSQL, Kafka, Kinesis and HadoopIndexHadoop. Immutable after
+                        the first submission.
                       type: string
                       maxLength: 253
                     spec:
                       description: >-
-                        What Druid is sent, as JSON text: a task, a supervisor, or for sql an
-                        object with query and context, or the statement alone. Comments and YAML
-                        are not JSON.
+                        The task or supervisor spec as a JSON string, without comments. For sql,
+                        either an object with query and context, or a plain SQL statement.
                       type: string
                       maxLength: 1572864
                     specFrom:
                       description: >-
-                        Where the text of spec is, in place of spec and nativeSpec. A change there
-                        is a change of the ingestion.
+                        Reads the ingestion spec from a ConfigMap instead of spec or nativeSpec.
+                        Changing the value there updates the ingestion.
                       type: object
                       required: [configMapKeyRef]
                       properties:
                         configMapKeyRef:
-                          description: A key of a ConfigMap of this namespace.
+                          description: Selects a key of a ConfigMap in this namespace.
                           type: object
                           required: [name, key]
                           x-kubernetes-map-type: atomic
@@ -207,24 +206,26 @@ spec:
                               minLength: 1
                               maxLength: 253
                             key:
-                              description: Its key, such as load.json or load.sql.
+                              description: The key to read, such as load.json or load.sql.
                               type: string
                               minLength: 1
                               maxLength: 253
                     nativeSpec:
-                      description: The same as an object. Where it is set, spec is not looked at.
+                      description: The ingestion spec as an object. Takes precedence over spec.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     compaction:
                       description: >-
-                        Automatic compaction of the datasource, as Druid's compaction
-                        configuration. Removed in Druid when it is removed here. Not for sql.
+                        Automatic compaction config of the datasource. Removed from Druid when this
+                        field or the object is removed, unless another DruidIngestion sets it.
+                        Ignored for sql.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     rules:
                       description: >-
-                        Retention rules of the datasource, as Druid's list of rules. Removed in
-                        Druid when they are removed here. Not for sql.
+                        Retention rules of the datasource. They are kept when the object is deleted.
+                        Removing this field clears them, unless another DruidIngestion sets them.
+                        Ignored for sql.
                       type: array
                       maxItems: 1024
                       items:
@@ -233,14 +234,14 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                 retryPolicy:
                   description: >-
-                    What follows on a run that failed. Submissions that Druid could not take are
-                    always tried again.
+                    Retries for a batch whose task failed. Transient submission errors are always
+                    retried.
                   type: object
                   properties:
                     maxRetries:
                       description: >-
-                        How often a failed batch runs again, 0 to 10. Default 0: appending work
-                        that runs twice may duplicate rows.
+                        Number of retries, from 0 to 10. Defaults to 0, because retrying a task that
+                        appends can duplicate rows.
                       type: integer
                       format: int32
                       minimum: 0
@@ -248,8 +249,8 @@ spec:
                       default: 0
                     backoffSeconds:
                       description: >-
-                        Seconds before the first retry, doubled for each further one up to an
-                        hour. Default 60.
+                        Delay before the first retry. It doubles with each retry, up to one hour.
+                        Defaults to 60.
                       type: integer
                       format: int32
                       minimum: 1
@@ -257,28 +258,29 @@ spec:
                       default: 60
                 deletionPolicy:
                   description: >-
-                    What becomes of a running task or supervisor when the DruidIngestion is
-                    deleted. Terminate, the default, stops it and waits for that; Orphan leaves it.
+                    What happens to a running task or supervisor when the object is deleted.
+                    Terminate (the default) stops it and waits; Orphan leaves it running.
                   type: string
                   enum: [Terminate, Orphan]
                   default: Terminate
                 drift:
                   description: >-
-                    What to do about a supervisor that somebody suspended, resumed, edited or
-                    terminated in Druid. Report, the default, only says so; Restore undoes it.
+                    How to handle changes made directly in Druid to the supervisor, retention rules
+                    or compaction. Report (the default) shows them in the status; Restore reverts
+                    them. Missing rules and compaction are always restored.
                   type: string
                   enum: [Report, Restore]
                   default: Report
                 tls:
                   description: >-
-                    How the Router's https is used; set, even empty, it asks for https. All Secrets
-                    are of this namespace.
+                    Enables HTTPS to the Router, even if empty. The referenced Secrets must be in
+                    this namespace.
                   type: object
                   properties:
                     caSecretRef:
                       description: >-
-                        The CA of the Router's certificate. Omitted, it is DRUID_CA_FILE or the
-                        system's.
+                        The CA that signed the Router's certificate. Defaults to DRUID_CA_FILE, or
+                        the system CAs.
                       type: object
                       required: [name]
                       properties:
@@ -288,15 +290,15 @@ spec:
                           minLength: 1
                           maxLength: 253
                         key:
-                          description: Key of the certificate. Default ca.crt.
+                          description: Key of the certificate. Defaults to ca.crt.
                           type: string
                           minLength: 1
                           maxLength: 253
                           default: ca.crt
                     clientCertSecretRef:
                       description: >-
-                        A client certificate, as tls.crt and tls.key. The Secret must allow it by
-                        its annotation druid.apache.org/allowed-ingestions.
+                        A client certificate in tls.crt and tls.key. The Secret must grant access
+                        with the annotation druid.apache.org/allowed-ingestions.
                       type: object
                       required: [name]
                       properties:
@@ -307,12 +309,12 @@ spec:
                           maxLength: 253
                     insecureSkipVerify:
                       description: >-
-                        Accept any certificate. Whoever is in between reads the password. Default
-                        false.
+                        Disables certificate verification, which exposes the password to
+                        man-in-the-middle attacks. Defaults to false.
                       type: boolean
                       default: false
             status:
-              description: What was found. Written by the controller only; passwords are masked.
+              description: The observed state, written by the controller. Secrets are masked.
               type: object
               # kstatus (Helm, Flux) treats an object without a status as ready.
               default:
@@ -320,55 +322,55 @@ spec:
               properties:
                 observedGeneration:
                   description: >-
-                    Generation that the controller saw last. The last one with a conclusion is
-                    observedGeneration of a condition.
+                    The last generation that the controller has seen; 0 before the first sync. Each
+                    condition records the generation for which it was evaluated.
                   type: integer
                   format: int64
                   minimum: 0
                 state:
                   description: >-
-                    Where the work is, in a word for people, such as Submitting, Running,
-                    Succeeded, Failed or Suspended. Automation reads the conditions.
+                    A summary for display, such as Submitting, Running, Succeeded, Failed or
+                    Suspended. Use the conditions in automation.
                   type: string
                   maxLength: 64
                 taskId:
-                  description: Id of the task or supervisor that Druid accepted last.
+                  description: Id of the task or supervisor that Druid last accepted.
                   type: string
                   maxLength: 1024
                 currentIngestionSpec.json:
                   description: >-
-                    What Druid accepted last, secrets masked. Above 256 KiB it is a digest and a
-                    size.
+                    The ingestion spec that Druid last accepted, with secrets masked. Replaced by
+                    its digest and size if larger than 256 KiB.
                   type: string
                   maxLength: 1572864
                 type:
                   description: >-
-                    The last event in druid-operator's words,
+                    The last event in druid-operator's format,
                     DruidIngestionController{Create,Update,ShutDown}{Success,Fail}.
                   type: string
                   maxLength: 253
                 status:
-                  description: True, or False when that event was a failure.
+                  description: True if the last event succeeded, otherwise False.
                   type: string
                   maxLength: 253
                 reason:
-                  description: Druid's answer to it, secrets masked, cut to 4 KiB.
+                  description: Druid's response to the last event, masked and truncated to 4 KiB.
                   type: string
                   maxLength: 262144
                 message:
-                  description: The same word as in type.
+                  description: Same as type, for compatibility with druid-operator.
                   type: string
                   maxLength: 262144
                 lastUpdateTime:
-                  description: When something else of the status changed last.
+                  description: When the status last changed.
                   type: string
                   format: date-time
                 compaction:
-                  description: The compaction that was applied last, in objects of druid-operator.
+                  description: The compaction config that this object last applied.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 rules:
-                  description: The rules that were applied last.
+                  description: The retention rules that this object last applied.
                   type: array
                   maxItems: 1024
                   items:
@@ -376,15 +378,16 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 applied:
-                  description: Compaction and rules that Druid has from this object.
+                  description: >-
+                    Record of the retention rules and compaction that this object applied.
                   type: object
                   properties:
                     datasource:
-                      description: Whose they are.
+                      description: The datasource that this object configures.
                       type: string
                       maxLength: 1024
                     compaction:
-                      description: Digest of the compaction.
+                      description: Digest of the compaction config.
                       type: string
                       maxLength: 256
                     rules:
@@ -392,17 +395,15 @@ spec:
                       type: string
                       maxLength: 256
                     compactor:
-                      description: >-
-                        What runs the compaction: Coordinator, or Supervisor where Druid compacts
-                        by supervisors.
+                      description: Whether the Coordinator or a Supervisor runs the compaction.
                       type: string
                       maxLength: 64
                     refusals:
-                      description: What Druid did not take, one of a kind.
+                      description: Failed writes, at most one each for rules and compaction.
                       type: array
                       maxItems: 8
                       items:
-                        description: One write that Druid did not take.
+                        description: A failed write.
                         type: object
                         required: [kind, digest]
                         properties:
@@ -412,33 +413,36 @@ spec:
                             maxLength: 64
                           digest:
                             description: >-
-                              Digest of what was refused; a refusal is for good while it is that.
+                              Digest of the request. A rejected write is not retried until it
+                              changes.
                             type: string
                             maxLength: 256
                           error:
-                            description: What Druid said, secrets masked.
+                            description: Druid's error, secrets masked.
                             type: string
                             maxLength: 32768
                           failingSince:
                             description: >-
-                              Since when Druid cannot take it. It is sent again by itself. Absent
-                              when Druid refused the content.
+                              When the write first failed with a transient error. Absent if the
+                              error is permanent.
                             type: string
                             format: date-time
                           triedAt:
-                            description: When Druid could not take it last.
+                            description: >-
+                              Time of the last attempt that failed with a transient error. Absent if
+                              the error is permanent.
                             type: string
                             format: date-time
                     refused:
-                      description: Written by earlier releases, as refusals.
+                      description: Deprecated. Replaced by refusals.
                       type: string
                       maxLength: 256
                     error:
-                      description: Written by earlier releases, as refusals.
+                      description: Deprecated. Replaced by refusals.
                       type: string
                       maxLength: 32768
                 task:
-                  description: The task in work, or the last one. Batch types only.
+                  description: The current or most recent task. Batch types only.
                   type: object
                   properties:
                     id:
@@ -450,16 +454,16 @@ spec:
                       type: string
                       maxLength: 64
                     startTime:
-                      description: When Druid created it.
+                      description: When Druid created the task.
                       type: string
                       format: date-time
                     durationSeconds:
-                      description: How long it ran.
+                      description: How long the task ran.
                       type: number
                       format: double
                       minimum: 0
                     rows:
-                      description: Counts of the task's report, where it has one.
+                      description: Row counts from the task report, if available.
                       type: object
                       properties:
                         processed:
@@ -471,11 +475,11 @@ spec:
                           type: integer
                           format: int64
                         unparseable:
-                          description: Rows left out, since they could not be parsed.
+                          description: Rows skipped because they could not be parsed.
                           type: integer
                           format: int64
                         thrownAway:
-                          description: Rows left out by a filter or the interval.
+                          description: Rows excluded by a filter or the interval.
                           type: integer
                           format: int64
                     error:
@@ -499,7 +503,7 @@ spec:
                       type: string
                       maxLength: 64
                     healthy:
-                      description: What Druid thinks of it.
+                      description: Whether Druid reports the supervisor as healthy.
                       type: boolean
                     suspended:
                       description: Whether it is suspended in Druid.
@@ -514,12 +518,12 @@ spec:
                         maxLength: 32768
                 history:
                   description: >-
-                    The last three runs, the newest first, and what may still run. A run is written
-                    here before Druid is sent anything.
+                    The last three runs and any that may still be active, newest first. A run is
+                    recorded before it is submitted.
                   type: array
                   maxItems: 64
                   items:
-                    description: One run of a task, or a supervisor with its last content.
+                    description: One task, or one supervisor with its latest spec.
                     type: object
                     required: [id, attempt, specHash, state]
                     properties:
@@ -528,76 +532,77 @@ spec:
                         type: string
                         maxLength: 1024
                       attempt:
-                        description: >-
-                          Which run of this DruidIngestion it is, from 1; 0 when it was taken over.
+                        description: Sequence number of the run, starting at 1; 0 if it was adopted.
                         type: integer
                         format: int64
                         minimum: 0
                       specHash:
-                        description: Digest of the content that was submitted.
+                        description: Digest of the submitted ingestion spec.
                         type: string
                         maxLength: 256
                       state:
-                        description: What became of it.
+                        description: State of the run.
                         type: string
                         maxLength: 64
                       type:
-                        description: The short name of its type.
+                        description: The ingestion type, with aliases resolved.
                         type: string
                         maxLength: 64
                       druidCluster:
-                        description: Where it was submitted.
+                        description: The cluster that the run was submitted to.
                         type: string
                         maxLength: 253
                       datasource:
-                        description: The datasource that it writes; absent where only Druid knows.
+                        description: >-
+                          The target datasource. Absent if the ingestion spec has no dataSource
+                          field.
                         type: string
                         maxLength: 1024
                       submittedAt:
-                        description: When it was submitted.
+                        description: When the run was submitted.
                         type: string
                         format: date-time
                       endedAt:
-                        description: When its end was seen, or since when Druid does not show it.
+                        description: When the run was first observed as finished or missing.
                         type: string
                         format: date-time
                       stoppingAt:
-                        description: When Druid was asked to end it.
+                        description: When the controller asked Druid to stop the run.
                         type: string
                         format: date-time
                       requestedId:
-                        description: The id that was asked for, where Druid used another.
+                        description: The requested id, if Druid assigned a different one.
                         type: string
                         maxLength: 1024
                       rejectedWith:
                         description: >-
-                          Digest of what it was refused with; it is not sent again while that is
-                          the same.
+                          Digest of the generation, Router address and Secret version. A rejected
+                          run is not resubmitted until it changes.
                         type: string
                         maxLength: 256
                       triedAt:
                         description: >-
-                          When Druid could not take it last. It is sent again by itself. Absent
-                          when Druid refused the content.
+                          Time of the last attempt that failed with a transient error. Absent if the
+                          error is permanent.
                         type: string
                         format: date-time
                       copyHash:
-                        description: Digest of Druid's own copy of a supervisor, to see drift.
+                        description: Digest of the supervisor spec in Druid, to detect drift.
                         type: string
                         maxLength: 256
                       retries:
-                        description: How often the same content failed before it, in a row.
+                        description: Number of consecutive earlier failures of the same spec.
                         type: integer
                         format: int32
                         minimum: 0
                       adopted:
-                        description: Somebody else submitted it, and it was taken over.
+                        description: Whether the run was submitted elsewhere and adopted.
                         type: boolean
                       suspended:
-                        description: The suspension of a supervisor that was asked for last.
+                        description: The last requested suspension state of the supervisor.
                         type: boolean
                       rows:
-                        description: Counts of the task's report, where it has one.
+                        description: Row counts from the task report, if available.
                         type: object
                         properties:
                           processed:
@@ -609,11 +614,11 @@ spec:
                             type: integer
                             format: int64
                           unparseable:
-                            description: Rows left out, since they could not be parsed.
+                            description: Rows skipped because they could not be parsed.
                             type: integer
                             format: int64
                           thrownAway:
-                            description: Rows left out by a filter or the interval.
+                            description: Rows excluded by a filter or the interval.
                             type: integer
                             format: int64
                       error:
@@ -622,9 +627,10 @@ spec:
                         maxLength: 32768
                 conditions:
                   description: >-
-                    Four conditions are promised. Accepted: the spec can be used, Router and
-                    credentials are there. Submitted: Druid has this content. Ready: a batch
-                    succeeded, a supervisor is healthy and as asked. Suspended: whether it is.
+                    Accepted: the spec is valid, and the Router's Service and Secrets exist.
+                    Submitted: Druid has accepted the ingestion spec. Ready: the batch has succeeded
+                    or the supervisor is healthy, and Druid matches the spec. Suspended: the
+                    ingestion is suspended.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
@@ -643,21 +649,21 @@ spec:
                         type: string
                         enum: ["True", "False", "Unknown"]
                       observedGeneration:
-                        description: Generation for which this condition was concluded.
+                        description: The generation for which this condition was evaluated.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When status changed last.
+                        description: When the condition's status last changed.
                         type: string
                         format: date-time
                       reason:
-                        description: Why, in one word for programs.
+                        description: Machine-readable reason for the status.
                         type: string
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       message:
-                        description: Why, in a sentence for people.
+                        description: Human-readable explanation of the status.
                         type: string
                         maxLength: 32768

@@ -1,5 +1,5 @@
-# Every field. The Secrets druid-operator-user, druid-ca and druid-client must exist in the
-# namespace. The first and the last need the annotation
+# Sets every field. The Secrets druid-operator-user, druid-ca and druid-client must exist in the
+# namespace. druid-operator-user and druid-client need the annotation
 # druid.apache.org/allowed-ingestions: druid
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
@@ -7,10 +7,10 @@ metadata:
   name: turnstiles
   namespace: druid
 spec:
-  suspend: true                       # default: false; the supervisor is there and reads nothing
+  suspend: true                       # default: false; true creates the supervisor suspended
   druidCluster: secured-cluster       # immutable once submitted
   auth:                               # default: no authentication
-    type: basic-auth                  # decides nothing
+    type: basic-auth                  # ignored
     secretRef:
       name: druid-operator-user
       namespace: druid                # default: the namespace of the object
@@ -24,9 +24,9 @@ spec:
       name: druid-client              # keys tls.crt and tls.key
     insecureSkipVerify: false         # default
   ingestion:
-    type: kafka                       # or the long name, Kafka; immutable once submitted
-    # spec: the same as JSON text; not looked at where nativeSpec is set
-    # specFrom: {configMapKeyRef: {name: turnstiles, key: spec.json}}, in the place of both
+    type: kafka                       # or its alias, Kafka; immutable once submitted
+    # spec: the ingestion spec as a JSON string; ignored if nativeSpec is set
+    # specFrom: {configMapKeyRef: {name: turnstiles, key: spec.json}} replaces spec and nativeSpec
     nativeSpec:
       type: kafka
       spec:
@@ -42,13 +42,13 @@ spec:
           consumerProperties: {bootstrap.servers: "kafka.kafka:9092"}
           taskDuration: PT30M
         tuningConfig: {type: kafka}
-    compaction:                       # default: none; removed in Druid when it is removed here
+    compaction:                       # default: none; removed from Druid with the object
       skipOffsetFromLatest: P1D
       tuningConfig: {partitionsSpec: {type: dynamic}}
-    rules:                            # default: none; removed in Druid when they are removed here
+    rules:                            # default: none; kept in Druid when the object is deleted
       - {type: loadByPeriod, period: P1Y, includeFuture: true, tieredReplicants: {_default_tier: 2}}
       - {type: dropForever}
-  retryPolicy:                        # for batches that failed
+  retryPolicy:                        # applies to failed batches
     maxRetries: 0                     # default
     backoffSeconds: 60                # default; doubles each time, up to an hour
   deletionPolicy: Terminate           # default; Orphan leaves the task or supervisor running

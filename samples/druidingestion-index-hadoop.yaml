@@ -1,5 +1,5 @@
-# Hadoop-based ingestion, for a Druid up to 33 with a Hadoop cluster. Druid 34 to 36 run it only
-# when its administrator opts in, and 37 has removed it: use native-batch or sql there.
+# Hadoop-based ingestion. Requires a Hadoop cluster. It is disabled by default in Druid 34 to 36 and
+# was removed in 37: use native-batch or sql instead.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
 metadata:

@@ -1,5 +1,5 @@
-# A supervisor that reads a topic until it is deleted: Ready while Druid says that it is healthy.
-# Its id is the datasource. Druid needs the extension druid-kafka-indexing-service.
+# A Kafka supervisor, named after its datasource. The object is Ready while Druid reports the
+# supervisor as healthy. Requires the druid-kafka-indexing-service extension.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
 metadata:

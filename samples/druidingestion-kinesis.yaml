@@ -1,5 +1,5 @@
-# A supervisor on a Kinesis stream, its spec as JSON text, which is sent as it is written. Druid
-# needs the extension druid-kinesis-indexing-service and its own AWS credentials.
+# A Kinesis supervisor whose ingestion spec is a JSON string. Druid needs the
+# druid-kinesis-indexing-service extension and its own AWS credentials.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
 metadata:

@@ -1,6 +1,5 @@
-# The least that an ingestion needs: a cluster, a type and the work. It needs nothing outside of
-# Druid, replaces the day that it names, and ends: Ready when the task succeeded.
-# Namespace druid must exist, and in it the Router's Service with the labels
+# A minimal batch that replaces one day with inline data. The object is Ready once the task has
+# succeeded. Requires the namespace druid, with a Router Service that has the labels
 # druid_cr=tiny-cluster and component=router.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion

@@ -1,4 +1,4 @@
-# SQL-based ingestion: Druid needs the multi-stage query extension, druid-multi-stage-query.
+# SQL-based ingestion. Requires the druid-multi-stage-query extension.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
 metadata:

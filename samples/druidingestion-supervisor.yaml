@@ -1,6 +1,6 @@
-# A batch on a schedule: a supervisor of Druid submits the query each night. Druid 33 or later, with
-# the multi-stage query extension, druid-multi-stage-query. The same type takes every other
-# supervisor, such as rabbit and autocompact.
+# A scheduled batch: a supervisor submits the query every night. Requires Druid 33 or later and the
+# druid-multi-stage-query extension. Use the same type for any other supervisor, such as rabbit or
+# autocompact.
 apiVersion: druid.apache.org/v1alpha1
 kind: DruidIngestion
 metadata:
