@@ -109,3 +109,18 @@ def test_a_namespace_with_a_running_task_ends(operation: Operation) -> None:
         found = submitted(operation, inserting("draining"))
         assert server.tasks[found["status"]["taskId"]].state == "RUNNING"
         operation.administrator.kubectl("delete", "namespace", "draining", "--timeout=120s")
+
+
+def test_objects_that_share_a_datasource_find_each_other(operation: Operation) -> None:
+    """Needs the CRD's selectable field, and permission to list."""
+    with druid(operation, "sharing", seconds=0.2) as server:
+        for name in ("april", "may"):
+            wanted = sample("native-batch") | {"metadata": {"name": name, "namespace": "sharing"}}
+            wanted["spec"]["ingestion"]["compaction"] = {"skipOffsetFromLatest": "P1D"}
+            operation.administrator.apply(wanted)
+            operation.becomes_ready("druidin", name, "sharing")
+        for name, configs in (("april", 1), ("may", 0)):
+            operation.administrator.kubectl(
+                "delete", "druidin", name, "-n", "sharing", "--timeout=60s"
+            )
+            assert len(server.coordinator.compaction) == configs
