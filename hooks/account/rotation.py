@@ -18,7 +18,7 @@ from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Credential, Login, Member, Rotation
-from hooks.clients.postgres.errors import NOT_LET_IN
+from hooks.clients.postgres.errors import NOT_AUTHORIZED
 from hooks.clients.postgres.slots import MAX_SETTINGS
 from hooks.core import manifests
 from hooks.core.conditions import MIN_RECHECK, RECONCILING
@@ -340,7 +340,7 @@ class PublishCredential:
         try:
             role = session.services.postgres.default_role(endpoint, credentials)
         except Refused as error:
-            if error.code != NOT_LET_IN:
+            if error.code != NOT_AUTHORIZED:
                 raise
             fix = f"allow +{row.role} to connect to database {row.database} in pg_hba.conf"
             raise Refused(error.system, f"cannot log in: {fix}", code=error.code) from error

@@ -272,7 +272,7 @@ def test_outside_of_the_pod_the_last_call_tells_of_an_ingestion() -> None:
     meta = {"name": "clicks", "namespace": "team-a", "generation": 1}
     found = {"metadata": meta, "status": {"observedGeneration": 1, "conditions": conditions}}
     shown = why.text(INGESTION, found, INGESTION.by_status(found), HOME)
-    assert "ok Accepted\n-> Submitted\n   Needed: Druid has this content.\n" in shown
+    assert "ok Accepted\n-> Submitted\n   Needed: Druid has accepted the ingestion spec.\n" in shown
     assert "\n   NoLeader: Druid has none\n" in shown
     assert "docs/druid-reasons.md#noleader" in shown
 
