@@ -7,9 +7,8 @@ update method of its kind, changed. One failure does not keep the others from be
 from __future__ import annotations
 
 import copy
-from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from metalocal import manifests
 from metalocal.cluster.kinds import ApiError, Kind
@@ -18,6 +17,7 @@ from metalocal.metacontroller.claim import CONTROLLER_UID, Objects, child_select
 from metalocal.metacontroller.labels import matches
 from metalocal.metacontroller.rolling import in_turn
 from metalocal.metacontroller.state import SyncError
+from metalocal.metacontroller.strategy import Strategy, Task
 from metalocal.metacontroller.writes import OVERTAKEN, add_owner
 from metalocal.schema.validation import metadata_types
 
@@ -25,32 +25,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from metalocal.manifests import Manifest
-    from metalocal.metacontroller.config import ControllerSpec, Method
+    from metalocal.metacontroller.config import ControllerSpec
     from metalocal.metacontroller.writes import Writer
-
-
-@dataclass(frozen=True, slots=True)
-class Task:
-    """One desired child, and what is there of it."""
-
-    kind: Kind
-    method: Method
-    parent: Manifest
-    observed: Manifest | None
-    desired: Manifest
-
-
-class Strategy(Protocol):
-    """How one desired child is brought about."""
-
-    def bring_about(self, writer: Writer, task: Task) -> None:
-        """Create the child, or change it by its method."""
-
-    def is_current(self, task: Task) -> bool:
-        """Say whether the child that is there is as it is wanted."""
-
-    def forget(self) -> None:
-        """Lose what a process keeps in memory."""
 
 
 Groups = dict[tuple[str, str], "Objects"]

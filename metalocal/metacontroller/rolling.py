@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from metalocal.manifests import Manifest
-    from metalocal.metacontroller.children import Strategy, Task
+    from metalocal.metacontroller.strategy import Strategy, Task
 
 
 def in_turn(

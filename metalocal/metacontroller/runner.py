@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Literal
 
 from metalocal.metacontroller import config as runner_config
 from metalocal.metacontroller.cache import Cache
-from metalocal.metacontroller.children import DynamicApply, Strategy
+from metalocal.metacontroller.children import DynamicApply
 from metalocal.metacontroller.events import Event, Statistics, Tell
 from metalocal.metacontroller.process import FROM_TIME_TO_TIME, Process
 from metalocal.metacontroller.queue import Time, WorkQueue
@@ -29,6 +29,7 @@ from metalocal.metacontroller.state import (
     NotSettled,
     RunnerCrashed,
 )
+from metalocal.metacontroller.strategy import Strategy
 from metalocal.metacontroller.sync import Parts
 from metalocal.metacontroller.webhook import Connection, Webhooks
 

@@ -19,7 +19,7 @@ from metalocal.metacontroller.writes import add_owner
 
 if TYPE_CHECKING:
     from metalocal.manifests import Manifest
-    from metalocal.metacontroller.children import Task
+    from metalocal.metacontroller.strategy import Task
     from metalocal.metacontroller.writes import Writer
 
 MANAGER = "metacontroller"

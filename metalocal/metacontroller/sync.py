@@ -26,12 +26,12 @@ if TYPE_CHECKING:
     from metalocal.cluster.port import Cluster
     from metalocal.manifests import Manifest
     from metalocal.metacontroller.cache import Cache
-    from metalocal.metacontroller.children import Strategy
     from metalocal.metacontroller.claim import Objects
     from metalocal.metacontroller.config import ControllerSpec, HookName, ParentRule
     from metalocal.metacontroller.events import Tell
     from metalocal.metacontroller.queue import Time, WorkQueue
     from metalocal.metacontroller.state import Mishaps
+    from metalocal.metacontroller.strategy import Strategy
     from metalocal.metacontroller.webhook import Webhooks
 
 _GARBAGE_COLLECTOR = {"foregroundDeletion", "orphan"}
