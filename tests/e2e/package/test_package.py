@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import sys
+import sysconfig
 import tomllib
 import venv
+from importlib.metadata import distributions
 from pathlib import Path
 from subprocess import PIPE, STDOUT
 from zipfile import ZipFile
@@ -79,3 +82,61 @@ def test_a_git_url_installs_the_command(tmp_path: Path) -> None:
         assert {path.name for path in (tmp_path / "here" / folder).rglob("*.yaml")} == shipped
     told = ran(hooks, "demo", where=tmp_path, code=2)
     assert told.endswith("install database-hooks[demo]\n")
+
+
+class Environment:
+    """A virtual environment that borrows pip and the dependencies from the running one."""
+
+    def __init__(self, path: Path) -> None:
+        venv.create(path)
+        self.path = path
+        (self.site,) = path.glob("lib/*/site-packages")
+        (self.site / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+
+    def run(self, command: str, *arguments: str | Path) -> str:
+        return ran(self.path / "bin" / command, *arguments, where=self.path)
+
+    def pip(self, *arguments: str | Path) -> None:
+        self.run("python", "-m", "pip", "--quiet", *arguments)
+
+    def assert_metalocal_works(self) -> None:
+        output = self.run("metalocal", "check", ROOT / "metalocal/example")
+        assert output == "checked: 3, problems: 0\n"
+
+    def assert_both_are_complete_and_disjoint(self) -> None:
+        first, second = (
+            {line.split(",")[0] for line in each.read_text("RECORD").splitlines()}
+            for each in distributions(path=[str(self.site)])
+        )
+        assert first & second == set()
+        assert [name for name in first | second if not (self.site / name).exists()] == []
+        self.assert_metalocal_works()
+
+
+def test_the_wheel_does_not_require_metalocal_by_name_or_path(built: Path) -> None:
+    (wheel,) = distributions(path=[str(built)])
+    assert "metalocal" not in {Requirement(each).name for each in wheel.requires}
+
+
+def test_the_demo_extra_installs_both_and_metalocal_survives_an_uninstall(tmp_path: Path) -> None:
+    environment = Environment(tmp_path)
+    environment.pip("install", f"database-hooks[demo] @ git+file://localhost{ROOT}")
+    environment.assert_both_are_complete_and_disjoint()
+    environment.pip("uninstall", "--yes", "database-hooks")
+    environment.assert_metalocal_works()
+
+
+def test_an_upgrade_separates_the_files_and_the_demo_survives_an_uninstall(tmp_path: Path) -> None:
+    environment = Environment(tmp_path)
+    release = f"git+file://{ROOT}@ad0bf7e"  # both of its wheels contain metalocal/
+    environment.pip("install", release, f"{release}#subdirectory=metalocal")
+    environment.pip("install", ROOT, ROOT / "metalocal")
+    environment.assert_both_are_complete_and_disjoint()
+    environment.pip("uninstall", "--yes", "metalocal")
+    environment.run("python", "-c", "import hooks_demo.world, metalocal.__main__")
+
+
+def test_a_copy_of_the_metalocal_directory_installs_alone(tmp_path: Path) -> None:
+    environment = Environment(tmp_path / "venv")
+    environment.pip("install", shutil.copytree(ROOT / "metalocal", tmp_path / "copy"))
+    environment.assert_metalocal_works()
