@@ -122,17 +122,18 @@ def test_finalize_has_time_for_what_goes_on_elsewhere(place: Place) -> None:
 
 
 def test_a_slow_hook_is_called_three_times(place: Place) -> None:
-    done, calls = threading.Event(), itertools.count(1)
+    done = threading.Event()
 
     def sync(_: Manifest) -> Answer:
-        next(calls)
-        done.wait(60)
+        done.wait()
         return {}
 
     webhook = {"url": "http://hooks/sync", "timeout": "50ms"}
-    verdict = place.judged({"sync": sync}, hooks={"sync": {"webhook": webhook}})
-    done.set()
-    assert (list(problems(verdict)), next(calls)) == (["slow"], 4)
+    try:
+        verdict = place.judged({"sync": sync}, hooks={"sync": {"webhook": webhook}})
+    finally:
+        done.set()
+    assert (list(problems(verdict)), verdict.calls) == (["slow"], 3)
 
 
 def test_what_is_wrong_under_server_side_apply_only_is_said_to_be_so(place: Place) -> None:

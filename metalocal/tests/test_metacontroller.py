@@ -48,7 +48,7 @@ def controller(*hooks: str, method: str = "InPlace", **spec: Any) -> Manifest:
             "hooks": {
                 name: {
                     "version": "v2",
-                    "webhook": {"service": service, "path": f"/{name}", "timeout": "5s"},
+                    "webhook": {"service": service, "path": f"/{name}", "timeout": "120s"},
                 }
                 for name in hooks
             },
@@ -366,7 +366,7 @@ def test_a_hook_that_takes_too_long_is_an_error(world: World) -> None:
     hold = threading.Event()
 
     def slow(_: Manifest) -> Answer:
-        hold.wait(10)
+        hold.wait()
         return {}
 
     world.answers("sync", slow)
@@ -407,7 +407,7 @@ def test_work_is_done_in_the_background_until_it_is_stopped(world: World) -> Non
     runner = world.runner()
     runner.start()
     world.thing()
-    assert ready.wait(10)
+    assert ready.wait(120), "the runner hangs"
     runner.stop()
     assert world.names(PART) == ["p"]
 

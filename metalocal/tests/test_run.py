@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -18,11 +17,15 @@ import requests
 import yaml
 
 from metalocal.__main__ import main
+from metalocal.hook import reached
 from metalocal.manifests import Manifest
+from metalocal.metacontroller.webhook import Connection, NoAnswer
 from metalocal.processes import free_port
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "metalocal" / "example"
+HANG_SECONDS = 120
+"""Fails a test that would otherwise hang; no test measures a duration."""
 
 
 @pytest.fixture
@@ -65,19 +68,22 @@ class Running:
     def __init__(self, process: subprocess.Popen[str]) -> None:
         self.process = process
         self.lines: list[str] = []
+        self._printed = threading.Condition()
         self.reader = threading.Thread(target=self._read, daemon=True)
         self.reader.start()
 
     def _read(self) -> None:
         assert self.process.stdout is not None
         with suppress(ValueError):  # the test has ended, and closed it
-            self.lines.extend(iter(self.process.stdout.readline, ""))
+            for line in iter(self.process.stdout.readline, ""):
+                with self._printed:
+                    self.lines.append(line)
+                    self._printed.notify_all()
 
     def until(self, text: str) -> None:
-        end, pause = time.monotonic() + 30, threading.Event()
-        while not any(text in line for line in self.lines):
-            assert time.monotonic() < end, self.lines
-            pause.wait(0.02)
+        with self._printed:
+            self._printed.wait_for(lambda: text in "".join(self.lines), HANG_SECONDS)
+            assert text in "".join(self.lines)
 
 
 @pytest.fixture
@@ -191,9 +197,9 @@ def test_a_proxy_starts_its_hook_and_records_a_call(files: Path, tmp_path: Path)
         [*record, *started(files)], cwd=ROOT, stdout=subprocess.PIPE, text=True
     ) as process:
         Running(process).until(f"listening at http://{address}")
-        answer = requests.post(f"http://{address}/sync", json=request, timeout=30)
+        answer = requests.post(f"http://{address}/sync", json=request, timeout=HANG_SECONDS)
         process.send_signal(signal.SIGINT)
-        assert (answer.json()["status"], process.wait(30)) == ({"phase": "Writing"}, 0)
+        assert (answer.json()["status"], process.wait(HANG_SECONDS)) == ({"phase": "Writing"}, 0)
     assert [path.name for path in calls.iterdir()] == ["greeting-a-first-sync-1.call.json"]
 
 
@@ -206,7 +212,7 @@ def test_a_saved_file_is_applied_and_what_leaves_it_is_deleted(
     edit(files, greeting("third"))
     running.until("created ConfigMap third")
     running.process.send_signal(signal.SIGINT)
-    assert running.process.wait(30) == 0
+    assert running.process.wait(HANG_SECONDS) == 0
 
 
 def test_an_object_whose_file_was_removed_is_said_to_be_deleted(files, running):
@@ -245,22 +251,36 @@ def test_waiting_for_a_hook_at_the_wrong_port_is_said_and_can_be_ended(files):
         running = Running(process)
         running.until(f"waiting for the command of --start to listen at {elsewhere}: ")
         process.send_signal(signal.SIGINT)
-        assert process.wait(10) == 130
+        assert process.wait(HANG_SECONDS) == 130
         running.reader.join()
+
+
+def test_an_interrupt_ends_the_wait_for_a_hook_before_its_timeout():
+    stopped, connection = threading.Event(), Connection(f"http://127.0.0.1:{free_port()}")
+    stopped.set()
+    with (
+        pytest.raises(NoAnswer, match=r"^stopped"),
+        reached(connection, "sleep 600", None, stopped=stopped),
+    ):
+        pass
 
 
 def test_a_call_that_takes_long_does_not_keep_ctrl_c_from_ending(files):
     hook = files / "hook.py"
-    slow = 'print("asked", flush=True); import time; time.sleep(9)\n    parent ='
+    slow = 'print("asked", flush=True); import threading; threading.Event().wait()\n    parent ='
     hook.write_text(hook.read_text().replace("parent =", slow, 1))
+    controller = files / "greetings.yaml"
+    controller.write_text(controller.read_text().replace("/sync}", "/sync, timeout: 30s}"))
     with subprocess.Popen(
         command(files), cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as process:
         running = Running(process)
         running.until("asked")
         process.send_signal(signal.SIGINT)
-        assert process.wait(6) == 0
+        assert process.wait(HANG_SECONDS) == 0
         running.reader.join()
+    # The hook never responds, so waiting for the call would have ended in the webhook's timeout.
+    assert not any("Client.Timeout" in line for line in running.lines)
 
 
 def test_a_directory_without_a_manifest_is_said_to_have_none(tmp_path, capsys):

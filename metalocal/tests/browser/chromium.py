@@ -17,7 +17,7 @@ import websocket
 
 from metalocal.processes import Process
 
-_SECONDS = 20.0
+_SECONDS = 120.0
 
 
 class Chromium:
@@ -68,7 +68,8 @@ class Chromium:
         """Wait until an expression is true in the page, and return it."""
         end, pause = time.monotonic() + _SECONDS, threading.Event()
         while not (found := self.ask(expression)):
-            assert time.monotonic() < end, (expression, self.ask("document.body.innerText"))
+            if time.monotonic() > end:
+                raise TimeoutError(expression, self.ask("document.body.innerText"))
             pause.wait(0.05)
         return found
 
