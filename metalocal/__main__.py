@@ -246,6 +246,8 @@ def _check(arguments: argparse.Namespace) -> int:
         check.ask(files, _connection(arguments), arguments.start, refusals, report)
     for line in (*report.findings, report):
         print(line)  # noqa: T201  it is what people see
+    if not (report.checked or report.problems):
+        raise BadOption("no manifest was checked")
     return 1 if report.problems else 0
 
 

@@ -7,7 +7,15 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 
 from metalocal import manifests
-from metalocal.cluster.kinds import CRD, NAMESPACE, ApiError, Kind, bad_request, kinds_of
+from metalocal.cluster.kinds import (
+    CRD,
+    NAMESPACE,
+    ApiError,
+    Kind,
+    bad_request,
+    group_kind,
+    kinds_of,
+)
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.port import Cluster
 from metalocal.files import Files
@@ -18,7 +26,7 @@ CONTROLLERS = ("CompositeController", "DecoratorController")
 _SERVER_OWNED = ("uid", "resourceVersion", "generation", "creationTimestamp", "managedFields")
 _GONE = ("NotFound", "Conflict")
 """What a deletion by UID is answered when there is no such object, or another of its name."""
-_Key = tuple[str, str, str, str]
+_Key = tuple[str, str, str]
 
 
 def is_controller(manifest: Manifest) -> bool:
@@ -56,8 +64,8 @@ class Session:
     removed: list[str] = field(default_factory=list)
     unchecked: list[str] = field(default_factory=list)
     _taken: list[Manifest] = field(default_factory=list)
-    _applied: dict[_Key, str] = field(default_factory=dict)
-    """The UID of each object that was applied, and is not deleted yet."""
+    _applied: dict[_Key, Manifest] = field(default_factory=dict)
+    """The objects that were applied and not yet deleted, as the cluster returned them."""
 
     def apply(self) -> dict[str, str]:
         """Apply what is new or changed in the files, and delete what left them.
@@ -82,7 +90,7 @@ class Session:
             else:
                 taken.append(manifest)
                 if manifest not in missing:
-                    self._applied[_key(manifest)] = manifests.uid(applied)
+                    self._applied[_key(manifest)] = applied
         self.unchecked = list(self._unchecked(taken))
         self._taken = [each for each in self._taken if each in wanted] + taken
         refused |= self._delete_others(wanted)
@@ -146,11 +154,12 @@ class Session:
         refused = {}
         self.removed = []
         for key in sorted(self._applied.keys() - set(map(_key, objects))):
-            version, kind, namespace, name = key
-            title = f"{kind} {namespace}/{name}".replace(" /", " ")
+            obj = self._applied[key]
+            title, namespace = manifests.title(obj), manifests.namespace(obj) or None
             try:
-                if served := kinds.get((version, kind)):
-                    self.cluster.delete(served, namespace or None, name, uid=self._applied[key])
+                if served := kinds.get((obj["apiVersion"], obj["kind"])):
+                    name, uid = manifests.name(obj), manifests.uid(obj)
+                    self.cluster.delete(served, namespace, name, uid=uid)
                     self.removed.append(title)
             except ApiError as error:
                 if error.reason not in _GONE:
@@ -168,8 +177,9 @@ class Session:
 
 
 def _key(manifest: Manifest) -> _Key:
-    version, kind = str(manifest.get("apiVersion")), str(manifest.get("kind"))
-    return version, kind, manifests.namespace(manifest), manifests.name(manifest)
+    """Identify an object regardless of its API version and of an implied default namespace."""
+    kind = group_kind(str(manifest.get("apiVersion")), str(manifest.get("kind")))
+    return kind, manifests.namespace(manifest) or "default", manifests.name(manifest)
 
 
 def _kinds(crd: Manifest) -> list[Kind]:

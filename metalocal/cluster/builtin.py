@@ -1,18 +1,19 @@
 """The kinds that every Kubernetes serves without a CRD.
 
-Limits: only what hooks often write wrongly is described by a schema, the rest of an object is taken
-as it is, and only a Job gets defaults. A deleted Pod is gone at once.
+Limits: field names and types are validated, but few values. Only Jobs and Secrets get defaults.
+A deleted Pod is removed immediately.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from metalocal import manifests
 from metalocal.cluster.kinds import JOB, Kind, Resource
 from metalocal.schema.definition import DEFINITION
+from metalocal.schema.models import ModelSchema
 from metalocal.schema.openapi import Problem
-from metalocal.schema.validation import METADATA, PRESERVE, ObjectSchema
+from metalocal.schema.validation import ObjectSchema
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -72,65 +73,34 @@ _IMMUTABLE = {
     "ClusterRoleBinding": ("roleRef",),
 }
 
-_TEXT = {"type": "string"}
-_TEXTS = {"type": "object", "additionalProperties": _TEXT}
-_COUNT = {"type": "integer", "format": "int32", "minimum": 0}
-_ANYTHING = {"type": "object", PRESERVE: True}
-
-
-def _object(*required: str, **properties: Any) -> Manifest:  # noqa: ANN401 - schemas are untyped
-    return {"type": "object", "required": list(required), "properties": properties}
-
-
-_CONTAINERS = {
-    "type": "array",
-    "items": {**_object(name=_TEXT, image=_TEXT), PRESERVE: True},
-}
-_POD_SPEC = {**_object(containers=_CONTAINERS, initContainers=_CONTAINERS), PRESERVE: True}
-_TEMPLATE = _object(spec=_POD_SPEC, metadata=METADATA)
-_JOB_SPEC = _object(
-    "template",
-    template=_TEMPLATE,
-    **{
-        key: _COUNT | {"default": default}
-        for key, default in (("parallelism", 1), ("completions", 1), ("backoffLimit", 6))
+_COUNT = {"format": "int32", "minimum": 0}
+_JOB_SPEC = {
+    "required": ["template"],
+    "properties": {
+        "parallelism": _COUNT | {"default": 1},
+        "completions": _COUNT | {"default": 1},
+        "backoffLimit": _COUNT | {"default": 6},
+        "activeDeadlineSeconds": {"minimum": 1},
+        "ttlSecondsAfterFinished": _COUNT,
+        "completionMode": {"default": "NonIndexed"},
+        "podReplacementPolicy": {"default": "TerminatingOrFailed"},
+        "suspend": {"default": False},
+        "maxFailedIndexes": _COUNT,
+        "backoffLimitPerIndex": _COUNT,
     },
-    activeDeadlineSeconds={"type": "integer", "format": "int64", "minimum": 1},
-    ttlSecondsAfterFinished=_COUNT,
-    completionMode=_TEXT | {"default": "NonIndexed"},
-    podReplacementPolicy=_TEXT | {"default": "TerminatingOrFailed"},
-    suspend={"type": "boolean", "default": False},
-    manualSelector={"type": "boolean"},
-    managedBy=_TEXT,
-    maxFailedIndexes=_COUNT,
-    backoffLimitPerIndex=_COUNT,
-    podFailurePolicy=_ANYTHING,
-    successPolicy=_ANYTHING,
-    selector=_ANYTHING,
-)
-_DESCRIBED = {
-    "Secret": _object(
-        data=_TEXTS,
-        stringData=_TEXTS,
-        type=_TEXT | {"default": "Opaque"},
-        immutable={"type": "boolean"},
-    ),
-    "ConfigMap": _object(data=_TEXTS, binaryData=_TEXTS, immutable={"type": "boolean"}),
-    "Job": _object("spec", spec=_JOB_SPEC, status=_ANYTHING),
+}
+# Defaults and constraints, which the models of the `kubernetes` package do not have.
+_ADDITIONS: dict[str, Manifest] = {
+    "Secret": {"properties": {"type": {"default": "Opaque"}}},
+    "Job": {"required": ["spec"], "properties": {"spec": _JOB_SPEC}},
 }
 _WITH_TEMPLATE = frozenset({"DaemonSet", "Deployment", "Job", "ReplicaSet", "StatefulSet"})
-_WITH_POD_SPEC = {**_object(spec=_POD_SPEC), PRESERVE: True}
-_WITH_POD_TEMPLATE = {
-    **_object(spec={**_object(template=_TEMPLATE), PRESERVE: True}),
-    PRESERVE: True,
-}
-_PARTLY_DESCRIBED = dict.fromkeys(_WITH_TEMPLATE, _WITH_POD_TEMPLATE) | {"Pod": _WITH_POD_SPEC}
 
 
-def _schema(name: str) -> ObjectSchema:
+def _schema(api_version: str, name: str) -> ObjectSchema:
     if name == "CustomResourceDefinition":
         return DEFINITION
-    return ObjectSchema(_DESCRIBED.get(name) or _PARTLY_DESCRIBED.get(name) or _ANYTHING)
+    return ModelSchema(api_version, name, _ADDITIONS.get(name, {}))
 
 
 def plural(kind: str) -> str:
@@ -148,12 +118,11 @@ def _resources(versions: dict[str, str], *, namespaced: bool) -> Iterator[Resour
         for name in names.split():
             yield Resource(
                 Kind(api_version, name, plural(name), namespaced),
-                _schema(name),
+                _schema(api_version, name),
                 has_status=name in _WITH_STATUS.split(),
                 has_generation=name in _WITH_GENERATION.split(),
                 needs_version=False,
                 immutable=_IMMUTABLE.get(name, ()),
-                described=name in (*_DESCRIBED, "CustomResourceDefinition"),
             )
 
 

@@ -132,7 +132,6 @@ class Resource:
         needs_version: an update without a resourceVersion is refused.
         selectable: what a field selector may name beside metadata.name and metadata.namespace.
         immutable: paths to what no update may change.
-        described: whether the schema says anything of the kind.
     """
 
     kind: Kind
@@ -142,7 +141,6 @@ class Resource:
     needs_version: bool = True
     selectable: tuple[str, ...] = ()
     immutable: tuple[str, ...] = ()
-    described: bool = True
 
 
 def kinds_of(crd: Manifest) -> Iterator[Kind]:

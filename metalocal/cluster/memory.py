@@ -113,14 +113,14 @@ class MemoryCluster:
         """Return one object, None when there is none."""
         with self._store.reading():
             found = self._store.get(key_for(kind, namespace, name))
-            return None if found is None else _seen(found, kind)
+            return None if found is None else self._seen(found, kind)
 
     def list(self, kind: Kind, namespace: str | None = None) -> list[Manifest]:
         """Return the objects of a kind by namespace and name."""
         with self._store.reading():
             home = str(kind)
             keys = self._store.keys(lambda k, _: k[0] == home and namespace in (None, "", k[1]))
-            return [_seen(self._store.get(key) or {}, kind) for key in keys]
+            return [self._seen(self._store.get(key) or {}, kind) for key in keys]
 
     def create(self, obj: Manifest) -> Manifest:
         """Create an object, without its status."""
@@ -155,7 +155,7 @@ class MemoryCluster:
                 changed = old is not None and old.get("spec") != new.get("spec")
                 least = manifests.generation(old or {}) + changed
                 new["metadata"]["generation"] = max(manifests.generation(new), least, 1)
-            return _seen(self._store.load(key, new), resource.kind)
+            return self._seen(self._store.load(key, new), resource.kind)
 
     def replace_status(self, obj: Manifest) -> Manifest:
         """Write status and nothing else."""
@@ -229,7 +229,7 @@ class MemoryCluster:
         def tell(change: Change, obj: Manifest, /) -> None:
             name = group_kind(obj["apiVersion"], obj["kind"])
             for kind in [kind for kind in self.kinds if str(kind) == name]:
-                listener(change, _seen(obj, kind))
+                listener(change, self._seen(obj, kind))
 
         return self._store.subscribe(tell)
 
@@ -318,7 +318,7 @@ class MemoryCluster:
             self.define(new)
         old = self._store.get(key)
         stored = new if old is None else {**new, "apiVersion": old["apiVersion"]}
-        return _seen(self._store.put(key, stored), resource.kind)
+        return self._seen(self._store.put(key, stored), resource.kind)
 
     def _require_namespace(self, kind: Kind, key: Key) -> None:
         if not key[1]:
@@ -331,7 +331,13 @@ class MemoryCluster:
             text = f'{kind.resource} "{key[2]}" is forbidden: {why}terminated'
             raise ApiError(403, "Forbidden", text)
 
+    def _seen(self, obj: Manifest, kind: Kind) -> Manifest:
+        """Return a copy of a stored object in the requested version.
 
-def _seen(obj: Manifest, kind: Kind) -> Manifest:
-    """Return a copy of a stored object, in the version that somebody has asked for."""
-    return copy.deepcopy(obj) | {"apiVersion": kind.api_version}
+        The API server applies a CRD's default status on read, so an object that was stored
+        before the CRD had that default gets it too.
+        """
+        seen = copy.deepcopy(obj) | {"apiVersion": kind.api_version}
+        if not kind.is_builtin and (resource := self._resources.get((kind.api_version, kind.kind))):
+            resource.schema.default_status(seen)
+        return seen

@@ -136,7 +136,8 @@ def _problems(crd: Manifest) -> Iterator[Problem]:
     for index, version in enumerate(spec["versions"]):
         path = f"spec.versions[{index}].schema.openAPIV3Schema"
         schema = version["schema"]["openAPIV3Schema"]
-        if schema.get("type") != "object":
+        is_schemaless = schema.get(PRESERVE) and "type" not in schema
+        if schema.get("type") != "object" and not is_schemaless:
             yield _invalid(f"{path}.type", schema.get("type"), "must be object at the root")
         yield from _of_schema(schema, path)
 

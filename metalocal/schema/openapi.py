@@ -9,6 +9,7 @@ Limits: only the formats in `_FORMATS` are checked; the real server ignores unkn
 
 from __future__ import annotations
 
+import base64
 import ipaddress
 import json
 import uuid
@@ -111,6 +112,7 @@ def _problem(error: ValidationError, path: str) -> Problem:
             return Problem(path, text, blocking=True)
         case _:
             detail = _TEXTS.get(keyword, f"breaks {keyword} {{}}").format(limit)
+            value = "<omitted>" if limit == "byte" else value  # it may be a password
             return Problem(path, f"Invalid value: {shown(value)}: {path} in body {detail}")
 
 
@@ -166,9 +168,14 @@ def _date_time(value: str) -> None:
         raise ValueError(value)
 
 
+def _base64(value: str) -> None:
+    base64.b64decode(value.replace("\r", "").replace("\n", ""), validate=True)
+
+
 _FORMATS: dict[str, Callable[[object], bool]] = {
     "int32": _integer(32),
     "int64": _integer(64),
+    "byte": _parses(_base64),
     "date-time": _parses(_date_time),
     "ipv4": _parses(ipaddress.IPv4Address),
     "ipv6": _parses(ipaddress.IPv6Address),

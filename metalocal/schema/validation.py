@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import copy
 import re
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from metalocal.schema.openapi import Problem, SchemaValidator, child_schema, shown
@@ -75,13 +76,22 @@ class ObjectSchema:
     def __init__(self, schema: Manifest) -> None:
         self.schema = schema
         self.unchecked = tuple(check_rules(schema))
-        self._validator = SchemaValidator(schema)
+
+    @cached_property
+    def _validator(self) -> SchemaValidator:
+        return SchemaValidator(self.schema)
 
     def prepare(self, obj: Manifest) -> None:
         """Drop unknown fields and needless nulls, then fill in defaults, in place."""
         _prune(obj, self.schema, kept=_ROOT)
         _prune(obj["metadata"], METADATA)
         _default(obj, self.schema)
+
+    def default_status(self, obj: Manifest) -> None:
+        """Set the schema's default status, in place, if the object has no status."""
+        status = child_schema(self.schema, "status")
+        if status and "status" not in obj:
+            _default(obj, {"properties": {"status": status}})
 
     def problems(self, obj: Manifest, old: Manifest | None = None) -> list[Problem]:
         """List all problems; `old` is the stored object on update, None on creation."""

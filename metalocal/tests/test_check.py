@@ -163,7 +163,7 @@ def test_what_is_not_looked_at_is_named_and_counted(
     assert said(tmp_path, capsys, stranger, deployment, controller("sync")) == [
         f"Stranger s: {missing} of x.org/v1 Stranger in these files",
         f"CompositeController things: {missing} in these files for things of example.com/v1",
-        "checked: 3, only their metadata: 1, not checked: 2, problems: 0",
+        "checked: 4, not checked: 2, problems: 0",
     ]
 
 
@@ -242,3 +242,11 @@ def test_files_without_a_manifest_are_refused(
         "metalocal: there is no manifest in these files",
         f"metalocal: there is no file or directory {tmp_path / 'nothing'}",
     ]
+
+
+@pytest.mark.parametrize("name", ["nested/greeting.yaml", "kustomization.yaml", "no-crd.yaml"])
+def test_checking_nothing_is_an_error(tmp_path, capsys, name):
+    (tmp_path / "nested").mkdir()
+    (tmp_path / name).write_text(yaml.safe_dump(greeting()))
+    assert main(["check", str(tmp_path)]) == 2
+    assert capsys.readouterr().err == "metalocal: no manifest was checked\n"
