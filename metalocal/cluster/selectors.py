@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 from metalocal import manifests
 from metalocal.cluster.kinds import bad_request
-from metalocal.metacontroller.labels import matches
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -38,18 +37,16 @@ def field_selector(text: str, selectable: Collection[str]) -> Callable[[Manifest
 
 def label_selector(text: str) -> Callable[[Manifest], bool]:
     """Return what a labelSelector asks."""
-    selector: Manifest = {"matchExpressions": list(map(_expression, filter(None, text.split(","))))}
-    return lambda obj: matches(selector, obj)
+    tests = [_label_test(term) for term in text.split(",") if term]
+    return lambda obj: all(test(manifests.metadata(obj).get("labels") or {}) for test in tests)
 
 
-def _expression(term: str) -> Manifest:
-    """Return a term as LabelSelector objects spell it."""
-    if re.fullmatch(r"!?[\w./-]+", term.strip()):
-        absent = term.strip().startswith("!")
-        operator = "DoesNotExist" if absent else "Exists"
-        return {"key": term.strip().removeprefix("!"), "operator": operator}
+def _label_test(term: str) -> Callable[[Manifest], bool]:
+    """Return a predicate on labels for one term of a selector."""
+    if exists := re.fullmatch(r"(!?)([\w./-]+)", term.strip()):
+        return lambda labels: (exists[2] in labels) != bool(exists[1])
     ((key, value, equal),) = _terms(term)
-    return {"key": key, "operator": "In" if equal else "NotIn", "values": [value]}
+    return lambda labels: (labels.get(key) == value) is equal
 
 
 def page(items: list[Manifest], query: Mapping[str, str]) -> tuple[list[Manifest], Manifest]:
@@ -85,7 +82,7 @@ def _terms(text: str) -> Iterator[tuple[str, str, bool]]:
                 yield key.strip(), value.strip(), equal
                 break
         else:
-            raise bad_request(f"unable to parse requirement: {term} is no equality")
+            raise bad_request(f"unable to parse requirement: {term} is not equality-based")
 
 
 def _field(obj: Manifest, path: str) -> str:
