@@ -1,8 +1,7 @@
-"""External Secrets, which is real, and Metacontroller: a double, or the real program.
+"""Metacontroller and External Secrets: simulators, unless real binaries are configured.
 
-METACONTROLLER_BIN goes with METACONTROLLER_CRDS, EXTERNAL_SECRETS_BIN with EXTERNAL_SECRETS_CRDS:
-a program, and the manifest of its kinds, of one release. Without the first two there is a double,
-without the others External Secrets is built.
+Set METACONTROLLER_BIN with METACONTROLLER_CRDS, and EXTERNAL_SECRETS_BIN with
+EXTERNAL_SECRETS_CRDS: a binary and the CRD manifest of the same release.
 """
 
 from __future__ import annotations
@@ -17,14 +16,16 @@ from typing import TYPE_CHECKING
 
 import yaml
 
+from hooks.commands.onboard import reader_policy
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
+from hooks_demo.external_secrets.controller import KvStore, Projector
+from hooks_demo.servers.openbao import MOUNT
 from metalocal.metacontroller.config import find_kind
 from metalocal.metacontroller.runner import Runner
 from metalocal.metacontroller.webhook import Connection
 from metalocal.processes import Process
 from metalocal.remote.cluster import KubeCluster
-from tests.e2e.tools import external_secrets as built
 from tests.e2e.tools.programs import given
 
 if TYPE_CHECKING:
@@ -39,7 +40,7 @@ def crds() -> list[Path]:
     """Return the manifests of the others' kinds."""
     return [
         given("METACONTROLLER_CRDS") or _HERE / "metacontroller-crds.yaml",
-        given("EXTERNAL_SECRETS_CRDS") or built.crds(),
+        given("EXTERNAL_SECRETS_CRDS") or _HERE / "external-secrets-crds.yaml",
     ]
 
 
@@ -103,15 +104,22 @@ def _hook_token(made: Installation, controller: Manifest) -> str:
 def external_secrets(made: Installation, directory: Path) -> Iterator[None]:
     """Run External Secrets, as docs/openbao.md recommends."""
     program = given("EXTERNAL_SECRETS_BIN")
-    # Releases after the one that is built have other names for the cache, and one more port.
-    flags = (
-        ["--enable-vault-token-cache", "--live-addr=0"]
-        if program
-        else ["--experimental-enable-vault-token-cache"]
-    )
-    flags += ["--metrics-addr=0", "--enable-leader-election=false"]
-    with _process(program or built.program(), flags, made, directory):
-        yield
+    if program is not None:
+        flags = ["--metrics-addr=0", "--live-addr=0", "--enable-leader-election=false"]
+        with _process(program, [*flags, "--enable-vault-token-cache"], made, directory):
+            yield
+        return
+    token = directory / "reader-token"
+    token.touch(mode=0o600)
+    token.write_text(made.openbao.token(reader_policy(MOUNT, BASE_PATH)))
+    store = KvStore(made.openbao.address, MOUNT, token, made.openbao.ca_file)
+    with KubeCluster(made.control_plane.kubeconfig, now) as cluster:
+        projector = Projector(cluster, store, now)
+        projector.start()
+        try:
+            yield
+        finally:
+            projector.stop()
 
 
 @contextmanager
