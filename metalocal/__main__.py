@@ -51,7 +51,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = _arguments(sys.argv[1:] if argv is None else argv)
     missing = [path for path in getattr(arguments, "paths", ()) if not path.exists()]
     for path in missing:
-        _complain(f"there is no file or directory {path}")
+        _complain(f"no such file or directory: {path}")
     if missing:
         return _USAGE
     try:
@@ -84,21 +84,19 @@ def _arguments(given: Sequence[str]) -> argparse.Namespace:
 def _parsers() -> tuple[argparse.ArgumentParser, Mapping[str, argparse.ArgumentParser]]:
     """Return what reads the command line, and for each command what reads the rest of it."""
     parser = argparse.ArgumentParser(
-        prog="metalocal", description="Run, check, record and replay the hooks of a Metacontroller."
+        prog="metalocal", description="Run, check, record and replay Metacontroller hooks."
     )
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     _add_run(
         commands.add_parser("run", help="call hooks as Metacontroller would, and show each sync")
     )
-    _add_check(
-        commands.add_parser("check", help="report what an API server would refuse in manifests")
-    )
+    _add_check(commands.add_parser("check", help="validate manifests as an API server would"))
     faults = "test hooks under the faults of a real cluster, such as duplicate calls"
     _add_conform(commands.add_parser("conform", help=faults))
     proxied = "run a proxy in front of a hook, and record each call"
     _add_record(commands.add_parser("record", help=proxied))
     _add_replay(
-        commands.add_parser("replay", help="send recorded calls again, and show what differs")
+        commands.add_parser("replay", help="replay recorded calls and compare the responses")
     )
     return parser, commands.choices
 
@@ -107,20 +105,22 @@ def _add_run(parser: argparse.ArgumentParser) -> None:
     _add_paths(parser, "manifests: CRDs, controllers and objects")
     _add_hook(parser)
     where = parser.add_mutually_exclusive_group()
-    where.add_argument("--kubeconfig", type=Path, help="keep the objects at this API server")
+    where.add_argument(
+        "--kubeconfig", type=Path, help="use this API server instead of the in-memory cluster"
+    )
     where.add_argument(
         "--api-server",
         action="store_true",
-        help="start a real API server; KUBEBUILDER_ASSETS names the directory of its programs",
+        help="start a real API server; its binaries must be in KUBEBUILDER_ASSETS or PATH",
     )
     _add_status(parser)
-    parser.add_argument("--record", type=Path, metavar="DIR", help="write each call into DIR")
-    parser.add_argument("--once", action="store_true", help="end when nothing is left to do")
+    parser.add_argument("--record", type=Path, metavar="DIR", help="record each call in DIR")
+    parser.add_argument("--once", action="store_true", help="exit when no sync is pending")
     parser.add_argument(
-        "--port", type=int, default=0, help="port of the page that shows every call"
+        "--port", type=int, default=0, help="port of the web inspector (default: a free port)"
     )
     parser.add_argument(
-        "--server-side-apply", action="store_true", help="write children by server-side apply"
+        "--server-side-apply", action="store_true", help="write children with server-side apply"
     )
     parser.set_defaults(run=_run)
 
@@ -133,7 +133,7 @@ def _add_check(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="REASON",
-        help="report a condition Ready with this reason as a problem",
+        help="report a Ready condition with this reason as a problem",
     )
     parser.set_defaults(run=_check)
 
@@ -151,23 +151,26 @@ def _add_record(parser: argparse.ArgumentParser) -> None:
     )
     _add_hook(parser)
     parser.add_argument(
-        "--listen", default="127.0.0.1:8081", metavar="HOST:PORT", help="where the proxy listens"
+        "--listen",
+        default="127.0.0.1:8081",
+        metavar="HOST:PORT",
+        help="listen address of the proxy",
     )
     parser.set_defaults(run=_record)
 
 
 def _add_replay(parser: argparse.ArgumentParser) -> None:
-    _add_paths(parser, "recorded calls, and manifests that the API server has besides")
+    _add_paths(parser, "recorded calls, and additional manifests to load into the cluster")
     _add_hook(parser)
-    parser.add_argument("--update", action="store_true", help="keep the new answers")
-    parser.add_argument("--junit", type=Path, metavar="FILE", help="write a report for CI")
+    parser.add_argument("--update", action="store_true", help="overwrite the recorded responses")
+    parser.add_argument("--junit", type=Path, metavar="FILE", help="write a JUnit XML report")
     parser.set_defaults(run=_replay)
 
 
 def _add_paths(parser: argparse.ArgumentParser, meaning: str) -> None:
     parser.add_argument("paths", nargs="+", type=Path, metavar="PATH", help=meaning)
     parser.add_argument(
-        "-R", "--recursive", action="store_true", help="also read the folders inside of folders"
+        "-R", "--recursive", action="store_true", help="read directories recursively"
     )
 
 
@@ -177,7 +180,7 @@ def _add_status(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="RULE",
-        help="the status of children: pods=Failed, or a file of objects with a status",
+        help="simulated status of children: pods=Failed, or a file of objects with a status",
     )
 
 
@@ -186,7 +189,7 @@ def _add_hook(parser: argparse.ArgumentParser) -> None:
         "--hook",
         default="",
         metavar="URL",
-        help="base URL of the hooks, in place of the host in the controllers' webhook URLs",
+        help="base URL of the hooks; replaces the host in the controllers' webhook URLs",
     )
     parser.add_argument(
         "--start",
@@ -197,7 +200,9 @@ def _add_hook(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--token-file", type=Path, metavar="FILE", help="file with the hook's Bearer token"
     )
-    parser.add_argument("--ca-file", type=Path, metavar="FILE", help="CA of the hook's certificate")
+    parser.add_argument(
+        "--ca-file", type=Path, metavar="FILE", help="CA certificate for verifying the hook"
+    )
 
 
 def _files(arguments: argparse.Namespace) -> Files:
@@ -207,14 +212,14 @@ def _files(arguments: argparse.Namespace) -> Files:
 def _connection(arguments: argparse.Namespace) -> Connection:
     token = arguments.token_file.read_text().strip() if arguments.token_file else ""
     if arguments.hook and urlsplit(arguments.hook).scheme not in ("http", "https"):
-        raise BadOption(f"{arguments.hook} does not begin with http:// or https://")
+        raise BadOption(f"{arguments.hook} must start with http:// or https://")
     return Connection(arguments.hook, token=token, ca_file=arguments.ca_file)
 
 
 def _run(arguments: argparse.Namespace) -> int:
     if arguments.status and (arguments.api_server or arguments.kubeconfig):
         raise BadOption(
-            "--status is for objects in memory: use it without --api-server and --kubeconfig"
+            "--status requires the in-memory cluster: omit --api-server and --kubeconfig"
         )
     options = run.Options(
         _connection(arguments),
@@ -240,7 +245,7 @@ def _check(arguments: argparse.Namespace) -> int:
     files = _files(arguments)
     report = check.check(files)
     if not (report.checked or report.findings):
-        raise BadOption("there is no manifest in these files")
+        raise BadOption("no manifests found in these files")
     if arguments.hook or arguments.start:
         refusals = frozenset(arguments.refusal)
         check.ask(files, _connection(arguments), arguments.start, refusals, report)
@@ -282,7 +287,7 @@ def _record(arguments: argparse.Namespace) -> int:
 
 def _require_hook(arguments: argparse.Namespace) -> None:
     if not (arguments.hook or arguments.start):
-        raise BadOption("no hook is named: give its URL by --hook, or its command by --start")
+        raise BadOption("no hook specified: pass its URL with --hook or its command with --start")
 
 
 def _replay(arguments: argparse.Namespace) -> int:

@@ -133,7 +133,7 @@ def ask(
                 continue
             status = answered_status([event for event in calls if isinstance(event, Called)])
             reason = manifests.condition({"status": status}, "Ready").get("reason")
-            text = f"the hook says {summary(status) or _fields(status)}"
+            text = f"the hook returned {summary(status) or _fields(status)}"
             finding = Finding(path, about, text, is_problem=reason in refusals)
             report.findings.append(finding)
 
@@ -141,8 +141,8 @@ def ask(
 def _fields(status: object) -> str:
     """Say what a status has that has no condition Ready, no phase and no state."""
     if not isinstance(status, dict) or not status:
-        return "nothing of its status"
-    return shortened(f"a status without a condition Ready: {json.dumps(status)}")
+        return "no status"
+    return shortened(f"a status without a Ready condition: {json.dumps(status)}")
 
 
 def _parents(

@@ -89,7 +89,7 @@ def _in_file(path: Path) -> list[Rule]:
     found = []
     for number, each in enumerate(documents, 1):
         if not isinstance(each, dict) or not each.get("kind") or "status" not in each:
-            raise BadRule(f"{path}: document {number} has to have a kind and a status")
+            raise BadRule(f"{path}: document {number} must have a kind and a status")
         version = str(each.get("apiVersion") or "")
         found.append(Rule(str(each["kind"]), "", each["status"], version, manifests.name(each)))
     return found
@@ -122,7 +122,7 @@ def follow(
         try:
             edit_status(cluster, kind, obj, lambda live: live.update(status))
         except ApiError as error:
-            say(f"{kind.kind} {manifests.name(obj)} cannot have the status of --status: {error}")
+            say(f"{kind.kind} {manifests.name(obj)}: cannot apply --status: {error}")
 
     return cluster.subscribe(set_status)
 

@@ -42,6 +42,4 @@ class EndlessSyncs:
         with self._lock:
             self._counts[item, what] += 1
             if self._counts[item, what] == most:
-                self.found = (
-                    f"{item} is synced without an end: Metacontroller has {what} {most} times"
-                )
+                self.found = f"{item} is in a sync loop: Metacontroller has {what} {most} times"

@@ -87,10 +87,10 @@ class Files:
         for path in (path for path in self.paths if path.is_dir()):
             for each in sorted(self._inside(path)):
                 if each.stem == _KUSTOMIZATION and each.suffix in SUFFIXES:
-                    build = f"give what `kubectl kustomize {each.parent}` prints"
-                    yield Problem(each, f"not read: if you need it, {build}")
+                    build = f"pass the output of `kubectl kustomize {each.parent}`"
+                    yield Problem(each, f"skipped: to include it, {build}")
                 elif each.is_dir() and not self.recursive and _has_manifests(each):
-                    yield Problem(each, "not looked into: add --recursive, or name it as well")
+                    yield Problem(each, "skipped: add --recursive, or pass this directory too")
 
     def manifests(self) -> tuple[list[Found], list[Problem]]:
         """Return all manifests, and the files that cannot be read.
@@ -128,7 +128,7 @@ def _mark(path: Path) -> tuple[int, int]:
 
 def _documents(path: Path) -> Iterator[Manifest]:
     if path.stem == _KUSTOMIZATION:
-        raise ValueError(f"build it first, and give what `kubectl kustomize {path.parent}` prints")
+        raise ValueError(f"not a manifest: pass the output of `kubectl kustomize {path.parent}`")
     for number, document in enumerate(kubernetes_yaml.read(path.read_bytes()), 1):
         if document is None:
             continue

@@ -69,8 +69,8 @@ def reached(
     connection = connection if connection.base_url else replace(connection, base_url=DEFAULT)
     if _listens(connection.base_url):
         raise NoAnswer(
-            f"something else listens at {connection.base_url} already: stop it, or have the command"
-            " listen on another port and say by --hook on which"
+            f"another process is listening at {connection.base_url}: stop it, or run the hook"
+            " on another port and pass its URL with --hook"
         )
     started = _Started(command, connection.base_url, kubeconfig, say, stopped or threading.Event())
     try:
@@ -143,21 +143,21 @@ class _Started:
         while (waited := time.monotonic() - began) < _START_SECONDS:
             if process.poll() is not None:
                 raise NoAnswer(
-                    f"the command of --start has ended with {process.returncode} before it listened"
+                    f"the --start command exited with code {process.returncode} before it listened"
                 )
             if _listens(self._url):
                 return
             if waited > _SILENT_SECONDS and not told:
                 told = True
                 self._say(
-                    f"waiting for the command of --start to listen at {self._url}: if it listens"
-                    " elsewhere, say by --hook where"
+                    f"waiting for the --start command to listen at {self._url}: if it listens"
+                    " elsewhere, pass its URL with --hook"
                 )
             if self._ending.wait(_PAUSE):
-                raise NoAnswer("stopped while the command of --start did not listen yet")
+                raise NoAnswer("stopped while waiting for the --start command to listen")
         raise NoAnswer(
-            f"the command of --start does not listen at {self._url} after {_START_SECONDS:g} s:"
-            " say by --hook where it listens"
+            f"the --start command is not listening at {self._url} after {_START_SECONDS:g} s:"
+            " pass its URL with --hook"
         )
 
     def stop(self) -> None:
@@ -193,9 +193,9 @@ def sources(command: str) -> set[Path]:
 
 
 def require(url: str) -> None:
-    """Raise NoAnswer when nothing listens at a URL."""
+    """Raise NoAnswer when nothing is listening at a URL."""
     if not _listens(url):
-        raise NoAnswer(f"nothing listens at {url}: say by --hook or --start where the hook is")
+        raise NoAnswer(f"nothing is listening at {url}: specify the hook with --hook or --start")
 
 
 def _listens(url: str) -> bool:

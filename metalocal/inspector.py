@@ -96,7 +96,7 @@ class Inspector:
                 case Called():
                     self._keep(event)
                 case Wrote() if event.item in self._open:
-                    refused = f", refused: {event.refused}" if event.refused else ""
+                    refused = f", rejected: {event.refused}" if event.refused else ""
                     self._open[event.item].wrote.append(event.what + refused)
                 case Missed() if event.item in self._open:
                     self._open[event.item].wrote.append(event.what)
@@ -192,6 +192,6 @@ def compared(before: str, after: str) -> Lines:
     """Return what is different, with three lines around it; nothing when all is the same."""
     old, new = before.splitlines(), after.splitlines()
     if max(len(old), len(new)) > _MOST_LINES:
-        return [] if old == new else [(" ", "it is different, and too long to be compared")]
+        return [] if old == new else [(" ", "changed, but too large to diff")]
     found = list(difflib.unified_diff(old, new, lineterm=""))[2:]
     return [("@", "") if line[0] == "@" else (line[0], line[1:]) for line in found]

@@ -79,8 +79,7 @@ def read(data: bytes) -> list[Any]:
         raise BadYaml(" ".join(str(error).split())) from error
     if len(documents) > 1 and data.startswith(_UTF_16):
         raise BadYaml(
-            "it is UTF-16 with several documents, of which kubectl reads only the first:"
-            " save the file as UTF-8"
+            "kubectl reads only the first document of a UTF-16 file: save the file as UTF-8"
         )
     return documents
 
@@ -93,13 +92,13 @@ def _located(text: str, error: yaml.MarkedYAMLError) -> str:
     lines, problem = text.splitlines()[: mark.line + 1], error.problem
     for number, line in enumerate(lines, 1):
         if _NO_BREAK_SPACE.search(line):  # the error may come lines later
-            return f"line {number}: it has a no-break space: type a common one in its place"
+            return f"line {number}: found a no-break space: replace it with a regular space"
     line = "".join(lines[mark.line :])
     if "\t" in line[: len(line) - len(line.lstrip())]:
-        problem = "it begins with a tab: indent it by spaces"
+        problem = "found a tab: indent with spaces"
     elif problem == _NOTHING_BEGINS_SO:
         problem = (
-            f"nothing can begin with {line[mark.column : mark.column + 1]}: quote or remove it"
+            f"a value cannot start with {line[mark.column : mark.column + 1]}: quote or remove it"
         )
     return f"line {mark.line + 1}: {problem}"
 
@@ -110,10 +109,10 @@ def _decoded(data: bytes) -> str:
         text = data.decode(encoding)
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b"\n") + 1
-        raise BadYaml(f"line {line}: this is not {name}: save it as UTF-8") from error
+        raise BadYaml(f"line {line}: invalid {name}: save the file as UTF-8") from error
     if "\0" in text:
         raise BadYaml(
-            "it has NUL characters, as UTF-16 without a byte-order mark: save it as UTF-8"
+            "found NUL characters, as in UTF-16 without a byte-order mark: save the file as UTF-8"
         )
     return text
 
@@ -141,7 +140,7 @@ def _require_shallow(value: object, left: int) -> None:
         value = list(value.values())
     if isinstance(value, list):
         if not left:
-            raise BadYaml(f"it nests more than {_DEEPEST} levels")
+            raise BadYaml(f"nesting exceeds {_DEEPEST} levels")
         for each in value:
             _require_shallow(each, left - 1)
 
@@ -158,17 +157,17 @@ class _Reader:
         for event in self._events:
             if isinstance(event, yaml.DocumentStartEvent):
                 if event.version not in (None, (1, 1)):
-                    raise _bad(event, "kubectl reads YAML 1.1 only: leave %YAML away")
+                    raise _bad(event, "kubectl reads YAML 1.1 only: remove the %YAML directive")
                 self._anchors = {}
                 yield self._value(next(self._events), 0)
 
     def _value(self, event: Any, depth: int) -> Any:  # noqa: ANN401  an event goes in, a JSON value comes out
         if depth > _DEEPEST:
-            raise _bad(event, f"it nests more than {_DEEPEST} levels")
+            raise _bad(event, f"nesting exceeds {_DEEPEST} levels")
         value: Any
         if isinstance(event, yaml.AliasEvent):
             if event.anchor not in self._anchors:
-                raise _bad(event, f"there is no anchor &{event.anchor} before this")
+                raise _bad(event, f"undefined anchor &{event.anchor}")
             return self._copy(event, self._anchors[event.anchor])
         if isinstance(event, yaml.ScalarEvent):
             value = _scalar(event)
@@ -201,7 +200,7 @@ class _Reader:
         """Return what an alias stands for: an object of its own, so that it may be changed."""
         self._aliased += 1
         if self._aliased > _MOST_ALIASED:
-            raise _bad(event, f"aliases stand for more than {_MOST_ALIASED} values")
+            raise _bad(event, f"aliases expand to more than {_MOST_ALIASED} values")
         if isinstance(value, dict):
             return {key: self._copy(event, each) for key, each in value.items()}
         if isinstance(value, list):
@@ -217,7 +216,7 @@ def _merged(event: Any, value: Any) -> dict[str, Any]:  # noqa: ANN401  as above
     """Return what `<<` adds: a map, or several of which the first counts."""
     maps = value if isinstance(value, list) else [value]
     if not all(isinstance(each, dict) for each in maps):
-        raise _bad(event, "<< wants a map, or a list of maps")
+        raise _bad(event, "<< requires a map or a list of maps")
     return {key: each[key] for each in reversed(maps) for key in each}
 
 
@@ -229,7 +228,7 @@ def _scalar(event: Any) -> Any:  # noqa: ANN401  as above
         try:
             return base64.b64decode(text, validate=True).decode()
         except ValueError as error:
-            raise _bad(event, "!!binary wants the base64 of a text") from error
+            raise _bad(event, "!!binary requires base64-encoded text") from error
     if tag not in _TYPES:
         return text
     value = _plain(event, text)
@@ -245,7 +244,7 @@ def _plain(event: Any, text: str) -> Any:  # noqa: ANN401  as above
     if text[0] not in "+-.0123456789":
         return text
     if _NO_JSON.fullmatch(text):
-        raise _bad(event, f"{text} is a number that JSON does not have: quote it")
+        raise _bad(event, f"{text} is not a valid JSON number: quote it")
     return _number(text)
 
 
@@ -277,7 +276,7 @@ def _key(event: Any, value: Any) -> str:  # noqa: ANN401  as above
             return _short(value)  # 1e7 is a decimal number there, and has its exponent
         if value <= _MOST_SIGNED:
             return str(value)
-    raise _bad(event, "this cannot be a key: quote it")
+    raise _bad(event, "invalid map key: quote it")
 
 
 def _short(number: float) -> str:

@@ -154,7 +154,7 @@ class Process:
         finally:
             self.kill()
         if code != 0:
-            raise ServerFailed(f"{self.name} ended with {code}\n{self.tail()}")
+            raise ServerFailed(f"{self.name} exited with code {code}\n{self.tail()}")
 
     def wait_until(
         self,
@@ -176,7 +176,7 @@ class Process:
                     return
             if not self.running:
                 self.finish()
-                raise ServerFailed(f"{self.name} ended before it was ready\n{self.tail()}")
+                raise ServerFailed(f"{self.name} exited before it was ready\n{self.tail()}")
             if time.monotonic() > deadline:
                 raise ServerFailed(f"{self.name} is not ready after {timeout:g} s\n{self.tail()}")
             pause.wait(0.01)

@@ -64,7 +64,7 @@ class _Proxy:
                     allow_redirects=False,
                 )
             except requests.RequestException as error:
-                say(f"{request.path}: the hook does not answer: {type(error).__name__}")
+                say(f"{request.path}: no response from the hook: {type(error).__name__}")
                 return Answer(502)
         self._write(request, answer)
         kept = {name: answer.headers[name] for name in _PASSED_BACK if name in answer.headers}

@@ -91,7 +91,7 @@ def run(files: Files, options: Options, stopped: threading.Event) -> int:
         inspector = Inspector(connection)
         page = stack.enter_context(inspector.server(options.port))
         if not options.once:
-            say(f"every call is shown at {page.url}")
+            say(f"inspect the calls at {page.url}")
         at_work = AtWork(session, connection, inspector, options)
         stack.callback(at_work.stop, _LAST_CALLS_SECONDS)
         return at_work.follow(stopped)
@@ -107,7 +107,7 @@ def _cluster(options: Options) -> Iterator[tuple[Cluster, Path]]:
             say("starting etcd and kube-apiserver")
             kubeconfig = stack.enter_context(control_plane.started(directory))
         if kubeconfig is not None:
-            say(f"objects are at the API server: export KUBECONFIG={kubeconfig}")
+            say(f"to use the API server: export KUBECONFIG={kubeconfig}")
             yield stack.enter_context(KubeCluster(kubeconfig, now)), kubeconfig
             return
         memory = MemoryCluster([], now, seed=_SAME_UIDS)
@@ -158,19 +158,19 @@ class AtWork:
             return 1
         if self._endless.found:
             self.stop()
-            say(f"{self._endless.found}. `metalocal conform` says why")
+            say(f"{self._endless.found}. Run `metalocal conform` to find the cause")
             return 1
         if not self._runner.idle(QUIET_SECONDS):
             return None
         numbers = {
             "failed": len(self._view.failed),
-            "without all children": len(self._view.incomplete),
-            "put off by the hook": len(self._view.put_off),
-            "refused": len(self._session.refused),
+            "with missing children": len(self._view.incomplete),
+            "deferred by the hook": len(self._view.put_off),
+            "rejected": len(self._session.refused),
             "not started": self._not_started,
         }
         counts = [f"{number} {what}" for what, number in numbers.items() if number]
-        say(f"nothing is left to do; {', '.join(counts)}" if counts else "all is done")
+        say(f"finished with problems: {', '.join(counts)}" if counts else "all objects are synced")
         return 1 if counts else 0
 
     def stop(self, patience: float = _CALL_SECONDS) -> None:
@@ -187,7 +187,7 @@ class AtWork:
         except NoAnswer as error:
             say(f"the hook was edited: {error}")
             return
-        say("the hook was edited, and is started again")
+        say("restarted the hook because it was edited")
         if self._runner is not None and self._runner.crash is None:
             self._runner.resync(why="the hook was edited")
 
@@ -216,7 +216,7 @@ class AtWork:
         )
         for spec in (config.read(each, cluster) for each in good):
             idle = "" if any(spec.chosen(cluster)) else f"; there is no {_names(spec)} for it yet"
-            say(f"{spec.type} {spec.name} is at work{idle}")
+            say(f"{spec.type} {spec.name} started{idle}")
         self._runner = runner
         runner.start()
 
@@ -236,7 +236,7 @@ def apply(session: Session) -> None:
     for what in session.unchecked:
         say(what)
     for what in session.removed:
-        say(f"{what} has left the files, and is deleted")
+        say(f"{what} was removed from the files: deleting it")
 
 
 def now() -> datetime:

@@ -86,7 +86,7 @@ class Session:
             try:
                 applied = self._put(manifest)
             except ApiError as error:
-                refused[manifests.title(manifest)] = f"is refused: {self._why(error, manifest)}"
+                refused[manifests.title(manifest)] = f"was rejected: {self._why(error, manifest)}"
             else:
                 taken.append(manifest)
                 if manifest not in missing:
@@ -140,7 +140,7 @@ class Session:
         if manifests.uid(manifest) and isinstance(self.cluster, MemoryCluster):
             return self.cluster.load(manifest)
         if not manifests.name(manifest) and manifests.metadata(manifest).get("generateName"):
-            raise bad_request("cannot use generateName with apply: give it a name")
+            raise bad_request("cannot use generateName with apply: set metadata.name")
         if isinstance(self.cluster, MemoryCluster):  # any other one looks itself
             unknown = self.cluster.unknown_fields(manifest)
             if unknown:
@@ -163,7 +163,7 @@ class Session:
                     self.removed.append(title)
             except ApiError as error:
                 if error.reason not in _GONE:
-                    refused[f"deletion of {title}"] = f"is refused: {error}"
+                    refused[f"deletion of {title}"] = f"was rejected: {error}"
                     continue
             del self._applied[key]
         return refused
@@ -199,12 +199,12 @@ def misspelt_kind(manifest: Manifest, served: Collection[tuple[str, str]]) -> st
     )
     if not close:
         return ""
-    return f"there is no {version} {kind}, but {' and '.join(map(' '.join, close))}"
+    return f"unknown kind {version} {kind}; did you mean {' or '.join(map(' '.join, close))}?"
 
 
 def no_crd(manifest: Manifest) -> str:
     """Say that nothing defines the kind of an object."""
-    return f"there is no CRD of {manifest.get('apiVersion')} {manifest.get('kind')} in these files"
+    return f"there is no CRD for {manifest.get('apiVersion')} {manifest.get('kind')} in these files"
 
 
 def _order(manifest: Manifest) -> int:

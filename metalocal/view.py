@@ -71,13 +71,13 @@ class View:
         hooks = ", ".join(f"{call.hook} {call.seconds * 1000:.0f} ms" for call in calls)
         about = f"{sync.item}: {hooks or 'no call'}"
         reasons = self._why.pop(sync.item, ())
-        why = f", since {' and '.join(reasons)}" if reasons else ""
+        why = f", because {' and '.join(reasons)}" if reasons else ""
         error = [f"then {shortened(sync.error)}" if writes else shortened(sync.error)]
         came = ", ".join(writes + error * bool(sync.error)) or "nothing to change"
         status = summary(answered_status(calls)) if "status" in writes else ""
         self._say(f"{about}{why}: {came}{f' ({status})' if status else ''}")
         for text in unlisted(calls[-1]) if calls and not sync.error else ():
-            self._say(f"{sync.item}: {text}: it is created, and never changed or deleted")
+            self._say(f"{sync.item}: {text}: the child is created, but never updated or deleted")
 
 
 def unlisted(called: Called) -> list[str]:

@@ -84,7 +84,7 @@ class Api:
 
     def _act(self, request: Request, target: _Target) -> tuple[int, Manifest]:
         if request.query.get("dryRun"):
-            raise bad_request("dryRun is not supported by this double")
+            raise bad_request("dryRun is not supported by the in-memory cluster")
         watched = request.query.get("watch") in ("true", "1")
         if request.method == "GET" and target.name:
             return 200, self._stored(target)
@@ -93,7 +93,7 @@ class Api:
         if request.method == "PUT" and target.name:
             write = self._cluster.replace_status if target.status else self._cluster.replace
             return 200, write(_written(request, target))
-        text = "objects in memory are read and replaced only: `metalocal run --api-server` does all"
+        text = "the in-memory API only reads and replaces objects: use `metalocal run --api-server`"
         raise ApiError(405, "MethodNotAllowed", text)
 
     def _stored(self, target: _Target) -> Manifest:
@@ -128,9 +128,9 @@ def _written(request: Request, target: _Target) -> Manifest:
         raise bad_request(f"the body is not JSON: {error}") from error
     kind = target.resource.kind
     if not isinstance(obj, dict) or not isinstance(obj.setdefault("metadata", {}), dict):
-        raise bad_request("the body is no object with metadata")
+        raise bad_request("the body is not an object with metadata")
     if (obj.get("apiVersion"), obj.get("kind")) != (kind.api_version, kind.kind):
-        raise bad_request(f"the object provided is no {kind.kind} of {kind.api_version}")
+        raise bad_request(f"the object provided is not a {kind.kind} of {kind.api_version}")
     for key, wanted in (("name", target.name), ("namespace", target.namespace)):
         if wanted and obj["metadata"].setdefault(key, wanted) != wanted:
             raise bad_request(f"the {key} of the object does not match the one in the URL")

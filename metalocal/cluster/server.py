@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from metalocal.cluster.memory import MemoryCluster
 
 _UNAUTHORIZED = ApiError(401, "Unauthorized", "Unauthorized")
-_NO_UPGRADE = ApiError(400, "BadRequest", "there are no WebSockets here")
+_NO_UPGRADE = ApiError(400, "BadRequest", "WebSockets are not supported")
 
 
 class ApiServer(HttpServer):

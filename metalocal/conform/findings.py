@@ -33,23 +33,23 @@ _NEAR = 24 * 3600.0
 class Problem(Enum):
     """What is wrong, and what comes of it on a cluster."""
 
-    NULL = "null", "Metacontroller ends, and with it every controller, until the answer is fixed"
+    NULL = "null", "Metacontroller crashes, which stops all controllers until the hook is fixed"
     FAILING = (
         "failing",
-        "nothing of the answer is done; Metacontroller tries again after longer and longer pauses",
+        "the response is not applied; Metacontroller retries with exponential backoff",
     )
-    SLOW = "slow", "Metacontroller gives up at the time-out, and calls again"
-    HOT_LOOP = "hot-loop", "hook and API server are kept busy without an end"
-    CLOCK = "clock", "each new time is written, and each write has the hook called again"
-    RANDOM = "random", "at every sync the children are deleted, and others made in their place"
-    VANISHING = "vanishing", "Metacontroller deletes a child that the answer leaves out"
+    SLOW = "slow", "the call times out and Metacontroller retries it"
+    HOT_LOOP = "hot-loop", "the loop puts constant load on the hook and the API server"
+    CLOCK = "clock", "each new timestamp is written, and each write triggers another sync"
+    RANDOM = "random", "every sync deletes the children and creates new ones"
+    VANISHING = "vanishing", "Metacontroller deletes a child that the response omits"
     DIFFERENT = "different", "what is written depends on when the hook was called"
-    FAILED_READ = "failed-read", "children are deleted or changed whenever the API server is away"
+    FAILED_READ = "failed-read", "children are deleted or changed whenever the API server is down"
     UNLISTED = "unlisted", "Metacontroller creates the child, and never changes or deletes it"
-    NAME_TAKEN = "name-taken", "the child is never created, and no error or Event says so"
-    NOT_REPEATABLE = "not-repeatable", "the object stays in a state that no calm cluster would show"
-    UNSAFE_FINALIZE = "unsafe-finalize", "the object is deleted, and what it was to remove stays"
-    NEVER_FINALIZED = "never-finalized", "the object, and its namespace, stay Terminating"
+    NAME_TAKEN = "name-taken", "the child is never created, and no error or Event reports it"
+    NOT_REPEATABLE = "not-repeatable", "a transient fault leaves the object in a wrong state"
+    UNSAFE_FINALIZE = "unsafe-finalize", "the object is deleted without being cleaned up"
+    NEVER_FINALIZED = "never-finalized", "the object and its namespace stay Terminating"
 
     def __init__(self, slug: str, consequence: str) -> None:
         self.slug = slug
@@ -91,11 +91,13 @@ def differences(before: Called, after: Called) -> Iterator[Difference]:
     later, now = _read(after)
     gone, come = sorted(children.keys() - later.keys()), sorted(later.keys() - children.keys())
     if gone and come:
-        text = f"it wants {gone[0]}, then {come[0]} instead"
+        text = f"the hook returns {gone[0]}, then {come[0]} instead"
         yield Difference(Problem.RANDOM, gone[0].partition(" ")[0], text)
     elif gone or come:
         child = (gone or come)[0]
-        yield Difference(Problem.VANISHING, child, f"one answer has {child}, another has not")
+        yield Difference(
+            Problem.VANISHING, child, f"one response includes {child}, another omits it"
+        )
     both = children.keys() & later.keys()
     old, new = ({key: each[key] for key in both} for each in (children, later))
     for path, first, second in _different(rest | old, now | new):

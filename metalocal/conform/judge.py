@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 
 STRATEGIES: tuple[ApplyStrategy, ...] = ("dynamic-apply", "server-side-apply")
 MISHAPS: Mapping[Mishap, str] = {
-    "duplicate_call": "when calls come twice",
-    "lost_answer": "when answers are lost on their way",
-    "stale_parent": "when Metacontroller still sees the object as it was before",
-    "stale_children": "when Metacontroller still sees the children as they were before",
+    "duplicate_call": "when calls are duplicated",
+    "lost_answer": "when responses are lost",
+    "stale_parent": "when the cached parent is stale",
+    "stale_children": "when the cached children are stale",
 }
 _TIMES = 3
 """So often each mishap happens, after the creation and again after the deletion."""
@@ -78,13 +78,13 @@ class Verdict:
         for finding in self.findings:
             yield f"{finding.about}: {finding.problem.slug}"
             yield f"  {finding.text}"
-            yield f"  On a cluster {finding.problem.consequence}."
+            yield f"  On a cluster, {finding.problem.consequence}."
             yield f"  {PAGE}#{finding.problem.slug}"
         for text in (*self.refused, *self.unseen):
-            yield f"not judged: {text}"
+            yield f"not tested: {text}"
         objects = "1 object" if self.objects == 1 else f"{self.objects} objects"
         calls = "1 call" if self.calls == 1 else f"{self.calls} calls"
-        yield f"judged: {objects} in {calls}, problems: {len(self.findings)}"
+        yield f"tested: {objects} in {calls}, problems: {len(self.findings)}"
 
 
 def conform(
@@ -137,7 +137,7 @@ def judge(scene: Scene) -> Verdict:
         found = scene.parents(spec)
         parents |= found
         if not found:
-            verdict.unseen.append(f"there is no object of {spec.type} {spec.name} in these files")
+            verdict.unseen.append(f"there is no parent for {spec.type} {spec.name} in these files")
         elif scene.connection.base_url:
             hook.require(scene.connection.base_url)
         else:
@@ -190,7 +190,7 @@ class _Judge:
             life.refresh()
             for item, later in life.answers("sync").items():
                 if item in rest and (found := difference(rest[item], later)):
-                    self._add(found.problem, item, f"with nothing new, {found.text}")
+                    self._add(found.problem, item, f"with no change in the cluster, {found.text}")
             for problem, item, text in life.failing():
                 self._add(problem, item, text)
             for item, text in life.incomplete().items():
@@ -212,7 +212,9 @@ class _Judge:
         if self.strategy != STRATEGIES[0]:
             return
         if life.restart_pods():
-            self.scene.say(f"{self.strategy}: their Pod templates were changed, as by a restart")
+            self.scene.say(
+                f"{self.strategy}: changed the Pod templates to trigger a rolling update"
+            )
         for problem, item, text in life.failing():
             self._add(problem, item, text)
 
@@ -236,7 +238,7 @@ class _Judge:
             life.settle()
             for item, last in life.answers("sync").items():
                 if item in calm and (found := difference(calm[item], last, usual)):
-                    text = f"it ends otherwise {MISHAPS[mishap]}: {found.text}"
+                    text = f"the final state differs {MISHAPS[mishap]}: {found.text}"
                     self._add(Problem.NOT_REPEATABLE, item, text)
             life.runner.mishaps.inject(mishap, _TIMES)
             life.end(f" {MISHAPS[mishap]}")
@@ -258,7 +260,7 @@ class _Judge:
                 continue
             if before.hook == "finalize":
                 if later.reply.get("finalized"):
-                    text = "it says finalized though it could not read the API server"
+                    text = "the hook returned finalized: true without access to the API server"
                     self._add(Problem.UNSAFE_FINALIZE, item, text)
             # A status may say that something is unknown; children have to stay as they are.
             elif found := next((e for e in differences(before, later) if e.of_child), None):

@@ -173,14 +173,14 @@ class Life:
             self._scene.cluster.delete(kind, place, name)
         for minute in range(_MINUTES_TO_GO + self._scene.patience):
             if minute >= _MINUTES_TO_GO:
-                self._scene.say("waiting until finalize says that it has finalized")
+                self._scene.say("waiting until finalize returns finalized: true")
                 threading.Event().wait(self._scene.pause)
             self.settle()
             if not self._living():
                 return
         left = {(manifests.namespace(each), manifests.name(each)) for _, each in self._living()}
         item = next(each for each in self._parents if (each.namespace, each.name) in left)
-        text = f"{_MINUTES_TO_GO} minutes after its deletion{when} it is still there"
+        text = f"the object still exists {_MINUTES_TO_GO} minutes after its deletion{when}"
         raise Over(Problem.NEVER_FINALIZED, item, text)
 
     # What has happened
@@ -264,18 +264,18 @@ class Life:
         if found:
             first = found[0]
             problem = first.problem if first.problem in _LOOPS else Problem.HOT_LOOP
-            return Over(problem, item, f"it never comes to rest: {first.text}")
+            return Over(problem, item, f"the object never converges: {first.text}")
         begin = self._events.index(calls[0]) if calls else 0
         late = [each for each in self._events[begin:] if each.item == item]
         wrote = dict.fromkeys(each.what for each in late if isinstance(each, Wrote))
         last = calls[-1] if calls else None
         if last is not None and last.status != _OK:
-            text = f"it answers {last.status} each time, and Metacontroller asks again at once"
+            text = f"the hook always returns {last.status}; Metacontroller retries immediately"
         elif wrote:
-            text = f"the answer stays the same, and is written again and again: {', '.join(wrote)}"
+            text = f"an unchanged response causes repeated writes: {', '.join(wrote)}"
         else:
             after = last and last.reply.get("resyncAfterSeconds")
-            text = f"it asks for it: resyncAfterSeconds is {after}"
+            text = f"the hook requests the loop: resyncAfterSeconds is {after}"
         return Over(Problem.HOT_LOOP, item, text)
 
     # The cluster

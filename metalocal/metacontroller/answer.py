@@ -175,7 +175,7 @@ def _objects(name: str, document: Mapping[str, Any], key: str) -> list[Manifest]
 def _texts(document: Mapping[str, Any], key: str) -> dict[str, str | None]:
     found: dict[str, str | None] = _typed(document, key, dict) or {}
     if any(not isinstance(value, str | None) for value in found.values()):
-        raise SyncError(f"can't unmarshal webhookResponse: {key} has a value that is no text")
+        raise SyncError(f"can't unmarshal webhookResponse: {key} has a non-string value")
     return found
 
 

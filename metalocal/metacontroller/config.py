@@ -198,10 +198,10 @@ def _read(manifest: Manifest, spec: Manifest, cluster: Cluster) -> ControllerSpe
         parent = find_kind(kinds, spec["parentResource"])
         if parent not in cluster.with_status or parent.is_builtin:
             raise BadController(
-                f"{parent} has no CRD with the subresource status, so Metacontroller ignores it:"
-                " write `subresources: {status: {}}` beside the version's schema"
+                f"{parent} has no CRD with a status subresource, so Metacontroller ignores it:"
+                " add `subresources: {status: {}}` to the CRD version"
                 if not parent.is_builtin
-                else f"{parent} has no CRD: only a DecoratorController takes a built-in kind"
+                else f"{parent} has no CRD: only a DecoratorController supports a built-in kind"
             )
     period = spec.get("resyncPeriodSeconds")
     return ControllerSpec(
@@ -247,8 +247,8 @@ def find_kind(kinds: Sequence[Kind], rule: Manifest) -> Kind:
     alike = difflib.get_close_matches(resource.lower(), here, 1, _ALIKE)
     elsewhere = [kind.api_version for kind in kinds if kind.plural == resource]
     if alike or elsewhere:
-        found = f"{alike[0]} in {version}" if alike else f"{resource} in {' and '.join(elsewhere)}"
-        raise BadController(f"{text}; there is {found}")
+        found = f"{alike[0]} in {version}" if alike else f"{resource} in {' or '.join(elsewhere)}"
+        raise BadController(f"{text}; did you mean {found}?")
     raise BadController(text, missing=f"{resource} of {version}")
 
 
@@ -263,7 +263,7 @@ def _checks(child: Manifest) -> Sequence[Manifest]:
 def _method(child: Manifest) -> Method:
     name = _method_name(child)
     if name not in _METHODS:
-        raise BadController(f"there is no update method {name}")
+        raise BadController(f"unknown update method {name}")
     return _METHODS[name]
 
 
@@ -278,7 +278,7 @@ def _hooks(section: Manifest) -> Mapping[HookName, Hook]:
 def _hook(name: HookName, section: Manifest) -> Hook:
     version = section.get("version") or "v1"
     if version not in ("v1", "v2"):
-        raise BadController(f"hook {name}: there is no version {version}")
+        raise BadController(f"hook {name}: unknown version {version}")
     webhook = section.get("webhook") or {}
     url = urlsplit(_url(name, webhook))
     path = url.path + (f"?{url.query}" if url.query else "")

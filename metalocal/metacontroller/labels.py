@@ -40,9 +40,9 @@ def _holds(expression: Manifest, texts: Manifest) -> bool:
     key, values = expression.get("key"), expression.get("values") or ()
     operator = expression.get("operator")
     if operator in ("In", "NotIn") and not values:
-        raise BadSelector(f"for the operator {operator} values must be given")
+        raise BadSelector(f"operator {operator} requires values")
     if operator in ("Exists", "DoesNotExist") and values:
-        raise BadSelector(f"for the operator {operator} values may not be given")
+        raise BadSelector(f"operator {operator} does not accept values")
     match operator:
         case "In":
             return key in texts and texts[key] in values

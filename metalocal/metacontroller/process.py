@@ -31,7 +31,7 @@ _TYPES: Mapping[ControllerType, type[Controller]] = {
     "DecoratorController": Decorator,
 }
 
-FROM_TIME_TO_TIME = "it is looked at from time to time"
+FROM_TIME_TO_TIME = "a periodic resync was due"
 
 
 class Process:
@@ -48,7 +48,7 @@ class Process:
         for controller in self._controllers.values():
             for kind in (*controller.spec.parents, *controller.spec.children):
                 parts.cache.watch(kind)
-            self.resync(controller.spec.key, why="Metacontroller has started")
+            self.resync(controller.spec.key, why="Metacontroller started")
 
     def close(self) -> None:
         """Let the threads end."""
@@ -107,7 +107,9 @@ class Process:
             self._controllers[item.controller].sync(item)
         except TooManyRequests as error:
             self._parts.tell(Ended(item, str(error)))
-            work.add_after(item, error.after, why=f"the hook asked for {error.after:g} s")
+            work.add_after(
+                item, error.after, why=f"the hook requested a retry after {error.after:g} s"
+            )
             failure = error
         except (SyncError, ApiError) as error:
             self._parts.tell(Ended(item, str(error), failed=True))
@@ -146,5 +148,5 @@ class Process:
         parent = self._controllers[item.controller].parent(item)
         if parent is not None:
             self._parts.cluster.record_event(parent, "SyncError", f"Sync error: {error}")
-        self._parts.queue.add_failed(item, why="the sync before has failed")
+        self._parts.queue.add_failed(item, why="the previous sync failed")
         return error if isinstance(error, SyncError) else SyncError(str(error))

@@ -120,7 +120,9 @@ class Related:
         if namespaces is not None and not kind.namespaced:
             raise SyncError("namespaceSelector is only supported for namespaced related resources")
         if home and (namespaces is not None or namespace not in ("", home)):
-            raise SyncError(f"related objects of version 1 are in the parent's namespace {home}")
+            raise SyncError(
+                f"related objects of a v1 hook must be in the parent's namespace {home}"
+            )
         namespace = home or namespace
 
         def wanted(obj: Manifest) -> bool:

@@ -99,7 +99,7 @@ class Controller(ABC):
         """
         stale = self._parts.mishaps.take("stale_parent")
         if stale:
-            self._parts.queue.add(item, why="the cache was late")
+            self._parts.queue.add(item, why="the cache was stale")
         parent = self.parent(item, stale=stale)
         if parent is not None and self.cares(parent):
             writer = Writer(self._parts.cluster, self._parts.tell, item)
@@ -118,14 +118,14 @@ class Controller(ABC):
     def _wake_after(self, item: Item, seconds: float) -> None:
         """Have a parent synced again when its hook says so."""
         if seconds > 0:
-            why = f"the hook asked for it, {seconds:g} s ago"
+            why = f"the hook requested a resync after {seconds:g} s"
             self._parts.queue.add_after(item, seconds, why=why)
 
     def _late_children(self, item: Item) -> bool:
         """Say whether this sync is to see children of the past."""
         stale = self._parts.mishaps.take("stale_children")
         if stale:
-            self._parts.queue.add(item, why="the cache was late")
+            self._parts.queue.add(item, why="the cache was stale")
         return stale
 
     def _hook(self, parent: Manifest) -> HookName:

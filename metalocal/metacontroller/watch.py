@@ -47,14 +47,14 @@ def woken(
 def _happened(change: Change, old: Manifest | None, new: Manifest) -> str:
     """Say what an event was."""
     if change == "DELETED":
-        return "is gone"
+        return "was deleted"
     if old is None:
-        return "is new"
+        return "was created"
     if manifests.deleting(new) and not manifests.deleting(old):
         return "is being deleted"
     parts = {key for key in new.keys() | old.keys() if new.get(key) != old.get(key)}
     return (
-        "has another status"
+        "has a new status"
         if parts <= {"status", "metadata"} and "status" in parts
         else ("was changed")
     )

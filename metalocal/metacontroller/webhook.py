@@ -99,15 +99,15 @@ def _reason(error: requests.RequestException, timeout: float) -> str:
     while (cause := causes[-1].__cause__ or causes[-1].__context__) is not None:
         causes.append(cause)
     if isinstance(error, requests.Timeout):
-        return f"Client.Timeout exceeded, no answer within {timeout:g} s"
+        return f"Client.Timeout exceeded, no response within {timeout:g} s"
     for cause in causes:
         match cause:
             case ConnectionRefusedError():
-                return "nothing listens there: is the hook running, and on this port?"
+                return "connection refused: check that the hook is running on this port"
             case socket.gaierror():
-                return "there is no such host here: say by --hook or --start where the hook is"
+                return "no such host: specify the hook with --hook or --start"
             case ConnectionResetError() | http.client.HTTPException():
-                return "the hook hung up without an answer: see what it has printed"
+                return "the hook closed the connection without a response: check its log"
             case _:
                 pass
     return f"{type(error).__name__}: {causes[-1]}"

@@ -75,8 +75,8 @@ class Writer:
         if live is None or manifests.controller_uid(live) == manifests.uid(parent):
             return
         owner = manifests.controller(live)
-        whose = f"{owner.get('kind')} {owner.get('name')}" if owner else "nobody"
-        text = f"{self._named(obj)} is not created: there is one already, which belongs to {whose}"
+        whose = f"{owner.get('kind')} {owner.get('name')}" if owner else "no controller"
+        text = f"{self._named(obj)} was not created: it already exists and is owned by {whose}"
         self.tell(Missed(self.item, text))
 
     def apply(self, obj: Manifest, manager: str) -> Manifest:

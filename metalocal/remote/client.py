@@ -138,7 +138,7 @@ def failure(status: Manifest, code: int) -> ApiError:
     return ApiError(
         int(status.get("code") or code),
         str(status.get("reason") or "Unknown"),
-        str(status.get("message") or f"the server answered {code}"),
+        str(status.get("message") or f"the server returned {code}"),
         details=status.get("details"),
     )
 
@@ -164,5 +164,5 @@ def _translated() -> Iterator[None]:
     try:
         yield
     except (ApiException, urllib3.exceptions.HTTPError, OSError, ValueError) as error:
-        text = f"no answer of the API server: {type(error).__name__}"
+        text = f"no response from the API server: {type(error).__name__}"
         raise ApiError(503, "ServiceUnavailable", text) from error

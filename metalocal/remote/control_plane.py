@@ -94,8 +94,7 @@ def _program(name: str) -> Path:
     found = shutil.which(name, path=os.pathsep.join([assets, os.environ.get("PATH", "")]))  # noqa: TID251  the same
     if found is None:
         raise NoControlPlane(
-            f"{name} is neither in PATH nor in the directory that {ASSETS} names;"
-            " `setup-envtest use` gets it"
+            f"{name} was not found in {ASSETS} or PATH; install it with `setup-envtest use`"
         )
     return Path(found).absolute()
 

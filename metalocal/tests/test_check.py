@@ -79,12 +79,14 @@ def test_the_example_is_whole(capsys: pytest.CaptureFixture[str]) -> None:
         ),
         pytest.param(
             {"apiVersion": "example.com/v2"},
-            "Greeting a/hello: there is no example.com/v2 Greeting, but example.com/v1 Greeting",
+            "Greeting a/hello: unknown kind example.com/v2 Greeting;"
+            " did you mean example.com/v1 Greeting?",
             id="version",
         ),
         pytest.param(
             {"kind": "Greting"},
-            "Greting a/hello: there is no example.com/v1 Greting, but example.com/v1 Greeting",
+            "Greting a/hello: unknown kind example.com/v1 Greting;"
+            " did you mean example.com/v1 Greeting?",
             id="kind",
         ),
     ],
@@ -161,7 +163,7 @@ def test_what_is_not_looked_at_is_named_and_counted(
     deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d"}}
     missing = "not checked: there is no CRD"
     assert said(tmp_path, capsys, stranger, deployment, controller("sync")) == [
-        f"Stranger s: {missing} of x.org/v1 Stranger in these files",
+        f"Stranger s: {missing} for x.org/v1 Stranger in these files",
         f"CompositeController things: {missing} in these files for things of example.com/v1",
         "checked: 4, not checked: 2, problems: 0",
     ]
@@ -176,11 +178,13 @@ def test_a_date_without_quotes_is_a_string_as_kubectl_reads_it(tmp_path: Path) -
 @pytest.mark.parametrize(
     ("answer", "options", "line", "code"),
     [
-        pytest.param({"status": {"phase": "Up"}}, [], "Thing a/t: the hook says Up", 0, id="phase"),
+        pytest.param(
+            {"status": {"phase": "Up"}}, [], "Thing a/t: the hook returned Up", 0, id="phase"
+        ),
         pytest.param(
             {"status": {"size": 1}},
             [],
-            'Thing a/t: the hook says a status without a condition Ready: {"size": 1}',
+            'Thing a/t: the hook returned a status without a Ready condition: {"size": 1}',
             0,
             id="other status",
         ),
@@ -194,7 +198,7 @@ def test_a_date_without_quotes_is_a_string_as_kubectl_reads_it(tmp_path: Path) -
         pytest.param(
             {"status": {"conditions": [{"type": "Ready", "status": "False", "reason": "Bad"}]}},
             ["--refusal", "Bad"],
-            "Thing a/t: the hook says Ready=False Bad:",
+            "Thing a/t: the hook returned Ready=False Bad:",
             1,
             id="refusal",
         ),
@@ -223,11 +227,11 @@ def test_what_is_passed_over_in_a_directory_is_named(tmp_path, capsys):
     (tmp_path / "crds" / "all.yaml").write_text(EXAMPLE.read_text())
     (tmp_path / "greeting.yaml").write_text(yaml.safe_dump(greeting()))
     (tmp_path / "kustomization.yaml").write_text("resources: [crds]")
-    build = f"give what `kubectl kustomize {tmp_path}` prints"
+    build = f"pass the output of `kubectl kustomize {tmp_path}`"
     main(["check", str(tmp_path)])
     assert capsys.readouterr().out.splitlines()[:2] == [
-        f"{tmp_path}/crds: not looked into: add --recursive, or name it as well",
-        f"{tmp_path}/kustomization.yaml: not read: if you need it, {build}",
+        f"{tmp_path}/crds: skipped: add --recursive, or pass this directory too",
+        f"{tmp_path}/kustomization.yaml: skipped: to include it, {build}",
     ]
     assert main(["check", "-R", str(tmp_path)]) == 0
     assert capsys.readouterr().out.splitlines()[-1] == "checked: 4, problems: 0"
@@ -239,8 +243,8 @@ def test_files_without_a_manifest_are_refused(
     assert main(["check", str(tmp_path)]) == 2
     assert main(["check", str(tmp_path / "nothing")]) == 2
     assert capsys.readouterr().err.splitlines() == [
-        "metalocal: there is no manifest in these files",
-        f"metalocal: there is no file or directory {tmp_path / 'nothing'}",
+        "metalocal: no manifests found in these files",
+        f"metalocal: no such file or directory: {tmp_path / 'nothing'}",
     ]
 
 

@@ -90,13 +90,13 @@ def test_a_status_that_the_schema_does_not_allow_is_told(world):
     own = child_status.Rule("Thing", status={"phase": 1})
     child_status.follow(world.cluster, [own], lambda: NOW, told.append)
     world.thing()
-    assert "Thing t cannot have the status of --status" in told[0]
+    assert "Thing t: cannot apply --status" in told[0]
     assert "status.phase" in told[0]
 
 
 def test_a_rule_is_refused_where_it_would_not_be_followed(capsys):
     assert main(["run", ".", "--status", "pods=Failed", "--api-server"]) == 2
-    assert "--status is for objects in memory" in capsys.readouterr().err
+    assert "--status requires the in-memory cluster" in capsys.readouterr().err
 
 
 def test_a_rolling_update_changes_one_pod_after_the_other(world):

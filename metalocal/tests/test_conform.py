@@ -206,7 +206,7 @@ def making_one_more_at_each_call() -> Hooks:
         pytest.param(
             {"sync": lambda _: (429, {"Retry-After": "0"}, "busy")},
             Problem.HOT_LOOP,
-            "it answers 429 each time",
+            "the hook always returns 429",
             id="busy without a pause",
         ),
         pytest.param(
@@ -251,7 +251,7 @@ def making_one_more_at_each_call() -> Hooks:
         pytest.param(
             making_one_more_at_each_call(),
             Problem.NOT_REPEATABLE,
-            'when calls come twice: status.phase is "1 buckets", then "2 buckets"',
+            'when calls are duplicated: status.phase is "1 buckets", then "2 buckets"',
             id="one more at each call",
         ),
     ],
@@ -290,7 +290,7 @@ def test_a_hook_that_waits_for_its_pods_is_judged_up_to_their_replacement(place)
 def test_a_child_whose_name_is_taken_is_a_problem(place: Place) -> None:
     place.cluster.create(part() | {"metadata": {"name": "p", "namespace": "a"}})
     verdict = place.judged({"sync": good, "finalize": gone})
-    text = "Part p is not created: there is one already, which belongs to nobody"
+    text = "Part p was not created: it already exists and is owned by no controller"
     assert problems(verdict) == {"name-taken": text}
 
 
@@ -302,8 +302,9 @@ def test_what_a_hook_cannot_read_is_not_absent(place: Place) -> None:
         },
     )
     assert problems(verdict) == {
-        "failed-read": "when the API server cannot be read, one answer has Part p, another has not",
-        "unsafe-finalize": "it says finalized though it could not read the API server",
+        "failed-read": "when the API server cannot be read,"
+        " one response includes Part p, another omits it",
+        "unsafe-finalize": "the hook returned finalized: true without access to the API server",
     }
 
 
@@ -342,4 +343,4 @@ def test_the_command_says_what_comes_of_it_and_where_to_read_on(
     assert lines[0] == "Greeting default/first: null"
     assert Problem.NULL.consequence in lines[2]
     assert lines[3].endswith("FINDINGS.md#null")
-    assert lines[-1].startswith("judged: 1 object in 1 call, problems: 1")
+    assert lines[-1].startswith("tested: 1 object in 1 call, problems: 1")

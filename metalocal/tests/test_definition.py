@@ -147,5 +147,5 @@ def test_every_command_says_why_a_crd_is_refused(tmp_path, capsys, command):
         options = {"run": ["--once"], "replay": [str(call)]}.get(command, [])
         main([command, path, "--hook", hooks.url, *options])
     told = "".join(capsys.readouterr())
-    assert f"{ABOUT} is refused: CustomResourceDefinition" in told
+    assert f"{ABOUT} was rejected: CustomResourceDefinition" in told
     assert "spec.versions[0].schema: Required value" in told

@@ -44,16 +44,16 @@ def test_a_file_that_powershell_wrote_is_read(encoding):
 )
 def test_a_tab_at_the_beginning_of_a_line_is_named(text):
     line = text[: text.index("\t")].count("\n") + 1
-    with pytest.raises(BadYaml, match=f"^line {line}: it begins with a tab: indent it by spaces$"):
+    with pytest.raises(BadYaml, match=f"^line {line}: found a tab: indent with spaces$"):
         kubernetes_yaml.read(text.encode())
 
 
 @pytest.mark.parametrize(
     ("text", "told"),
     [
-        ("a: 1\nb:\N{NO-BREAK SPACE}2", "line 2: it has a no-break space"),
-        ("```yaml\na: 1\n```", "line 1: nothing can begin with `: quote or remove it"),
-        ("é: @home", "line 1: nothing can begin with @: quote or remove it"),
+        ("a: 1\nb:\N{NO-BREAK SPACE}2", "line 2: found a no-break space"),
+        ("```yaml\na: 1\n```", "line 1: a value cannot start with `: quote or remove it"),
+        ("é: @home", "line 1: a value cannot start with @: quote or remove it"),
     ],
 )
 def test_a_character_that_is_in_the_way_is_named(text, told):
@@ -62,7 +62,7 @@ def test_a_character_that_is_in_the_way_is_named(text, told):
 
 
 def test_an_encoding_is_called_by_its_name():
-    with pytest.raises(BadYaml, match=r"^line 2: this is not UTF-8: save it as UTF-8$"):
+    with pytest.raises(BadYaml, match=r"^line 2: invalid UTF-8: save the file as UTF-8$"):
         kubernetes_yaml.read("a: 1\nname: Zoë".encode("cp1252"))
 
 
@@ -74,7 +74,7 @@ def test_an_alias_is_an_object_of_its_own():
 
 def test_a_few_lines_do_not_become_gigabytes():
     lines = [f"a{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 10)}]" for n in range(9)]
-    with pytest.raises(BadYaml, match="aliases stand for more than"):
+    with pytest.raises(BadYaml, match="aliases expand to more than"):
         kubernetes_yaml.read("\n".join(["a0: &a0 x", *lines]).encode())
 
 

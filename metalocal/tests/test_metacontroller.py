@@ -89,10 +89,10 @@ def test_what_happens_is_told_with_its_reason(world: World) -> None:
     world.cluster.delete(PART, "a", "p")
     world.runner().settle()
     assert [event.why for event in told if isinstance(event, Began)] == [
-        ("Metacontroller has started",),
-        ("Part p is new", "it has another status"),
-        ("Part p is gone",),
-        ("Part p is new",),
+        ("Metacontroller started",),
+        ("Part p was created", "it has a new status"),
+        ("Part p was deleted",),
+        ("Part p was created",),
     ]
     assert [event.what for event in told if isinstance(event, Wrote) and event.part == "child"] == [
         "created Part p",
@@ -113,8 +113,8 @@ def test_a_sync_is_for_all_that_has_happened_when_it_begins(world: World) -> Non
     process.process(item)
     runner.settle()
     reasons = [event.why for event in world.told if isinstance(event, Began)]
-    assert reasons[0] == ("it was changed", "Part p is gone")
-    assert [why for why in reasons[1:] if "Part p is gone" in why or not why] == []
+    assert reasons[0] == ("it was changed", "Part p was deleted")
+    assert [why for why in reasons[1:] if "Part p was deleted" in why or not why] == []
 
 
 def test_a_request_carries_the_token(world: World) -> None:
@@ -375,7 +375,7 @@ def test_a_hook_that_takes_too_long_is_an_error(world: World) -> None:
     runner = world.runner(hooks={"sync": {"version": "v2", "webhook": webhook}})
     world.answers("sync?rev=1", slow)
     try:
-        with pytest.raises(SyncError, match="no answer within"):
+        with pytest.raises(SyncError, match="no response within"):
             runner.sync(THING, "a", "t")
     finally:
         hold.set()
@@ -416,9 +416,7 @@ def test_work_is_done_in_the_background_until_it_is_stopped(world: World) -> Non
     ("change", "why"),
     [
         pytest.param({"hooks": {}}, "no sync hook", id="no-hook"),
-        pytest.param(
-            {"hooks": {"sync": {"version": "v3"}}}, "there is no version v3", id="version"
-        ),
+        pytest.param({"hooks": {"sync": {"version": "v3"}}}, "unknown version v3", id="version"),
         pytest.param(
             {"childResources": [{"apiVersion": "v1", "resource": "unicorns"}]},
             "can't find",

@@ -56,25 +56,25 @@ def hooks() -> Iterator[HookServer]:
         pytest.param(
             "resource: greetings}",
             "resource: greeting}",
-            "can't find resource greeting in apiVersion example.com/v1; there is greetings in",
+            "can't find resource greeting in apiVersion example.com/v1; did you mean greetings in",
             id="a singular",
         ),
         pytest.param(
             "resource: configmaps",
             "resource: ConfigMap",
-            "can't find resource ConfigMap in apiVersion v1; there is configmaps in v1",
+            "can't find resource ConfigMap in apiVersion v1; did you mean configmaps in v1",
             id="a kind in the place of a resource",
         ),
         pytest.param(
             "apiVersion: v1\n",
             "apiVersion: apps/v1\n",
-            "can't find resource configmaps in apiVersion apps/v1; there is configmaps in v1",
+            "can't find resource configmaps in apiVersion apps/v1; did you mean configmaps in v1",
             id="another group",
         ),
         pytest.param(
             "      subresources: {status: {}}\n",
             "",
-            "write `subresources: {status: {}}` beside the version's schema",
+            "add `subresources: {status: {}}` to the CRD version",
             id="a CRD without status",
         ),
         pytest.param(
@@ -101,7 +101,7 @@ def hooks() -> Iterator[HookServer]:
         pytest.param(
             "resource: greetings}",
             "resource: greetings, labelSelector: {matchExpressions: [{key: a, operator: In}]}}",
-            "CompositeController greetings: for the operator In values must be given",
+            "CompositeController greetings: operator In requires values",
             id="an operator without values",
         ),
         pytest.param(
@@ -151,7 +151,7 @@ def test_an_object_without_a_namespace_is_asked_about(
 ) -> None:
     (tmp_path / "a.yaml").write_text(MANIFESTS.replace("  namespace: default\n", ""))
     code, told = said("check", tmp_path, "--hook", hooks.url)
-    assert (code, "Greeting default/first: the hook says Sent" in told) == (0, True)
+    assert (code, "Greeting default/first: the hook returned Sent" in told) == (0, True)
 
 
 def test_conform_names_what_it_cannot_judge(tmp_path: Path, said: Said, hooks: HookServer) -> None:
@@ -159,13 +159,13 @@ def test_conform_names_what_it_cannot_judge(tmp_path: Path, said: Said, hooks: H
     code, told = said("conform", tmp_path, "--hook", hooks.url)
     assert (
         code,
-        "not judged: Greeting default/first is refused: Greeting.example.com" in told,
+        "not tested: Greeting default/first was rejected: Greeting.example.com" in told,
     ) == (
         1,
         True,
     )
     code, told = said("conform", EXAMPLE, "--hook", "http://127.0.0.1:1")
-    assert (code, "metalocal: nothing listens at http://127.0.0.1:1" in told) == (2, True)
+    assert (code, "metalocal: nothing is listening at http://127.0.0.1:1" in told) == (2, True)
 
 
 @pytest.mark.parametrize(
@@ -173,10 +173,13 @@ def test_conform_names_what_it_cannot_judge(tmp_path: Path, said: Said, hooks: H
     [
         (
             ["run", "--once"],
-            ["would not start CompositeController bad: ", "status (Sent)", "to do; 1 not started"],
+            ["would not start CompositeController bad: ", "status (Sent)", ": 1 not started"],
         ),
-        (["check"], ["CompositeController bad: ", "Greeting default/first: the hook says Sent"]),
-        (["conform"], ["not judged: Metacontroller would not start", "judged: 1 object"]),
+        (
+            ["check"],
+            ["CompositeController bad: ", "Greeting default/first: the hook returned Sent"],
+        ),
+        (["conform"], ["not tested: Metacontroller would not start", "tested: 1 object"]),
     ],
 )
 def test_a_controller_that_cannot_start_does_not_stop_the_others(
@@ -194,23 +197,23 @@ def test_a_hook_that_asks_to_be_called_later_has_not_done_its_work(
 ) -> None:
     hooks.handlers["sync"] = lambda _: (429, {"Retry-After": "30"}, "")
     code, told = said("run", EXAMPLE, "--once", "--hook", hooks.url)
-    assert (code, "1 put off by the hook" in told) == (1, True), told
+    assert (code, "1 deferred by the hook" in told) == (1, True), told
 
 
 def test_controllers_without_an_object_say_so(tmp_path: Path, said: Said) -> None:
     (tmp_path / "a.yaml").write_text(MANIFESTS.rpartition("---")[0])
     code, told = said("run", tmp_path, "--once")
-    assert "greetings is at work; there is no Greeting for it yet" in told
+    assert "greetings started; there is no Greeting for it yet" in told
     assert code == 0
 
 
 @pytest.mark.parametrize(
     ("options", "sentence"),
     [
-        pytest.param([], "there is no such host here: say by --hook or --start", id="no hook"),
+        pytest.param([], "no such host: specify the hook with --hook or --start", id="no hook"),
         pytest.param(
             ["--hook", "http://127.0.0.1:1"],
-            "http://127.0.0.1:1/sync: nothing listens there: is the hook running",
+            "http://127.0.0.1:1/sync: connection refused: check that the hook is running",
             id="a wrong port",
         ),
     ],
@@ -233,7 +236,7 @@ def test_a_port_that_is_taken_is_named(tmp_path: Path, said: Said, hooks: HookSe
 
 def test_two_hooks_on_one_port_are_told_apart(said: Said, hooks: HookServer) -> None:
     code, told = said("run", EXAMPLE, "--once", "--start", "true", "--hook", hooks.url)
-    assert (code, f"something else listens at {hooks.url} already" in told) == (2, True)
+    assert (code, f"another process is listening at {hooks.url}" in told) == (2, True)
 
 
 def test_files_that_are_not_there_are_named(tmp_path: Path, said: Said) -> None:
@@ -255,7 +258,7 @@ def test_a_command_may_be_anything_that_a_shell_takes_and_is_started_again(
     start = f"cd {shlex.quote(str(tmp_path))} && P={port} {sys.executable} hook.py"
     options = ("--once", "--start", start, "--hook", f"http://127.0.0.1:{port}")
     code, told = said("run", EXAMPLE, *options)
-    assert (code, told.splitlines()[-1][10:]) == (0, "all is done"), told
+    assert (code, told.splitlines()[-1][10:]) == (0, "all objects are synced"), told
     with socket.socket() as probe:
         assert probe.connect_ex(("127.0.0.1", port))  # it has gone with us
 

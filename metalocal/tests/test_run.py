@@ -51,7 +51,7 @@ def command(files: Path, *options: str) -> list[str]:
 
 
 def ran(files: Path, *options: str) -> tuple[int, list[str]]:
-    """Run until nothing is left to do; return the exit code and the lines without their time."""
+    """Run until finished with problems: return the exit code and the lines without their time."""
     done = subprocess.run(
         command(files, "--once", *options),
         cwd=ROOT,
@@ -125,20 +125,20 @@ def test_what_is_refused_is_said_and_is_the_exit_code(files: Path) -> None:
     edit(files, greeting("empty", to=""))
     code, lines = ran(files)
     assert code == 1
-    assert lines[0].startswith('Greeting a/empty is refused: Greeting.example.com "empty"')
+    assert lines[0].startswith('Greeting a/empty was rejected: Greeting.example.com "empty"')
 
 
 def test_a_misspelt_field_is_refused_as_by_kubectl(files):
     edit(files, greeting("typo") | {"spec": {"to": "you", "too": "much"}})
     code, lines = ran(files)
-    refused = 'Greeting a/typo is refused: strict decoding error: unknown field "spec.too"'
+    refused = 'Greeting a/typo was rejected: strict decoding error: unknown field "spec.too"'
     assert (code, lines[0]) == (1, refused)
 
 
 def test_the_same_mistake_in_two_namespaces_is_said_twice(files):
     edit(files, *(greeting("same", to="", namespace=namespace) for namespace in ("a", "b")))
     _, lines = ran(files)
-    assert [line.partition(" is refused")[0] for line in lines[:2]] == [
+    assert [line.partition(" was rejected")[0] for line in lines[:2]] == [
         "Greeting a/same",
         "Greeting b/same",
     ]
@@ -149,23 +149,29 @@ def test_the_same_mistake_in_two_namespaces_is_said_twice(files):
     [
         (
             {"apiVersion": "example.com/v2"},
-            "no example.com/v2 Greeting, but example.com/v1 Greeting",
+            "unknown kind example.com/v2 Greeting; did you mean example.com/v1 Greeting?",
         ),
-        ({"kind": "greeting"}, "no example.com/v1 greeting, but example.com/v1 Greeting"),
-        ({"apiVersion": "x.org/v1", "kind": "Other"}, "no CRD of x.org/v1 Other in these files"),
+        (
+            {"kind": "greeting"},
+            "unknown kind example.com/v1 greeting; did you mean example.com/v1 Greeting?",
+        ),
+        (
+            {"apiVersion": "x.org/v1", "kind": "Other"},
+            "there is no CRD for x.org/v1 Other in these files",
+        ),
     ],
 )
 def test_a_misspelt_kind_is_refused_with_the_one_that_is_meant(files, wrong, meant):
     edit(files, greeting("second") | wrong)
     _, lines = ran(files)
-    assert lines[0].endswith(f"second is refused: there is {meant}")
+    assert lines[0].endswith(f"second was rejected: {meant}")
 
 
 def test_a_hook_that_fails_is_said_and_is_the_exit_code(files: Path) -> None:
     hook = files / "hook.py"
     hook.write_text(hook.read_text().replace("send_response(200)", "send_response(500)"))
     code, lines = ran(files)
-    assert (code, lines[-1]) == (1, "nothing is left to do; 1 failed")
+    assert (code, lines[-1]) == (1, "finished with problems: 1 failed")
     assert "unsupported status code: 500" in lines[1]
 
 
@@ -173,9 +179,9 @@ def test_a_child_whose_name_is_taken_is_not_called_created(files):
     mine = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "first"}}
     edit(files, mine)
     code, lines = ran(files)
-    assert "ConfigMap first is not created: there is one already" in lines[1]
+    assert "ConfigMap first was not created: it already exists" in lines[1]
     assert not any("created ConfigMap first" in line for line in lines)
-    assert (code, lines[-1]) == (1, "nothing is left to do; 1 without all children")
+    assert (code, lines[-1]) == (1, "finished with problems: 1 with missing children")
 
 
 def test_an_object_of_another_cluster_is_taken_as_it_was_there(files: Path) -> None:
@@ -219,14 +225,14 @@ def test_an_object_whose_file_was_removed_is_said_to_be_deleted(files, running):
     edit(files, greeting("second"))
     running.until("created ConfigMap second")
     (files / "more.yaml").unlink()
-    running.until("Greeting a/second has left the files, and is deleted")
+    running.until("Greeting a/second was removed from the files: deleting it")
 
 
 def test_an_edited_hook_is_started_again_and_asked_about_every_object(files, running):
     running.until("status (Sent)")
     hook = files / "hook.py"
     hook.write_text(hook.read_text().replace("Sent", "Posted"))
-    running.until("since the hook was edited: status (Posted)")
+    running.until("because the hook was edited: status (Posted)")
 
 
 def test_a_hook_that_puts_the_time_into_a_child_does_not_keep_once_from_ending(files):
@@ -238,9 +244,9 @@ def test_a_hook_that_puts_the_time_into_a_child_does_not_keep_once_from_ending(f
     )
     hook.write_text(text)
     code, lines = ran(files)
-    object_, _, end = lines[-1].partition(" is synced without an end: Metacontroller has ")
+    object_, _, end = lines[-1].partition(" is in a sync loop: Metacontroller has ")
     assert (code, object_) == (1, "Greeting default/first")
-    assert end == "changed ConfigMap first 100 times. `metalocal conform` says why"
+    assert end == "changed ConfigMap first 100 times. Run `metalocal conform` to find the cause"
 
 
 def test_waiting_for_a_hook_at_the_wrong_port_is_said_and_can_be_ended(files):
@@ -249,7 +255,7 @@ def test_waiting_for_a_hook_at_the_wrong_port_is_said_and_can_be_ended(files):
     wrong = [part.replace(url, elsewhere) for part in command(files)]
     with subprocess.Popen(wrong, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
         running = Running(process)
-        running.until(f"waiting for the command of --start to listen at {elsewhere}: ")
+        running.until(f"waiting for the --start command to listen at {elsewhere}: ")
         process.send_signal(signal.SIGINT)
         assert process.wait(HANG_SECONDS) == 130
         running.reader.join()
@@ -290,7 +296,7 @@ def test_a_directory_without_a_manifest_is_said_to_have_none(tmp_path, capsys):
 
 
 def test_other_controllers_are_used_at_once(files: Path, running: Running) -> None:
-    running.until("CompositeController greetings is at work")
+    running.until("CompositeController greetings started")
     path = files / "greetings.yaml"
     path.write_text(path.read_text().replace("name: greetings\n", "name: others\n"))
-    running.until("CompositeController others is at work")
+    running.until("CompositeController others started")

@@ -86,7 +86,7 @@ def test_an_object_without_a_name_is_refused_as_by_kubectl_apply(session):
     nameless = greeting("you")
     nameless["metadata"] = {"generateName": "second-"}
     (why,) = write(session, nameless).values()
-    assert why == "is refused: cannot use generateName with apply: give it a name"
+    assert why == "was rejected: cannot use generateName with apply: set metadata.name"
 
 
 def test_a_crd_out_of_a_cluster_is_served(tmp_path):

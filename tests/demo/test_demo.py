@@ -87,7 +87,7 @@ def test_a_misspelt_field_is_refused(files, capsys):
     full = files / "postgresqltenant-full.yaml"
     full.write_text(full.read_text().replace("extensions:", "extension:"))
     assert main(["demo", "--once", str(files)]) == 1
-    refused = "PostgreSQLTenant team-b/monthly-reports is refused: strict decoding error:"
+    refused = "PostgreSQLTenant team-b/monthly-reports was rejected: strict decoding error:"
     assert f'{refused} unknown field "spec.extension"\n' in capsys.readouterr().out
 
 
@@ -96,7 +96,7 @@ def test_an_address_that_a_cluster_refuses_is_refused_here_too(files, capsys):
     wrong.write_text(wrong.read_text().replace("192.0.2.10", "db.example"))
     assert main(["demo", "--once", str(wrong)]) == 1
     refused = (
-        'PostgreSQLInstance shared is refused: PostgreSQLInstance.database.ddupan.top "shared"'
+        'PostgreSQLInstance shared was rejected: PostgreSQLInstance.database.ddupan.top "shared"'
     )
     told = f'{refused} is invalid: spec.endpoint.hostaddr: Invalid value: "db.example"'
     assert told in capsys.readouterr().out
@@ -139,7 +139,7 @@ def test_folders_inside_of_a_folder_are_named_and_read_if_asked(
     (inside / "a.yaml").write_text("a: 1")
     assert main(["demo", "--once", str(tmp_path)]) == 2
     assert capsys.readouterr().out == (
-        f"{inside}: not looked into: add --recursive, or name it as well\nno manifests found\n"
+        f"{inside}: skipped: add --recursive, or pass this directory too\nno manifests found\n"
     )
     assert main(["demo", "--once", "--recursive", str(tmp_path)]) == 1
     assert f"{inside}/a.yaml cannot be read: document 1 has no" in capsys.readouterr().out

@@ -26,13 +26,13 @@ def alive(pid: int) -> bool:
 
 def test_a_program_that_fails_says_why(tmp_path: Path) -> None:
     program = [sys.executable, "-c", "import sys; sys.exit('no such luck')"]
-    with pytest.raises(ServerFailed, match=r"(?s)ended with 1.*no such luck"):
+    with pytest.raises(ServerFailed, match=r"(?s)exited with code 1.*no such luck"):
         Process(program, log=tmp_path / "log").finish()
 
 
 def test_a_server_that_ends_before_it_is_ready_is_not_waited_for(tmp_path: Path) -> None:
     process = Process([sys.executable, "-c", "print('bye')"], log=tmp_path / "log")
-    with pytest.raises(ServerFailed, match=r"(?s)ended before it was ready.*bye"):
+    with pytest.raises(ServerFailed, match=r"(?s)exited before it was ready.*bye"):
         process.wait_until(lambda: False)
 
 

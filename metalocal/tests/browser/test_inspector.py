@@ -60,14 +60,14 @@ def test_each_call_says_why_it_was_made_and_what_it_changed(
     browser.open(page.url)
     browser.until("document.querySelectorAll('#list li').length == 2")
     first, second = texts(browser, "#list small")
-    assert first == "since Metacontroller has started: created Part p, status"
-    assert second.startswith("since Part p is new and it has another status: ")
+    assert first == "because Metacontroller started: created Part p, status"
+    assert second.startswith("because Part p was created and it has a new status: ")
     stage.refresh()
     stage.settle()
     browser.until("document.querySelectorAll('#list li').length == 3")
     browser.ask("document.querySelectorAll('#list li')[1].click()")
     browser.until("!!document.querySelector('#why')")
-    assert "Part p is new" in texts(browser, "#why")[0]
+    assert "Part p was created" in texts(browser, "#why")[0]
     assert any(f'"{stage.home}/p": {{' in line for line in texts(browser, "main .add"))
 
 
@@ -79,10 +79,10 @@ def test_a_call_is_sent_again_to_a_hook_that_was_changed(
     browser.press("ArrowDown")
     browser.until("!!document.querySelector('#again')")
     browser.ask("document.querySelector('#again').click()")
-    browser.until("document.querySelector('#result h2')?.innerText == 'The same answer again'")
+    browser.until("document.querySelector('#result h2')?.innerText == 'Response unchanged'")
     stage.answers("sync", {"status": {"phase": "Down"}, "children": [part()]})
     browser.ask("document.querySelector('#again').click()")
-    browser.until("document.querySelector('#result h2')?.innerText == 'Another answer now: 200'")
+    browser.until("document.querySelector('#result h2')?.innerText == 'Response changed: 200'")
     assert texts(browser, "#result .take, #result .add") == [
         '    "phase": "Up"',
         '    "phase": "Down"',
@@ -99,7 +99,7 @@ def test_the_list_can_be_filtered(browser: Chromium, stage: WatchedStage, page: 
             " document.querySelectorAll('#list li').length"
         )
         assert len(texts(browser, "#list li")) == left
-    assert texts(browser, "#list li") == ["No call fits."]
+    assert texts(browser, "#list li") == ["No matching calls."]
 
 
 def test_what_a_hook_says_is_text_and_no_markup(
