@@ -299,4 +299,5 @@ class VaultServer(OpenBaoServer):
 
     def _initialise(self) -> None:
         super()._initialise()
-        self._root.sys.enable_audit_device("file", options={"file_path": str(self.audit_file)})
+        device = {"type": "file", "options": {"file_path": str(self.audit_file)}}
+        self._root.write_data("sys/audit/file", data=device)

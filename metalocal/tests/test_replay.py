@@ -152,6 +152,6 @@ def test_the_files_beside_the_calls_are_read_once(hooks, call, monkeypatch):
 
 def test_a_hook_that_is_not_there_is_told(call: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["replay", str(call), "--hook", "http://127.0.0.1:1"]) == 2
-    assert "http://127.0.0.1:1/sync: nothing listens there" in capsys.readouterr().err
+    assert "http://127.0.0.1:1/sync: connection refused" in capsys.readouterr().err
     assert main(["replay", str(call), "--start", "false"]) == 2
-    assert "the command of --start has ended with 1 before it listened" in capsys.readouterr().err
+    assert "the --start command exited with code 1 before it listened" in capsys.readouterr().err

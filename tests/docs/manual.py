@@ -79,14 +79,14 @@ class Manual:
             own_logging(),
             redirect_stdout(io.StringIO()) as output,
         ):
-            for name, value in self._settings().items():
+            for name, value in self.settings().items():
                 process.setenv(name, value)
             code = main(words)
             assert code == 0 or (code, words[0]) == (1, "why"), output.getvalue()
         self.said = output.getvalue().splitlines()
         return output.getvalue()
 
-    def _settings(self) -> dict[str, str]:
+    def settings(self) -> dict[str, str]:
         ca, token = str(self.world.openbao.ca_file), str(self.home / "token")
         return {
             "CONTROLLER_NAMESPACE": "database-hooks",

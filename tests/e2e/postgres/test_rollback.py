@@ -1,0 +1,49 @@
+"""Version 0.1.0, as a replica or after a rollback, leaves a rotated credential working."""
+
+import json
+import subprocess
+import sys
+
+from hooks.core import manifests
+from tests.docs.manual import Manual
+from tests.docs.pages import ROOT
+from tests.login.conftest import house, street
+from tests.rotation.account import INTERVAL, Account
+
+__all__ = ["house", "street"]
+
+
+def test_the_previous_release_changes_nothing(house, tmp_path):
+    export = ["/bin/sh", "-c", 'git archive ad0bf7e hooks | tar -x -C "$0"', tmp_path]
+    subprocess.run(export, cwd=ROOT, check=True)
+
+    def sync_with_previous_release():
+        children = {"ExternalSecret.external-secrets.io/v1": {"child": house.child()}}
+        before = house.holdings()
+        done = subprocess.run(
+            [sys.executable, "-m", "hooks", "sync", "tenant"],
+            input=json.dumps({"parent": house.tenant(), "children": children}).encode(),
+            env=Manual(house, house.directory).settings(),
+            cwd=tmp_path,
+            capture_output=True,
+            check=True,
+        )
+        assert house.holdings() == before
+        response = json.loads(done.stdout)
+        return manifests.condition(response, "Ready")["reason"], response["children"][0]["spec"]
+
+    account = Account(house)
+    house.wait(2 * INTERVAL)
+    house.annotate(rotate_every="30d")
+    house.sync()
+    house.project()
+    assert house.credential().staged
+    assert sync_with_previous_release()[0] == "Ready"
+
+    account.reconcile()
+    current = account.next_interval()
+    assert sync_with_previous_release() == ("Conflict", house.child()["spec"])
+    assert account.works(current)
+
+    account.annotate(rotate_every=None)
+    assert sync_with_previous_release()[0] == "Ready"
