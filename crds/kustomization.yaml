@@ -1,6 +1,6 @@
-# Kept apart from metacontroller/base: deleting a CRD deletes every object of its kind.
-# Only some of the kinds: kubectl apply -f with the files instead of -k with the folder. On a cluster
-# of druid-operator the last one takes the place of its CRD, which it serves wholly.
+# Separate from metacontroller/base, because deleting a CRD deletes every object of its kind.
+# To install only some kinds, use kubectl apply -f with their files. The DruidIngestion CRD replaces
+# that of druid-operator, if present, and accepts all of its fields.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

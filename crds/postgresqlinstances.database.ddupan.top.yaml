@@ -5,7 +5,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
   annotations:
-    # Deleting a CRD deletes every object of its kind: the Helm chart of the CRDs leaves it.
+    # Deleting a CRD deletes every object of its kind, so helm uninstall must keep it.
     helm.sh/resource-policy: keep
 spec:
   group: database.ddupan.top
@@ -46,10 +46,11 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            PostgreSQLInstance is one PostgreSQL server on which tenants may be
-            provisioned. The server is not created: it is checked (TLS, login, version,
-            rights) and given a registry of what belongs to whom. Ready does not mean
-            that it is backed up or highly available. For example:
+            PostgreSQLInstance registers an existing PostgreSQL server on which tenants
+            can be provisioned. The controller does not create the server. It validates
+            TLS, credentials, version and privileges, and installs a registry that
+            records ownership. Ready does not imply that the server is backed up or
+            highly available. Example:
 
               apiVersion: database.ddupan.top/v1alpha1
               kind: PostgreSQLInstance
@@ -74,40 +75,40 @@ spec:
               type: object
             spec:
               description: >-
-                How the server is reached and which credential administers it. Every field may be
-                changed; the new configuration is then checked again.
+                Connection settings and admin credentials for the server. All fields are mutable,
+                and the controller validates the server again after a change.
               type: object
               required: [endpoint, adminCredentialRef]
               properties:
                 endpoint:
                   description: >-
-                    Where the server listens and how its certificate is checked. That the address
-                    leads to the same server after a change is the administrator's responsibility.
+                    Address and TLS settings of the server. An administrator who changes the address
+                    must ensure that it still refers to the same server.
                   type: object
                   required: [host, hostaddr]
                   properties:
                     host:
                       description: >-
-                        DNS name of the server, such as postgresql.example.internal; not an IP
-                        address. A DNS SAN of the server's certificate must cover it.
+                        DNS name of the server, such as postgresql.example.internal. IP addresses
+                        are not allowed. It must match a DNS SAN of the server certificate.
                       type: string
                       minLength: 1
                       maxLength: 253
-                      # The last label is not a number alone, so an IPv4 address is no DNS name.
+                      # The last label must not be numeric, which rules out IPv4 addresses.
                       pattern: ^([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)*([0-9]*[A-Za-z]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?|[0-9]+-[A-Za-z0-9-]{0,60}[A-Za-z0-9])$
                     hostaddr:
                       description: >-
-                        One IPv4 or IPv6 address, such as 192.0.2.10 or 2001:db8::10; no list, no
-                        port, no brackets, no zone. An IP SAN of the server's certificate must
-                        cover it. With 0.0.0.0 or "::" host is looked up for each new connection,
-                        and the certificate need not name an address.
+                        A single IPv4 or IPv6 address, such as 192.0.2.10 or 2001:db8::10, without a
+                        port, brackets or a zone. It must match an IP SAN of the server certificate.
+                        Specify 0.0.0.0 or "::" to resolve host for each new connection instead; the
+                        certificate then needs no IP SAN.
                       type: string
                       minLength: 2
                       maxLength: 45
-                      # Exact for IPv4; for IPv6 the shape, and the controller checks the rest.
+                      # Exact for IPv4, approximate for IPv6, which the controller validates fully.
                       pattern: ^(((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])\.){3}(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])|([0-9A-Fa-f]{0,4}:){2,8}([0-9A-Fa-f]{0,4}|[0-9.]{7,15}))$
                     port:
-                      description: TCP port of the server. Default 5432.
+                      description: TCP port of the server. Defaults to 5432.
                       type: integer
                       format: int32
                       minimum: 1
@@ -115,8 +116,8 @@ spec:
                       default: 5432
                     database:
                       description: >-
-                        Database that the administrator's connections use and that holds the
-                        registry. A lower-case PostgreSQL identifier. Default postgres.
+                        Database that the admin role connects to and that contains the registry.
+                        Must be a lowercase PostgreSQL identifier. Defaults to postgres.
                       type: string
                       minLength: 1
                       maxLength: 63
@@ -124,29 +125,29 @@ spec:
                       default: postgres
                     sslMode:
                       description: >-
-                        How TLS is used, in the words of libpq. Default verify-full: the
-                        certificate must be signed by the configured CA and name both host and
-                        hostaddr, if that is not 0.0.0.0 or "::".
+                        The libpq sslmode. Defaults to verify-full, which requires a certificate
+                        that is signed by the configured CA and matches both host and hostaddr (only
+                        host if hostaddr is 0.0.0.0 or "::").
                       type: string
                       enum: [disable, require, verify-ca, verify-full]
                       default: verify-full
                 adminCredentialRef:
                   description: >-
-                    The Secret, in the namespace of the controller, that holds the name and
-                    password of the administering role. It is read only; an administrator
-                    maintains it, for example by an ExternalSecret.
+                    Secret with the username and password of the admin role. The controller only
+                    reads it. An administrator maintains it, for example with an ExternalSecret.
                   type: object
                   required: [name]
                   properties:
                     name:
-                      description: Name of the Secret. There is no namespace to choose.
+                      description: Name of the Secret, which must be in the controller's namespace.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     usernameKey:
                       description: >-
-                        Key of the Secret that holds the role's name, not empty. Default username.
+                        Secret key that contains the username, which must not be empty. Defaults to
+                        username.
                       type: string
                       minLength: 1
                       maxLength: 253
@@ -154,38 +155,41 @@ spec:
                       default: username
                     passwordKey:
                       description: >-
-                        Key of the Secret that holds the password, not empty. Default password.
+                        Secret key that contains the password, which must not be empty. Defaults to
+                        password.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       default: password
             status:
-              description: What was found. Written by the controller only; holds no credential.
+              description: >-
+                Observed state, written only by the controller. It contains no credentials.
               type: object
               properties:
                 observedGeneration:
                   description: >-
-                    Generation that the controller saw last. The last one with a conclusion is
-                    observedGeneration of the Ready condition.
+                    Last generation that the controller observed, or 0 before the first sync. The
+                    observedGeneration of the Ready condition is the last generation that was fully
+                    evaluated.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
                   description: >-
-                    How far the checks came, for people and for repair. Automation reads the Ready
-                    condition.
+                    Validation progress, for display and troubleshooting. Automation should use the
+                    Ready condition.
                   type: string
                   enum: [Pending, Validating, InitializingRegistry, Ready, Deleting]
                 postgresqlVersion:
-                  description: Version that the server reports, to be read by people.
+                  description: Version reported by the server, for display only.
                   type: string
                   maxLength: 256
                 conditions:
                   description: >-
-                    One condition is promised, Ready. Its reasons are Reconciling, Ready,
-                    InvalidSpec, DependencyUnavailable, AuthenticationFailed and
-                    InsufficientPrivileges.
+                    Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
+                    are Reconciling, Ready, InvalidSpec, DependencyUnavailable, AuthenticationFailed
+                    and InsufficientPrivileges.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
@@ -195,7 +199,7 @@ spec:
                     required: [lastTransitionTime, message, reason, status, type]
                     properties:
                       type:
-                        description: Name of the condition, such as Ready.
+                        description: Type of the condition, such as Ready.
                         type: string
                         maxLength: 316
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
@@ -204,21 +208,21 @@ spec:
                         type: string
                         enum: ["True", "False", "Unknown"]
                       observedGeneration:
-                        description: Generation for which this condition was concluded.
+                        description: Last generation for which the condition was fully evaluated.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When status changed last.
+                        description: Time at which the status of the condition last changed.
                         type: string
                         format: date-time
                       reason:
-                        description: Why, in one word for programs.
+                        description: Machine-readable cause of the status, in CamelCase.
                         type: string
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       message:
-                        description: Why, in a sentence for people.
+                        description: Human-readable explanation of the status.
                         type: string
                         maxLength: 32768

@@ -1,4 +1,4 @@
-# Needs Kubernetes 1.32 or later: selectableFields is always on from that version.
+# Requires Kubernetes 1.32 or later, where selectableFields is always enabled.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
   annotations:
-    # Deleting a CRD deletes every object of its kind: the Helm chart of the CRDs leaves it.
+    # Deleting a CRD deletes every object of its kind, so helm uninstall must keep it.
     helm.sh/resource-policy: keep
 spec:
   group: database.ddupan.top
@@ -26,7 +26,7 @@ spec:
       selectableFields:
         # kubectl get pglogin --field-selector spec.tenantRef=<name>
         - jsonPath: .spec.tenantRef
-        # An Instance that is deleted waits for the logins on its server.
+        # The finalizer of an Instance lists its PostgreSQLLogins by this field.
         - jsonPath: .status.instance
       additionalPrinterColumns:
         - name: Tenant
@@ -62,10 +62,10 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            PostgreSQLLogin is one more login for the database of a PostgreSQLTenant in
-            the same namespace: it reads all tables, or writes rows too, and changes no
-            table. Its credential is kept in OpenBao and projected into a Secret by an
-            ExternalSecret. For example:
+            PostgreSQLLogin provisions an additional role for the database of a
+            PostgreSQLTenant in the same namespace. The role has read-only or read-write
+            access to all tables and cannot change the schema. Its credential is stored
+            in OpenBao, and an ExternalSecret copies it to a Secret. Example:
 
               apiVersion: database.ddupan.top/v1alpha1
               kind: PostgreSQLLogin
@@ -77,8 +77,8 @@ spec:
                 access: ReadOnly
           type: object
           required: [spec]
-          # The place in OpenBao follows from tenantRef. Two more fields are immutable once the
-          # credential exists; what was made, which the status tells, may be written out.
+          # tenantRef is always immutable, because it is part of the OpenBao path. Two more fields
+          # become immutable once the credential exists, but can be set to their value in the status.
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 247
               message: >-
@@ -113,7 +113,7 @@ spec:
                 (has(self.spec.credential) && has(self.spec.credential.secretName) ?
                 self.spec.credential.secretName : self.metadata.name + '-login'))
               message: >-
-                spec.credential.secretName is immutable once the credential exists (omitted, it is
+                spec.credential.secretName is immutable once the credential exists (it defaults to
                 <name>-login): restore the previous value, or create another PostgreSQLLogin
               fieldPath: .spec.credential.secretName
           properties:
@@ -126,66 +126,65 @@ spec:
             metadata:
               type: object
             spec:
-              description: >-
-                Whose database it is, and what the login may do there. Only access may be changed
-                once the credential exists.
+              description: Desired state. Only access is mutable once the credential exists.
               type: object
               required: [tenantRef]
               properties:
                 tenantRef:
-                  description: >-
-                    Name of the PostgreSQLTenant, in the namespace of the login. Immutable.
+                  description: Name of a PostgreSQLTenant in the same namespace. Immutable.
                   type: string
                   minLength: 1
                   maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 access:
                   description: >-
-                    ReadOnly, the default, reads all tables, views and sequences of the Tenant, also
-                    those that are made later. ReadWrite inserts, updates and deletes rows besides.
-                    Neither makes, alters or empties tables. May be changed at any time.
+                    Privileges of the role. ReadOnly (the default) allows reading all current and
+                    future tables, views and sequences of the Tenant. ReadWrite also allows INSERT,
+                    UPDATE and DELETE. Neither allows creating, altering or truncating tables. Can
+                    be changed at any time.
                   type: string
                   enum: [ReadOnly, ReadWrite]
                   default: ReadOnly
                 loginRole:
                   description: >-
-                    Name of the role, a lower-case PostgreSQL identifier. Omitted, it is the role of
-                    the Tenant, an underscore and metadata.name, with _ in the place of hyphens and
-                    dots. Immutable once the credential exists.
+                    Name of the role. Must be a lowercase PostgreSQL identifier. Defaults to
+                    <Tenant's role>_<metadata.name>, with hyphens and dots replaced by underscores.
+                    Immutable once the credential exists.
                   type: string
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z][a-z0-9_]{0,62}$
                 credential:
                   description: >-
-                    Where the credential appears. Its place in OpenBao follows from namespace,
-                    tenantRef and name and cannot be chosen.
+                    Settings of the Secret that receives the credential. The OpenBao path is derived
+                    from the namespace, tenantRef and name and is not configurable.
                   type: object
                   properties:
                     secretName:
                       description: >-
-                        Name of the Secret, in the namespace of the login, that the ExternalSecret
-                        writes. Omitted, it is <metadata.name>-login. Immutable once the credential
-                        exists.
+                        Name of the Secret that the ExternalSecret creates in the same namespace.
+                        Defaults to <metadata.name>-login. Immutable once the credential exists.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
             status:
-              description: What was found. Written by the controller only; holds no credential.
+              description: >-
+                Observed state, written only by the controller. It contains no credentials.
               type: object
               properties:
                 observedGeneration:
                   description: >-
-                    Generation that the controller saw last. The last one with a conclusion is
-                    observedGeneration of the Ready condition.
+                    Last generation that the controller observed, or 0 before the first sync. The
+                    observedGeneration of the Ready condition is the last generation that was fully
+                    evaluated.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
                   description: >-
-                    How far provisioning came, for people and for repair. Automation reads the
-                    Ready condition.
+                    Provisioning progress, for display and troubleshooting. Automation should use
+                    the Ready condition.
                   type: string
                   enum:
                     - Pending
@@ -202,23 +201,23 @@ spec:
                   type: string
                   maxLength: 63
                 loginRole:
-                  description: Name of the role, after defaulting.
+                  description: Effective name of the role.
                   type: string
                   maxLength: 63
                 instance:
-                  description: PostgreSQLInstance on whose server the role is.
+                  description: Name of the PostgreSQLInstance that hosts the role.
                   type: string
                   maxLength: 253
                 access:
-                  description: What the role may do in the database, as it was given last.
+                  description: Access level that was last granted to the role.
                   type: string
                   enum: [ReadOnly, ReadWrite]
                 credential:
-                  description: Where the credential is found.
+                  description: Locations of the credential.
                   type: object
                   properties:
                     secretRef:
-                      description: The projected Secret, in the namespace of the login.
+                      description: Secret that contains the credential, in the same namespace.
                       type: object
                       required: [name]
                       properties:
@@ -228,15 +227,16 @@ spec:
                           maxLength: 253
                     openBaoURL:
                       description: >-
-                        URL of the credential in the KV v2 API,
-                        <address>/v1/<mount>/data/<path>. It grants nothing by itself.
+                        URL of the credential in the KV v2 API, in the form
+                        <address>/v1/<mount>/data/<path>. The URL alone grants no access.
                       type: string
                       maxLength: 2048
                 conditions:
                   description: >-
-                    One condition is promised, Ready. Its reasons are Reconciling, Ready,
-                    InvalidSpec, ImmutableField, DependencyUnavailable, InstanceNotReady, TenantNotReady,
-                    Conflict, ProvisioningFailed and CredentialProjectionFailed.
+                    Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
+                    are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
+                    InstanceNotReady, TenantNotReady, Conflict, ProvisioningFailed and
+                    CredentialProjectionFailed.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
@@ -246,7 +246,7 @@ spec:
                     required: [lastTransitionTime, message, reason, status, type]
                     properties:
                       type:
-                        description: Name of the condition, such as Ready.
+                        description: Type of the condition, such as Ready.
                         type: string
                         maxLength: 316
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
@@ -255,21 +255,21 @@ spec:
                         type: string
                         enum: ["True", "False", "Unknown"]
                       observedGeneration:
-                        description: Generation for which this condition was concluded.
+                        description: Last generation for which the condition was fully evaluated.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When status changed last.
+                        description: Time at which the status of the condition last changed.
                         type: string
                         format: date-time
                       reason:
-                        description: Why, in one word for programs.
+                        description: Machine-readable cause of the status, in CamelCase.
                         type: string
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       message:
-                        description: Why, in a sentence for people.
+                        description: Human-readable explanation of the status.
                         type: string
                         maxLength: 32768

@@ -1,4 +1,4 @@
-# Needs Kubernetes 1.32 or later: selectableFields is always on from that version.
+# Requires Kubernetes 1.32 or later, where selectableFields is always enabled.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
   annotations:
-    # Deleting a CRD deletes every object of its kind: the Helm chart of the CRDs leaves it.
+    # Deleting a CRD deletes every object of its kind, so helm uninstall must keep it.
     helm.sh/resource-policy: keep
 spec:
   group: database.ddupan.top
@@ -24,7 +24,7 @@ spec:
       subresources:
         status: {}
       selectableFields:
-        # Deleting an Instance counts its Tenants by --field-selector spec.instanceRef=<name>.
+        # The finalizer of an Instance lists its Tenants by this field.
         - jsonPath: .spec.instanceRef
       additionalPrinterColumns:
         - name: Instance
@@ -56,10 +56,10 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            PostgreSQLTenant is a database on a PostgreSQLInstance, its owner, who is
-            also the login of the application, and the credential, kept in OpenBao and
-            projected into a Secret of the same namespace by an ExternalSecret. For
-            example:
+            PostgreSQLTenant provisions a database on a PostgreSQLInstance and a role
+            that owns it. The application connects as that role. The credential is
+            stored in OpenBao, and an ExternalSecret copies it to a Secret in the same
+            namespace. Example:
 
               apiVersion: database.ddupan.top/v1alpha1
               kind: PostgreSQLTenant
@@ -71,11 +71,10 @@ spec:
                 extensions: [pg_trgm]
           type: object
           required: [spec]
-          # Four fields are immutable by their effective value once something outside the cluster
-          # exists, which is from phase CredentialCreated on: writing a default out, or leaving it
-          # out again, changes nothing and passes. So does going back to what was made, which the
-          # status tells. Removing an extension is not refused here: the
-          # controller reports ImmutableField and drops nothing.
+          # Four fields become immutable in phase CredentialCreated, when external state first
+          # exists. The rules compare effective values, so a default can be specified or omitted,
+          # and a field can be reverted to the provisioned value in the status. Removing an
+          # extension passes validation: the controller reports ImmutableField and drops nothing.
           x-kubernetes-validations:
             - rule: size(self.spec.instanceRef) + size(self.metadata.name) <= 241
               message: >-
@@ -103,7 +102,7 @@ spec:
                 (has(oldSelf.status.database) && oldSelf.status.database ==
                 (has(self.spec.database) ? self.spec.database : self.metadata.name))
               message: >-
-                spec.database is immutable once the credential exists (omitted, it is
+                spec.database is immutable once the credential exists (it defaults to
                 metadata.name): restore the previous value, or create another PostgreSQLTenant and
                 migrate the data
               fieldPath: .spec.database
@@ -116,7 +115,7 @@ spec:
                 (has(oldSelf.status.loginRole) && oldSelf.status.loginRole ==
                 (has(self.spec.loginRole) ? self.spec.loginRole : self.metadata.name))
               message: >-
-                spec.loginRole is immutable once the credential exists (omitted, it is
+                spec.loginRole is immutable once the credential exists (it defaults to
                 metadata.name): restore the previous value, or create another PostgreSQLTenant and
                 migrate the data
               fieldPath: .spec.loginRole
@@ -136,7 +135,7 @@ spec:
                 self.spec.credential.secretName :
                 self.spec.instanceRef + '-' + self.metadata.name + '-postgresql'))
               message: >-
-                spec.credential.secretName is immutable once the credential exists (omitted, it is
+                spec.credential.secretName is immutable once the credential exists (it defaults to
                 <instanceRef>-<name>-postgresql): restore the previous value, or create another
                 PostgreSQLTenant
               fieldPath: .spec.credential.secretName
@@ -151,23 +150,24 @@ spec:
               type: object
             spec:
               description: >-
-                What the tenant gets. instanceRef, database, loginRole and credential.secretName
-                are immutable once the credential exists.
+                Desired state. instanceRef, database, loginRole and credential.secretName are
+                immutable once the credential exists.
               type: object
               required: [instanceRef]
               properties:
                 instanceRef:
                   description: >-
-                    Name of the PostgreSQLInstance (cluster-scoped). Together with metadata.name at
-                    most 241 characters. Immutable once the credential exists.
+                    Name of the cluster-scoped PostgreSQLInstance. The combined length of
+                    instanceRef and metadata.name must not exceed 241 characters. Immutable once the
+                    credential exists.
                   type: string
                   minLength: 1
                   maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 database:
                   description: >-
-                    Name of the database, a lower-case PostgreSQL identifier. Omitted, it is
-                    metadata.name, which must then be such an identifier (no hyphen, no dot).
+                    Name of the database. Must be a lowercase PostgreSQL identifier. Defaults to
+                    metadata.name, which must then be a valid identifier (no hyphens or dots).
                     Immutable once the credential exists.
                   type: string
                   minLength: 1
@@ -175,17 +175,18 @@ spec:
                   pattern: ^[a-z][a-z0-9_]{0,62}$
                 loginRole:
                   description: >-
-                    Role that owns the database and that the application logs in as, a lower-case
-                    PostgreSQL identifier. Omitted, it is metadata.name, which must then be such an
-                    identifier. Immutable once the credential exists.
+                    Role that owns the database and that the application connects as. Must be a
+                    lowercase PostgreSQL identifier. Defaults to metadata.name, which must then be a
+                    valid identifier. Immutable once the credential exists.
                   type: string
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z][a-z0-9_]{0,62}$
                 extensions:
                   description: >-
-                    Extensions to install, each of them available on the server. Once created, more
-                    may be added; one that is left out is reported and never dropped. Default none.
+                    Extensions to install. Each must be available on the server. Entries can be
+                    added later. If an entry is removed, the controller reports ImmutableField and
+                    does not drop the extension. Empty by default.
                   type: array
                   maxItems: 128
                   x-kubernetes-list-type: set
@@ -195,46 +196,49 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 63
-                    # Hyphens stand alone and inside, as PostgreSQL asks of an extension's name.
+                    # PostgreSQL forbids leading, trailing and consecutive hyphens.
                     pattern: ^[A-Za-z0-9_]+(-[A-Za-z0-9_]+)*$
                 credential:
                   description: >-
-                    Where the credential appears. Its place in OpenBao follows from namespace and
-                    name and cannot be chosen.
+                    Settings of the Secret that receives the credential. The OpenBao path is derived
+                    from the namespace and name and is not configurable.
                   type: object
                   properties:
                     secretName:
                       description: >-
-                        Name of the Secret, in the Tenant's namespace, that the ExternalSecret
-                        writes. Omitted, it is <instanceRef>-<metadata.name>-postgresql. Immutable
-                        once the credential exists.
+                        Name of the Secret that the ExternalSecret creates in the same namespace.
+                        Defaults to <instanceRef>-<metadata.name>-postgresql. Immutable once the
+                        credential exists.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 deletionPolicy:
                   description: >-
-                    What becomes of database, role and credential when the Tenant is deleted.
-                    Retain, the default, keeps them and marks them unmanaged; Delete removes them.
-                    May be changed until deletion begins; the value observed first then counts.
+                    Determines what happens to the database, role and credential when the Tenant is
+                    deleted. Retain (the default) keeps them and marks them as unmanaged. Delete
+                    removes them. The policy can be changed until deletion starts; the first value
+                    that the controller observes during deletion is final.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
             status:
-              description: What was found. Written by the controller only; holds no credential.
+              description: >-
+                Observed state, written only by the controller. It contains no credentials.
               type: object
               properties:
                 observedGeneration:
                   description: >-
-                    Generation that the controller saw last. The last one with a conclusion is
-                    observedGeneration of the Ready condition.
+                    Last generation that the controller observed, or 0 before the first sync. The
+                    observedGeneration of the Ready condition is the last generation that was fully
+                    evaluated.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
                   description: >-
-                    How far provisioning came, for people and for repair. Automation reads the
-                    Ready condition.
+                    Provisioning progress, for display and troubleshooting. Automation should use
+                    the Ready condition.
                   type: string
                   enum:
                     - Pending
@@ -247,25 +251,25 @@ spec:
                     - Ready
                     - Deleting
                 database:
-                  description: Name of the database, after defaulting.
+                  description: Effective name of the database.
                   type: string
                   maxLength: 63
                 loginRole:
-                  description: Name of the owner and login role, after defaulting.
+                  description: Effective name of the role that owns the database.
                   type: string
                   maxLength: 63
                 databaseOID:
-                  description: OID of the database as read from the server, for diagnosis only.
+                  description: OID of the database on the server, for troubleshooting only.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 4294967295
                 credential:
-                  description: Where the credential is found.
+                  description: Locations of the credential.
                   type: object
                   properties:
                     secretRef:
-                      description: The projected Secret, in the namespace of the Tenant.
+                      description: Secret that contains the credential, in the same namespace.
                       type: object
                       required: [name]
                       properties:
@@ -275,15 +279,15 @@ spec:
                           maxLength: 253
                     openBaoURL:
                       description: >-
-                        URL of the credential in the KV v2 API,
-                        <address>/v1/<mount>/data/<path>. It grants nothing by itself.
+                        URL of the credential in the KV v2 API, in the form
+                        <address>/v1/<mount>/data/<path>. The URL alone grants no access.
                       type: string
                       maxLength: 2048
                 conditions:
                   description: >-
-                    One condition is promised, Ready. Its reasons are Reconciling, Ready,
-                    InvalidSpec, ImmutableField, DependencyUnavailable, InstanceNotReady, Conflict,
-                    ProvisioningFailed and CredentialProjectionFailed.
+                    Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
+                    are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
+                    InstanceNotReady, Conflict, ProvisioningFailed and CredentialProjectionFailed.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
@@ -293,7 +297,7 @@ spec:
                     required: [lastTransitionTime, message, reason, status, type]
                     properties:
                       type:
-                        description: Name of the condition, such as Ready.
+                        description: Type of the condition, such as Ready.
                         type: string
                         maxLength: 316
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
@@ -302,21 +306,21 @@ spec:
                         type: string
                         enum: ["True", "False", "Unknown"]
                       observedGeneration:
-                        description: Generation for which this condition was concluded.
+                        description: Last generation for which the condition was fully evaluated.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When status changed last.
+                        description: Time at which the status of the condition last changed.
                         type: string
                         format: date-time
                       reason:
-                        description: Why, in one word for programs.
+                        description: Machine-readable cause of the status, in CamelCase.
                         type: string
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       message:
-                        description: Why, in a sentence for people.
+                        description: Human-readable explanation of the status.
                         type: string
                         maxLength: 32768

@@ -1,5 +1,5 @@
-# kubectl refuses this file, and says why: "apply" would replace the CRD of Crunchy's operator, and
-# "delete" would delete it, with all database clusters. "create" does neither.
+# Deliberately invalid, so that kubectl prints the last key as an error. apply -k would overwrite
+# the CRD of Crunchy's operator, and delete -k would delete it along with all database clusters.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,7 +1,7 @@
-# For clusters in which nobody else serves PostgresCluster. Create it, and do not apply it:
+# Only for clusters without another PostgresCluster CRD. Install it with create, never with apply:
 #   kubectl create -f crds/init-sql/postgresclusters.postgres-operator.crunchydata.com.yaml
-# That is refused where there is a CRD already. "apply" would replace the one of Crunchy's operator,
-# with its version v1. If that has happened, apply the operator's own CRD again: no object is lost.
+# create fails if the CRD exists, whereas apply would overwrite the CRD of Crunchy's operator,
+# including its v1 version. If that happens, reapply the operator's CRD; no objects are lost.
 # Never delete the CRD: that deletes all database clusters.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -10,7 +10,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
   annotations:
-    # Deleting a CRD deletes every object of its kind: the Helm chart of the CRDs leaves it.
+    # Deleting a CRD deletes every object of its kind, so helm uninstall must keep it.
     helm.sh/resource-policy: keep
 spec:
   group: postgres-operator.crunchydata.com
@@ -39,9 +39,9 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            PostgresCluster is a PostgreSQL cluster. Of it only databaseInitSQL is
-            looked at here: SQL from a ConfigMap that is run on the primary, once. For
-            example:
+            PostgresCluster describes a PostgreSQL cluster. database-hooks implements
+            only databaseInitSQL, which runs SQL from a ConfigMap once on the primary.
+            Example:
 
               apiVersion: postgres-operator.crunchydata.com/v1beta1
               kind: PostgresCluster
@@ -66,33 +66,34 @@ spec:
             metadata:
               type: object
             spec:
-              description: What the cluster is. Unknown fields are kept, for whoever knows them.
+              description: Desired state. Unknown fields are preserved for other controllers.
               type: object
               x-kubernetes-preserve-unknown-fields: true
               properties:
                 databaseInitSQL:
                   description: >-
-                    The SQL to run on the primary once the cluster is up. Removed, the record of
-                    it is cleared; set again, it runs again. Later edits of the ConfigMap do not
-                    run it again.
+                    SQL to run on the primary once the cluster is running. Editing the ConfigMap
+                    afterwards does not rerun it. To run it again, remove this field, which clears
+                    status.databaseInitSQL, and then restore it.
                   type: object
                   required: [name, key]
                   properties:
                     name:
-                      description: Name of a ConfigMap in the namespace of the cluster.
+                      description: Name of a ConfigMap in the same namespace.
                       type: string
                       maxLength: 253
                     key:
-                      description: Key of the ConfigMap whose value is the SQL, such as init.sql.
+                      description: ConfigMap key that contains the SQL, such as init.sql.
                       type: string
                       maxLength: 253
             status:
-              description: What was found. Unknown fields are kept, for whoever writes them.
+              description: Observed state. Unknown fields are preserved for other controllers.
               type: object
               x-kubernetes-preserve-unknown-fields: true
               properties:
                 databaseInitSQL:
                   description: >-
-                    Name of the ConfigMap whose SQL was applied. While it is set nothing is run.
+                    Name of the ConfigMap whose SQL was applied. No SQL runs while this field is
+                    set.
                   type: string
                   maxLength: 253

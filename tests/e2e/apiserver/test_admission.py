@@ -18,15 +18,15 @@ IMMUTABLE = {
         f"spec.instanceRef is immutable once the credential exists: {AGAIN} and migrate the data"
     ),
     "database": (
-        "spec.database is immutable once the credential exists (omitted, it is metadata.name):"
+        "spec.database is immutable once the credential exists (it defaults to metadata.name):"
         f" {AGAIN} and migrate the data"
     ),
     "loginRole": (
-        "spec.loginRole is immutable once the credential exists (omitted, it is metadata.name):"
+        "spec.loginRole is immutable once the credential exists (it defaults to metadata.name):"
         f" {AGAIN} and migrate the data"
     ),
     "credential.secretName": (
-        "spec.credential.secretName is immutable once the credential exists (omitted, it is"
+        "spec.credential.secretName is immutable once the credential exists (it defaults to"
         f" <instanceRef>-<name>-postgresql): {AGAIN}"
     ),
 }

@@ -19,7 +19,7 @@ IMMUTABLE = {
     "tenantRef": f"spec.tenantRef is immutable: {AGAIN}",
     "loginRole": f"spec.loginRole is immutable once the credential exists: {AGAIN}",
     "credential.secretName": (
-        "spec.credential.secretName is immutable once the credential exists (omitted, it is"
+        "spec.credential.secretName is immutable once the credential exists (it defaults to"
         f" <name>-login): {AGAIN}"
     ),
 }
