@@ -226,6 +226,9 @@ spec:
               description: >-
                 Observed state, written only by the controller. It contains no credentials.
               type: object
+              # kstatus (Helm, Flux) considers an object without a status ready.
+              default:
+                observedGeneration: 0
               properties:
                 observedGeneration:
                   description: >-

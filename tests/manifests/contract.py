@@ -27,7 +27,7 @@ TOP = {
     "metadata": optional("object"),
 }
 STATUS = {
-    "status": optional("object"),
+    "status": optional("object", {"observedGeneration": 0}),
     "status.observedGeneration": optional("int64"),
     "status.conditions": optional("array"),
     "status.conditions[]": optional("object"),

@@ -103,7 +103,8 @@ def test_nothing_is_done_for_a_tenant_that_cannot_be_read(narrow: Operation) -> 
     with taken_away(narrow, GET_TENANT):
         narrow.administrator.apply(wanted)
         until(lambda: f"no RBAC permission to get {TENANTS}" in narrow.pod.lines())
-        assert "status" not in narrow.get("pgtenant", manifests.name(wanted), "team-a")
+        unsynced = narrow.get("pgtenant", manifests.name(wanted), "team-a")
+        assert unsynced["status"] == {"observedGeneration": 0}
 
 
 def test_no_instance_without_its_admin_secret(narrow: Operation) -> None:
