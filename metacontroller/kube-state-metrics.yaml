@@ -1,8 +1,8 @@
-# One series for each object, with how its condition Ready stands:
+# Exports one series per object, labelled with its Ready condition:
 # hooks_object_info{resource="tenant", namespace="team-a", name="orders", ready="False", reason="Conflict"} 1
 #
-# These are values for the Helm chart kube-prometheus-stack. Helm replaces lists: if yours has
-# customResourceState or extraRules already, add the entries to its own.
+# Values for the kube-prometheus-stack chart. Helm replaces lists, so if your values already set
+# customResourceState or extraRules, merge these entries into them.
 kube-state-metrics:
   rbac:
     extraRules:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: database-hooks-crds
-description: The CRDs of database-hooks, which stay when the release is uninstalled
+description: The CRDs of database-hooks, which are kept when the release is uninstalled
 type: application
 version: 0.1.0
 appVersion: 0.1.0

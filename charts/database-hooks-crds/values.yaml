@@ -1,12 +1,12 @@
-# A chart of its own, not a crds/ folder: Helm would install that once and never upgrade it.
-# Uninstalling leaves the CRDs, since removing one deletes every object of its kind.
+# The CRDs have a separate chart because Helm never upgrades a crds/ directory. Uninstalling keeps
+# them, because deleting a CRD deletes every object of its kind.
 
 # PostgreSQLInstance, PostgreSQLTenant and PostgreSQLLogin.
 postgresql: true
 
-# DruidIngestion. Where druid-operator is installed, its CRD belongs to its own release: apply
-# crds/druidingestions.druid.apache.org.yaml by kubectl instead.
+# DruidIngestion. If druid-operator is installed, its release owns this CRD: leave this disabled and
+# apply crds/druidingestions.druid.apache.org.yaml with kubectl.
 druid: false
 
-# PostgresCluster. Never where PGO or another operator serves it: see the file in crds/init-sql.
+# PostgresCluster. Never enable this if PGO or another operator provides the CRD. See crds/init-sql.
 initSql: false

@@ -1,5 +1,5 @@
-# One release in a cluster: controllers and cluster roles have fixed names. Metacontroller and the CRDs
-# (charts/database-hooks-crds) must be there already; docs/install.md has every step.
+# Install only one release per cluster: controllers and ClusterRoles have fixed names. Requires
+# Metacontroller and the CRDs (charts/database-hooks-crds). See docs/install.md.
 
 image:
   repository: database-hooks
@@ -13,17 +13,17 @@ resources:
     cpu: 100m
     memory: 128Mi
   limits:
-    memory: 512Mi  # it is about 90; calls in flight may take the rest
+    memory: 512Mi  # about 90Mi when idle; the rest is for in-flight requests
 nodeSelector: {}
 tolerations: []
 affinity: {}
 
-# Who signed the certificates of your servers, as PEM text: --set-file ca.postgresql=postgresql.crt
+# PEM CA bundles for your servers, for example --set-file ca.postgresql=postgresql.crt
 ca:
-  postgresql: ""  # needed, unless every Instance has sslMode disable or require
-  openbao: ""  # default: what the image trusts
+  postgresql: ""  # required unless every Instance has sslMode disable or require
+  openbao: ""  # default: the system trust store of the image
 
-# PostgreSQLInstance and PostgreSQLTenant, and the settings that only they need.
+# PostgreSQLInstance, PostgreSQLTenant and PostgreSQLLogin, and the settings specific to them.
 postgresql:
   enabled: true
   settings:
@@ -39,8 +39,8 @@ druid:
 initSql:
   enabled: false
 
-# Environment variables of the hooks, by name; docs/settings.md has the table. They win over what
-# the chart sets. Secrets are files, never variables: mount them below.
+# Environment variables of the controller, listed in docs/settings.md. They override those that the
+# chart sets. Credentials are always read from files: mount them with the two values below.
 settings: {}
 extraVolumes: []
 extraVolumeMounts: []

@@ -1,7 +1,7 @@
-"""`hooks make-secrets`: the hook token and the certificate, which Metacontroller needs too.
+"""`hooks make-secrets`: generate the hook token and the serving certificate.
 
-The manifests hold both without data, so whoever renders or applies them again changes nothing. An
-init container of each Pod runs this, and the first one fills them in. What a Secret holds is kept.
+The manifests declare both Secrets without data, so reapplying them changes nothing. Every Pod runs
+this command in an init container. The first populates the Secrets; existing data is preserved.
 """
 
 from __future__ import annotations
@@ -28,18 +28,18 @@ _CERTIFICATE_BEGINS = "-----BEGIN CERTIFICATE-----"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Take where the program runs."""
-    parser.add_argument("namespace", metavar="NAMESPACE", help="where the program runs")
+    """Declare the command's arguments."""
+    parser.add_argument("namespace", metavar="NAMESPACE", help="the controller's namespace")
     parser.add_argument(
         "addresses",
         nargs="*",
         metavar="ADDRESS",
-        help="another name or IP address for the certificate",
+        help="additional DNS name or IP address for the certificate",
     )
 
 
 def main(arguments: argparse.Namespace) -> int:
-    """Fill in what the Secrets lack."""
+    """Run the command and return its exit code."""
     try:
         fill_in(arguments.namespace, arguments.addresses)
     except EffectError as error:
@@ -48,14 +48,14 @@ def main(arguments: argparse.Namespace) -> int:
 
 
 def fill_in(namespace: str, addresses: Sequence[str]) -> None:
-    """Fill in what the two Secrets of a namespace lack.
+    """Add any missing keys to the token and certificate Secrets.
 
     Args:
-        namespace: where the program runs.
-        addresses: names and IP addresses that the certificate has, besides that of the Service.
+        namespace: the controller's namespace.
+        addresses: subject alternative names in addition to the Service name.
 
     Raises:
-        EffectError: the Secrets are not there, or cannot be read or written.
+        EffectError: a Secret does not exist, or cannot be read or written.
     """
     kubeconfig = os.environ.get("KUBECONFIG")  # noqa: TID251  there are no settings yet
     api = kubernetes.connect(Path(kubeconfig) if kubeconfig else None).bind(Deadline(_SECONDS))
@@ -66,13 +66,13 @@ def fill_in(namespace: str, addresses: Sequence[str]) -> None:
 
 
 def _token(held: Mapping[str, bytes]) -> Mapping[str, bytes]:
-    """Return both keys with one token: they differ only while it is replaced."""
+    """Return the missing keys. Both hold the same token except during a rotation."""
     token = held.get("token") or token_hex(32).encode()
     return {key: token for key in ("token", "previous") if key not in held}
 
 
 def _certificate(names: Sequence[str], held: Mapping[str, bytes]) -> Mapping[str, bytes]:
-    """Return a certificate that is its own CA, unless there is one."""
+    """Return a new self-signed certificate, or nothing if the Secret has a private key."""
     if "tls.key" in held:
         return {}
     words = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"]

@@ -1,6 +1,7 @@
-# Metacontroller reads the token and the CA when it builds this controller, and tries again until the
-# Secrets hold them. After a change of a Secret, restart Metacontroller or change this spec; the hooks
-# accept several tokens meanwhile. It calls a Service without .svc: database-hooks.database-hooks.
+# Metacontroller reads the token and CA once, when it starts this controller, and retries until the
+# Secrets are populated. After changing either Secret, restart Metacontroller or change this spec.
+# The hooks accept both tokens during a rotation. Metacontroller addresses the Service without .svc,
+# as database-hooks.database-hooks.
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: CompositeController
 metadata:
@@ -11,11 +12,11 @@ spec:
   parentResource:
     apiVersion: database.ddupan.top/v1alpha1
     resource: postgresqlinstances
-    ignoreStatusChanges: true  # our own status is no news
-  # No object in the cluster belongs to an Instance, and it relates to none: no customize hook.
+    ignoreStatusChanges: true  # status updates do not trigger a sync
+  # An Instance has no children and no related objects, so it needs no customize hook.
   childResources: []
   generateSelector: true
-  # Drift on the server: rights, registry, certificate.
+  # Detects drift in the server's privileges, registry and certificate.
   resyncPeriodSeconds: 60
   hooks:
     sync:

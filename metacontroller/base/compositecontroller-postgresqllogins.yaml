@@ -9,15 +9,15 @@ spec:
   parentResource:
     apiVersion: database.ddupan.top/v1alpha1
     resource: postgresqllogins
-    ignoreStatusChanges: true  # our own status is no news
+    ignoreStatusChanges: true  # status updates do not trigger a sync
   childResources:
     - apiVersion: external-secrets.io/v1
       resource: externalsecrets
       updateStrategy:
         method: InPlace
   generateSelector: true
-  # A safety net: a Ready login asks for its own next look every ten minutes or so.
-  # (Metacontroller's --cache-flush-interval, 30 minutes by default, resyncs too.)
+  # A fallback: a Ready object requests its own resync about every ten minutes. Metacontroller also
+  # resyncs at its --cache-flush-interval, 30 minutes by default.
   resyncPeriodSeconds: 3600
   hooks:
     sync:
@@ -62,7 +62,7 @@ spec:
             name: database-hooks-tls
             namespace: database-hooks
             key: ca.crt
-    # Relates the login to the Tenant that it names, so that it wakes on it.
+    # Triggers a sync when the referenced Tenant changes.
     customize:
       version: v2
       webhook:

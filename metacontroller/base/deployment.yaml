@@ -1,4 +1,4 @@
-# Stateless: any number of replicas.
+# The controller is stateless and supports any number of replicas.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -24,7 +24,7 @@ spec:
         kubectl.kubernetes.io/default-container: hooks
     spec:
       serviceAccountName: database-hooks
-      # preStop 5 s, then the calls that are in flight are answered (35 s).
+      # Covers the preStop delay (5 s) and draining in-flight requests (35 s).
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -41,7 +41,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: database-hooks
       initContainers:
-        - name: make-secrets  # those of secrets.yaml, once
+        - name: make-secrets  # populates the Secrets in secrets.yaml if they are empty
           image: database-hooks:0.1.0
           imagePullPolicy: IfNotPresent
           args: [make-secrets, database-hooks]
@@ -103,7 +103,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Metacontroller keeps connections open: let the endpoint go before the listener.
+              # Metacontroller reuses connections, so keep serving until the endpoint is removed.
               sleep:
                 seconds: 5
           resources:
@@ -111,7 +111,7 @@ spec:
               cpu: 100m
               memory: 128Mi
             limits:
-              memory: 512Mi  # it is about 90; calls in flight may take the rest
+              memory: 512Mi  # about 90Mi when idle; the rest is for in-flight requests
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -136,7 +136,7 @@ spec:
           secret:
             secretName: database-hooks-tls
             defaultMode: 0440
-        # Of your servers, for POSTGRES_CA_FILE and OPENBAO_CA_FILE.
+        # CA bundles for POSTGRES_CA_FILE and OPENBAO_CA_FILE.
         - name: ca
           configMap:
             name: database-hooks-ca

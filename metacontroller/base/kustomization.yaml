@@ -1,5 +1,5 @@
-# CRDs are installed apart, from crds/, and kept on uninstall. Metacontroller (4.17.2 or later) and
-# External Secrets must be there already.
+# Requires Metacontroller 4.17.2 or later, External Secrets, and the CRDs in crds/, which are
+# installed separately so that they survive an uninstall.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

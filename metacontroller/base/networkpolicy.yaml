@@ -1,5 +1,5 @@
-# Only Metacontroller may call the hooks. Egress is left open: the addresses of the PostgreSQL
-# servers are in the Instances, not here. Add a monitoring namespace to `from` to scrape /metrics.
+# Allows ingress only from Metacontroller. Egress is unrestricted, because the Instances define the
+# server addresses. To scrape /metrics, add the monitoring namespace to `from`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,5 +1,5 @@
-# What people may do, by the roles view, edit and admin that every cluster has. An Instance is the
-# administrator's: it chooses the server that gets an admin's login.
+# User permissions, aggregated into the built-in view, edit and admin roles. Instances are reserved
+# for administrators, because an Instance determines which server receives the admin credentials.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: database-hooks
 spec:
-  # Also with one replica, or with Pods that do not start, a node can be drained.
+  # Allows draining a node even with a single replica or with unhealthy Pods.
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

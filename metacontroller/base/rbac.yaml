@@ -1,5 +1,5 @@
-# What the hooks read directly. Metacontroller writes for them; they fill in their own two Secrets.
-# No Secret is ever listed or watched; get is by name.
+# The controller writes only its own two Secrets; Metacontroller performs all other writes. It gets
+# Secrets by name and never lists or watches them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,13 +9,13 @@ metadata:
 rules:
   - apiGroups: [database.ddupan.top]
     resources: [postgresqltenants]
-    verbs: [get, list]  # list: an Instance waits for its Tenants; the sweep looks for those gone
+    verbs: [get, list]  # list: for Instance finalization and the sweep for deleted Tenants
   - apiGroups: [database.ddupan.top]
     resources: [postgresqlinstances]
-    verbs: [get, list]  # list: hooks adopt looks whether the recorded Instance lives
+    verbs: [get, list]  # list: hooks adopt checks whether the recorded Instance exists
   - apiGroups: [database.ddupan.top]
     resources: [postgresqllogins]
-    verbs: [get, list]  # list: an Instance waits for them too
+    verbs: [get, list]  # list: for Instance finalization
   - apiGroups: [external-secrets.io]
     resources: [externalsecrets]
     verbs: [get]
@@ -38,8 +38,8 @@ subjects:
     name: database-hooks
     namespace: database-hooks
 ---
-# The projected Secrets of Tenants. To limit this to some namespaces, replace the
-# ClusterRoleBinding below by a RoleBinding to the same ClusterRole in each of them.
+# Access to the credential Secrets of Tenants. To restrict it, replace the ClusterRoleBinding with a
+# RoleBinding to the same ClusterRole in each allowed namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -66,7 +66,7 @@ subjects:
     name: database-hooks
     namespace: database-hooks
 ---
-# The admin Secrets that Instances name, in the namespace of the controller.
+# Access to the admin Secrets that Instances reference, in the controller's namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,9 +1,9 @@
-# Without data on purpose: the first Pod fills them in (python -m hooks make-secrets), and applying this
-# again leaves what they hold. So nothing random is rendered, whatever renders it.
+# Deliberately empty, so that rendering is deterministic. The first Pod populates both Secrets
+# (python -m hooks make-secrets), and reapplying this file preserves their data.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: database-hooks-token  # token, previous: what Metacontroller shows with each call
+  name: database-hooks-token  # token, previous: the bearer token that Metacontroller sends
   namespace: database-hooks
   labels:
     app.kubernetes.io/name: database-hooks
@@ -11,7 +11,7 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: database-hooks-tls  # tls.crt, tls.key, ca.crt: https from Metacontroller to the hooks
+  name: database-hooks-tls  # tls.crt, tls.key, ca.crt: the serving certificate
   namespace: database-hooks
   labels:
     app.kubernetes.io/name: database-hooks

@@ -1,4 +1,4 @@
-# The identity towards the Kubernetes API, and towards OpenBao when it authenticates by Kubernetes.
+# Authenticates the controller to the Kubernetes API and, with Kubernetes auth, to OpenBao.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,4 +1,4 @@
-{{- /* files is a link to crds/, so there is one copy. */}}
+{{- /* files is a symlink to crds/. */}}
 {{- if .Values.postgresql }}
 ---
 {{ .Files.Get "files/postgresqlinstances.database.ddupan.top.yaml" }}

@@ -8,7 +8,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{- /* The Secrets that Metacontroller and the program share. Earlier values may name others. */}}
+{{- /* Names of the Secrets shared with Metacontroller. Deprecated values can override them. */}}
 {{- define "database-hooks.token" -}}
 {{ (.Values.hookToken).secretName | default "database-hooks-token" }}
 {{- end }}
@@ -16,23 +16,23 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ and (.Values.tls).enabled (.Values.tls).secretName | default "database-hooks-tls" }}
 {{- end }}
 
-{{- /* Whether databaseInitSQL is served; empty if not. An earlier value is called initSql.mode. */}}
+{{- /* Non-empty if databaseInitSQL is enabled, also through the deprecated initSql.mode. */}}
 {{- define "database-hooks.initSql" -}}
 {{- if or .Values.initSql.enabled (has .Values.initSql.mode (list "composite" "decorator")) }}true{{ end -}}
 {{- end }}
 
-{{- /* The name of a volume, which is another one where extraVolumes has it already. */}}
+{{- /* A volume name, prefixed if extraVolumes already uses it. */}}
 {{- define "database-hooks.volume" -}}
 {{- $name := index . 1 -}}
 {{- range (index . 0).Values.extraVolumes }}{{ if eq .name $name }}database-hooks-{{ end }}{{ end }}{{ $name }}
 {{- end }}
 
-{{- /* Whether extraVolumeMounts brings the CAs, as earlier ones had to; empty if not. */}}
+{{- /* Non-empty if extraVolumeMounts provides the CA bundles, which is deprecated. */}}
 {{- define "database-hooks.mountsCa" -}}
 {{- range .Values.extraVolumeMounts }}{{ if eq (trimSuffix "/" .mountPath) "/etc/database-hooks/ca" }}true{{ end }}{{ end -}}
 {{- end }}
 
-{{- /* Settings as text, also where a number or a boolean has no quotes; null is no setting. */}}
+{{- /* Converts settings to strings and omits those that are null. */}}
 {{- define "database-hooks.texts" -}}
 {{- $texts := dict -}}
 {{- range $name, $value := . -}}
@@ -43,7 +43,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- toYaml $texts -}}
 {{- end }}
 
-{{- /* The environment variables: what the chart sets, under what the user sets. */}}
+{{- /* Environment variables: the chart's defaults, overridden by .Values.settings. */}}
 {{- define "database-hooks.settings" -}}
 {{- $settings := dict "HOOK_TOKEN_FILES" "/etc/database-hooks/token/token,/etc/database-hooks/token/previous" -}}
 {{- if ne (include "database-hooks.token" .) "database-hooks-token" -}}
@@ -72,7 +72,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- toYaml (merge (include "database-hooks.texts" .Values.settings | fromYaml) $settings) -}}
 {{- end }}
 
-{{- /* One hook of a controller; called with a list of the root and the path. */}}
+{{- /* One hook of a controller. Arguments: (list root path). */}}
 {{- define "database-hooks.hook" -}}
 {{- $root := index . 0 -}}
 version: v2
@@ -97,7 +97,7 @@ webhook:
       key: ca.crt
 {{- end }}
 
-{{- /* A role and its binding to the hooks; called with a list of the root, kind, name, rules. */}}
+{{- /* A role bound to the controller's ServiceAccount. Arguments: (list root kind name rules). */}}
 {{- define "database-hooks.role" -}}
 {{- $root := index . 0 -}}
 {{- $kind := index . 1 -}}

@@ -9,7 +9,7 @@ spec:
   parentResource:
     apiVersion: druid.apache.org/v1alpha1
     resource: druidingestions
-  # Tasks and supervisors are in Druid: no object in the cluster belongs to an ingestion.
+  # Tasks and supervisors exist only in Druid, so an ingestion has no children.
   childResources: []
   generateSelector: true
   resyncPeriodSeconds: 60

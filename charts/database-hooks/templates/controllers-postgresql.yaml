@@ -10,7 +10,7 @@ spec:
     apiVersion: database.ddupan.top/v1alpha1
     resource: postgresqlinstances
     ignoreStatusChanges: true
-  # No object in the cluster belongs to an Instance, and it relates to none: no customize hook.
+  # An Instance has no children and no related objects, so it needs no customize hook.
   childResources: []
   generateSelector: true
   resyncPeriodSeconds: 60

@@ -27,7 +27,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      # preStop 5 s, then the calls that are in flight are answered (35 s).
+      # Covers the preStop delay (5 s) and draining in-flight requests (35 s).
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -104,7 +104,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Metacontroller keeps connections open: let the endpoint go before the listener.
+              # Metacontroller reuses connections, so keep serving until the endpoint is removed.
               sleep:
                 seconds: 5
           resources:

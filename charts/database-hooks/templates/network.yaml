@@ -15,7 +15,7 @@ spec:
       targetPort: http
       protocol: TCP
 ---
-# Only Metacontroller, and the monitoring if there is one, may call the hooks.
+# Allows ingress only from Metacontroller and, if enabled, from the monitoring namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -50,7 +50,7 @@ metadata:
   labels:
     {{- include "database-hooks.labels" . | nindent 4 }}
 spec:
-  # Also with one replica, or with Pods that do not start, a node can be drained.
+  # Allows draining a node even with a single replica or with unhealthy Pods.
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

@@ -1,4 +1,4 @@
-{{- /* What people may do, by the roles view, edit and admin that every cluster has. */}}
+{{- /* User permissions, aggregated into the built-in view, edit and admin roles. */}}
 {{- $kinds := dict }}
 {{- if .Values.postgresql.enabled }}
 {{- $_ := set $kinds "database-hooks" (list "database.ddupan.top" "postgresqltenants, postgresqllogins") }}

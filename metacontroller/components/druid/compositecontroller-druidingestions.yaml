@@ -9,10 +9,11 @@ spec:
   parentResource:
     apiVersion: druid.apache.org/v1alpha1
     resource: druidingestions
-  # Tasks and supervisors are in Druid: no object in the cluster belongs to an ingestion.
+  # Tasks and supervisors exist only in Druid, so an ingestion has no children.
   childResources: []
   generateSelector: true
-  # Drift in Druid, and Secrets, which nobody wakes on. Work that moves is looked at sooner.
+  # Detects drift in Druid and changes to Secrets, neither of which triggers a sync. Ingestions in
+  # progress request an earlier resync.
   resyncPeriodSeconds: 60
   hooks:
     sync:
@@ -57,7 +58,7 @@ spec:
             name: database-hooks-tls
             namespace: database-hooks
             key: ca.crt
-    # Relates the ingestion to the Services of its Druid's Routers, in its own namespace.
+    # Watches the Druid Router Services in the namespace of the ingestion.
     customize:
       version: v2
       webhook:

@@ -1,5 +1,5 @@
-# DruidIngestion. Its CRD, crds/druidingestions.druid.apache.org.yaml, must be there first.
-# Stop druid-operator's own ingestion controller before: two would submit everything twice.
+# Enables DruidIngestion. Install crds/druidingestions.druid.apache.org.yaml first, and stop the
+# ingestion controller of druid-operator, or every ingestion is submitted twice.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

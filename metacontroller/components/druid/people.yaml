@@ -1,4 +1,4 @@
-# What people may do, by the roles view, edit and admin that every cluster has.
+# User permissions, aggregated into the built-in view, edit and admin roles.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
-# What the hooks read directly for ingestions. A request says which; what they act on is read here.
-# No Secret is ever listed or watched; get is by name.
+# The controller reads ingestions from the API server instead of trusting the hook request. It gets
+# Secrets by name and never lists or watches them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,16 +9,16 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [namespaces]
-    verbs: [get]  # a deletion does not wait for Druid in a namespace that is being deleted
+    verbs: [get]  # finalization does not wait for Druid in a terminating namespace
   - apiGroups: [druid.apache.org]
     resources: [druidingestions]
     verbs: [get, list]  # list: objects that share a datasource
   - apiGroups: [""]
     resources: [services]
-    verbs: [get, list]  # the Routers; list: hooks why looks for them by label
+    verbs: [get, list]  # Router Services; hooks why lists them by label
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get]  # specifications, by spec.ingestion.specFrom
+    verbs: [get]  # for spec.ingestion.specFrom
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -35,8 +35,8 @@ subjects:
     name: database-hooks
     namespace: database-hooks
 ---
-# Passwords and certificates that ingestions name. To limit this to some namespaces, replace the
-# ClusterRoleBinding below by a RoleBinding to the same ClusterRole in each of them.
+# Access to the passwords and certificates that ingestions reference. To restrict it, replace the
+# ClusterRoleBinding with a RoleBinding to the same ClusterRole in each allowed namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Another name of the component init-sql, for overlays that have it. List only one of the two.
+# Deprecated alias of the init-sql component. Do not list both.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:

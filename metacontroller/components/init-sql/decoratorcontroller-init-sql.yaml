@@ -1,6 +1,6 @@
-# It adds to clusters that are somebody else's, and only to those with the label. Never make it a
-# CompositeController: that replaces the whole status, which Crunchy's operator reads back.
-# Token and TLS: see base/compositecontroller-postgresqlinstances.yaml.
+# Decorates labelled PostgresClusters, which another operator manages. This must not be a
+# CompositeController, which would overwrite the status that Crunchy's operator depends on. Token
+# and TLS: see base/compositecontroller-postgresqlinstances.yaml.
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: DecoratorController
 metadata:
@@ -12,7 +12,7 @@ spec:
     - apiVersion: postgres-operator.crunchydata.com/v1beta1
       resource: postgresclusters
       labelSelector:
-        matchExpressions:  # composite and decorator are words of the first version for enabled
+        matchExpressions:  # composite and decorator are deprecated aliases of enabled
           - key: database.ddupan.top/init-sql
             operator: In
             values: [enabled, composite, decorator]
@@ -20,7 +20,7 @@ spec:
     - apiVersion: batch/v1
       resource: jobs
       updateStrategy:
-        method: OnDelete  # a Job runs once; other input has another name
+        method: OnDelete  # a Job runs once; different input produces a different name
     - apiVersion: v1
       resource: serviceaccounts
       updateStrategy:
@@ -57,7 +57,7 @@ spec:
             name: database-hooks-tls
             namespace: database-hooks
             key: ca.crt
-    # Relates the cluster to its Pods, the Job's Pods and the ConfigMap, in its own namespace.
+    # Watches the database Pods, the Job's Pods and the ConfigMap in the namespace of the cluster.
     customize:
       version: v2
       webhook:

@@ -1,6 +1,6 @@
-# The first version had two other controllers, which stay when this is applied over it. The first one
-# would take the owner away from the Jobs that are made now. So both are left without a cluster: no
-# object has a label and has it not. Once this was applied, they can be deleted.
+# Disables two legacy controllers that kubectl apply does not prune. The first would otherwise
+# remove the owner references of current Jobs. Their selectors are contradictory and match nothing.
+# Both can be deleted after this file has been applied.
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: CompositeController
 metadata:

@@ -1,5 +1,5 @@
-# The image of the Jobs that run SQL. Kept equal to that of the hooks by the kustomization; an
-# overlay that changes the image repeats its `replacements`.
+# Image of the init SQL Jobs. The kustomization copies it from the controller's container. An
+# overlay that changes the image must repeat those `replacements`.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

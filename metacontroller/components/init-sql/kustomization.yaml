@@ -1,4 +1,5 @@
-# databaseInitSQL. The CRD comes with Crunchy's operator; without it crds/init-sql is applied first.
+# Enables databaseInitSQL. Crunchy's operator provides the CRD. Without that operator, first create
+# the CRD in crds/init-sql.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
@@ -8,7 +9,7 @@ resources:
 patches:
   - path: image.yaml
 replacements:
-  # An overlay's `images` come after this: it needs the same lines. docs/database-init-sql.md
+  # An overlay's `images` are applied later, so it must repeat this. See docs/database-init-sql.md.
   - source:
       kind: Deployment
       name: database-hooks

@@ -1,6 +1,6 @@
-# What the hooks read directly for databaseInitSQL. Pods come from Metacontroller, and each Job has
-# an account of its own. To limit this to some namespaces, replace the ClusterRoleBinding by a
-# RoleBinding to the same ClusterRole in each of them.
+# Read permissions for databaseInitSQL. Metacontroller supplies the Pods, and each Job has its own
+# ServiceAccount. To restrict access, replace the ClusterRoleBinding with a RoleBinding to the same
+# ClusterRole in each allowed namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -10,10 +10,10 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get]  # one that an annotation names, which Metacontroller may not know yet
+    verbs: [get]  # a ConfigMap referenced by annotation may not be in the hook request yet
   - apiGroups: [postgres-operator.crunchydata.com]
     resources: [postgresclusters]
-    verbs: [get]  # whether it does name that ConfigMap
+    verbs: [get]  # verifies that the cluster references that ConfigMap
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -1,5 +1,5 @@
-# For the Prometheus operator, and a Grafana that loads ConfigMaps labelled grafana_dashboard. The
-# monitoring is expected in the namespace `monitoring`; change networkpolicy.yaml otherwise.
+# Requires the Prometheus operator, and a Grafana that loads ConfigMaps labelled grafana_dashboard.
+# If Prometheus does not run in the namespace `monitoring`, change networkpolicy.yaml.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -16,11 +16,12 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: No pod of database-hooks is scraped
-            description: Nothing is reconciled, and no object that is being deleted goes away.
+            summary: No database-hooks Pod is being scraped
+            description: While the controller is down, objects are not reconciled and deletions block.
         - alert: DatabaseObjectNotReady
-          # kube-state-metrics knows the objects, if it has metacontroller/kube-state-metrics.yaml.
-          # Otherwise answers tell: each object that is not Ready is answered about every five minutes.
+          # Prefers hooks_object_info, which requires metacontroller/kube-state-metrics.yaml. The
+          # fallback counts responses: an object that is not Ready is synced about every five
+          # minutes.
           expr: >-
             count by (resource, reason) (hooks_object_info{ready="False"})
             or sum by (resource, reason) (increase(hooks_unready_total[15m])) > 0
@@ -29,9 +30,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "An object of {{ $labels.resource }} is not Ready: {{ $labels.reason }}"
+            summary: "At least one {{ $labels.resource }} is not Ready: {{ $labels.reason }}"
             description: >-
-              For half an hour there was always one. kubectl get KIND -A -o wide shows which, and why.
+              This has lasted 30 minutes. Run kubectl get KIND -A -o wide to see objects and reasons.
         - alert: DatabaseHooksNotCalled
           expr: >-
             sum(increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[30m])) == 0
@@ -40,16 +41,16 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Metacontroller has stopped calling
-            description: There were calls during the last day, and none for half an hour.
+            summary: Metacontroller has stopped sending hook requests
+            description: Requests arrived in the last 24 hours, but none in the last 30 minutes.
         - alert: DatabaseHooksUnauthorized
           expr: sum by (resource) (rate(hooks_duration_seconds_count{result="Unauthorized"}[5m])) > 0
           for: 10m
           labels:
             severity: critical
           annotations:
-            summary: Calls for {{ $labels.resource }} show no valid token
-            description: Metacontroller's token and that of the hooks differ.
+            summary: Requests for {{ $labels.resource }} have no valid token
+            description: The token that Metacontroller sends does not match the controller's.
         - alert: DatabaseHooksFailing
           expr: >-
             sum by (resource, hook, result)
@@ -58,8 +59,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.resource }}/{{ $labels.hook }} answers {{ $labels.result }}"
-            description: A bug, or a controller whose paths are mixed up. Nothing is changed by it.
+            summary: "{{ $labels.resource }}/{{ $labels.hook }} returns {{ $labels.result }}"
+            description: >-
+              This indicates a bug or a wrong webhook path. Metacontroller applies no changes for a
+              failed request.
         - alert: DatabaseHooksWritesFailing
           expr: >-
             sum by (resource, operation, outcome) (rate(hooks_effects_total{outcome!="ok"}[15m])) > 0
@@ -67,8 +70,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.operation }} of {{ $labels.resource }} fails"
-            description: The error is {{ $labels.outcome }}. The objects' conditions have the reason.
+            summary: "{{ $labels.operation }} is failing for {{ $labels.resource }}"
+            description: The error is {{ $labels.outcome }}. See the conditions of the affected objects.
         - alert: DatabaseHooksOverloaded
           expr: >-
             sum by (resource, hook)
@@ -77,10 +80,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Calls of {{ $labels.resource }}/{{ $labels.hook }} are refused with 429
+            summary: Requests to {{ $labels.resource }}/{{ $labels.hook }} are rejected with 429
             description: >-
-              More calls at once than MAX_IN_FLIGHT, or more than two of a namespace whose calls are
-              slow. They come again, later.
+              Concurrent requests exceed MAX_IN_FLIGHT, or the limit of two for a namespace with slow
+              requests. Metacontroller retries them.
         - alert: DatabaseHooksSlow
           expr: >-
             histogram_quantile(0.99,
@@ -91,4 +94,4 @@ spec:
           annotations:
             summary: "{{ $labels.resource }}/{{ $labels.hook }} takes more than 15 s"
             description: >-
-              Near the time limit of a call, REQUEST_SECONDS. A server behind the hooks is slow.
+              The p99 latency is close to REQUEST_SECONDS, which indicates a slow backend server.

@@ -1,4 +1,4 @@
-# Empty, since the base has https by itself. Overlays that name this component go on to work.
+# Deprecated and empty, because the base always uses HTTPS. Kept for overlays that list it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 metadata:

@@ -1,5 +1,5 @@
-# Deletes what its target selects. Each patch has a file of its own: kubectl 1.33 and earlier, with
-# kustomize below 5.7, crash when one of several patches in a file deletes an object.
+# Deletes the objects that the patch target selects. Keep this patch in a separate file: kubectl
+# 1.33 and earlier (Kustomize before 5.7) crashes on a delete patch in a file with several patches.
 $patch: delete
 apiVersion: v1
 kind: Any

@@ -1,8 +1,8 @@
-# Only DruidIngestion and databaseInitSQL: for clusters without PostgreSQL servers of ours.
+# For installations that use only DruidIngestion or databaseInitSQL.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
-  # The three PostgreSQL kinds, and every right that only they need.
+  # Removes the controllers of the three PostgreSQL kinds and the permissions that only they need.
   - path: delete.yaml
     target:
       name: postgresql.*|database-hooks-(admin-secrets|target-secrets|view|edit)
