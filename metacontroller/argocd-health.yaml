@@ -1,4 +1,4 @@
-# When Argo CD calls an object healthy. For its ConfigMap:
+# Argo CD health checks for the database-hooks kinds. Install them with:
 # kubectl -n argocd patch configmap argocd-cm --patch-file metacontroller/argocd-health.yaml
 apiVersion: v1
 kind: ConfigMap
@@ -6,15 +6,22 @@ metadata:
   name: argocd-cm
 data:
   resource.customizations.health.database.ddupan.top_PostgreSQLInstance: &health |
-    local health = {status = "Progressing", message = "not looked at yet"}
-    for _, condition in ipairs((obj.status or {}).conditions or {}) do
-      if condition.type == "Ready" then
+    local health = {status = "Progressing", message = "Waiting for the controller to sync"}
+    local generation = obj.metadata.generation
+    if obj.status == nil or obj.status.observedGeneration ~= generation then
+      return health
+    end
+    for _, condition in ipairs(obj.status.conditions or {}) do
+      -- True and False apply only to the generation for which they were evaluated.
+      local current = condition.status == "Unknown" or condition.observedGeneration == generation
+      if condition.type == "Ready" and current then
         health.message = condition.reason .. ": " .. condition.message
-        if condition.reason == "Suspended" then
+        if condition.status == "False" then
+          health.status = "Degraded"
+        elseif condition.reason == "Suspended" then
           health.status = "Suspended"
-        elseif condition.observedGeneration == obj.metadata.generation then
-          local known = {True = "Healthy", False = "Degraded"}
-          health.status = known[condition.status] or "Progressing"
+        elseif condition.status == "True" then
+          health.status = "Healthy"
         end
       end
     end
