@@ -7,6 +7,8 @@ metadata:
   namespace: database-hooks
   labels:
     app.kubernetes.io/name: database-hooks
+  annotations:
+    kustomize.toolkit.fluxcd.io/ssa: merge  # Flux otherwise removes keys written with kubectl
 ---
 apiVersion: v1
 kind: Secret
@@ -15,3 +17,5 @@ metadata:
   namespace: database-hooks
   labels:
     app.kubernetes.io/name: database-hooks
+  annotations:
+    kustomize.toolkit.fluxcd.io/ssa: merge  # Flux otherwise removes keys written with kubectl

@@ -77,6 +77,8 @@ def test_applying_the_base_again_leaves_what_the_secrets_hold() -> None:
     secrets = [one for one in OBJECTS if one["kind"] == "Secret"]
     assert {one["metadata"]["name"] for one in secrets} == {TOKEN, CERTIFICATE}
     assert [key for one in secrets for key in one] == ["apiVersion", "kind", "metadata"] * 2
+    for secret in secrets:
+        assert secret["metadata"]["annotations"] == {"kustomize.toolkit.fluxcd.io/ssa": "merge"}
 
 
 def test_the_pod_meets_the_restricted_standard() -> None:

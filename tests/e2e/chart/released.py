@@ -22,7 +22,8 @@ from tests.manifests.manifests import ROOT, Manifest, load
 NAMESPACE = "database-hooks"
 HERE = ("--namespace", NAMESPACE)
 KINDS = ("--set", "druid=true", "--set", "initSql=true")
-COMMITS = sorted(Path(__file__).with_name("installed").iterdir())
+INSTALLED = Path(__file__).with_name("installed")
+COMMITS = sorted(INSTALLED.iterdir())
 
 
 @dataclass(frozen=True)
@@ -45,7 +46,10 @@ class Release:
 
     def objects(self, admin: Admin) -> list[Manifest]:
         """Return what belongs to it."""
-        return objects(admin.run("helm", "get", "manifest", "database-hooks", *HERE))
+        parts = ("manifest", "hooks")
+        return objects(
+            "".join(admin.run("helm", "get", part, "database-hooks", *HERE) for part in parts)
+        )
 
     def _type(self, admin: Admin, verb: str, crds: Path, chart: Path) -> None:
         (values,) = load(self.values)
