@@ -4,6 +4,7 @@
 image:
   repository: database-hooks
   tag: ""  # default: the chart's appVersion
+  digest: ""  # sha256:...; takes precedence over the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -17,6 +18,20 @@ resources:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+topologySpreadConstraints: []  # default: prefer different nodes
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+# Each field replaces the default of the same name, and null removes it.
+# Defaults: runAsNonRoot, the RuntimeDefault seccompProfile, and 65532 as runAsUser, runAsGroup and
+# fsGroup. On OpenShift, set these three IDs to null.
+podSecurityContext: {}
+# For both containers. Defaults: readOnlyRootFilesystem, no privilege escalation, no capabilities.
+securityContext: {}
+
+serviceAccount:
+  annotations: {}
 
 # PEM CA bundles for your servers, for example --set-file ca.postgresql=postgresql.crt
 ca:

@@ -6,6 +6,30 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 
 {{- define "database-hooks.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- with .Values.image.digest }}@{{ . }}{{ end }}
+{{- end }}
+
+{{- /* Replaces fields of a map and removes those set to null. Arguments: (list defaults overrides). */}}
+{{- define "database-hooks.override" -}}
+{{- $result := index . 0 -}}
+{{- range $name, $value := index . 1 -}}
+{{- if kindIs "invalid" $value -}}
+{{- $_ := unset $result $name -}}
+{{- else -}}
+{{- $_ := set $result $name $value -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $result -}}
+{{- end }}
+
+{{- /* These defaults are not in values.yaml, which helm upgrade --reuse-values ignores. */}}
+{{- define "database-hooks.podSecurityContext" -}}
+{{- $defaults := dict "runAsNonRoot" true "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- include "database-hooks.override" (list $defaults .Values.podSecurityContext) -}}
+{{- end }}
+{{- define "database-hooks.securityContext" -}}
+{{- $defaults := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "database-hooks.override" (list $defaults .Values.securityContext) -}}
 {{- end }}
 
 {{- /* Names of the Secrets shared with Metacontroller. Deprecated values can override them. */}}
@@ -32,7 +56,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- range .Values.extraVolumeMounts }}{{ if eq (trimSuffix "/" .mountPath) "/etc/database-hooks/ca" }}true{{ end }}{{ end -}}
 {{- end }}
 
-{{- /* Converts settings to strings and omits those that are null. */}}
+{{- /* Converts the values of a map to strings and omits those that are null. */}}
 {{- define "database-hooks.texts" -}}
 {{- $texts := dict -}}
 {{- range $name, $value := . -}}

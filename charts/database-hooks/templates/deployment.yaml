@@ -19,10 +19,17 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: database-hooks
+        {{- with omit (include "database-hooks.texts" .Values.podLabels | fromYaml) "app.kubernetes.io/name" }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       annotations:
-        kubectl.kubernetes.io/default-container: hooks
+        {{- $annotations := include "database-hooks.texts" .Values.podAnnotations | fromYaml }}
+        {{- merge $annotations (dict "kubectl.kubernetes.io/default-container" "hooks") | toYaml | nindent 8 }}
     spec:
       serviceAccountName: database-hooks
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
@@ -30,19 +37,18 @@ spec:
       # Covers the preStop delay (5 s) and draining in-flight requests (35 s).
       terminationGracePeriodSeconds: 45
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "database-hooks.podSecurityContext" . | nindent 8 }}
       topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: database-hooks
+        {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
@@ -63,10 +69,7 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- include "database-hooks.securityContext" . | nindent 12 }}
       containers:
         - name: hooks
           image: {{ include "database-hooks.image" . }}
@@ -110,10 +113,7 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- include "database-hooks.securityContext" . | nindent 12 }}
           volumeMounts:
             - name: token
               mountPath: /etc/database-hooks/token

@@ -10,7 +10,8 @@ spec:
   selector:
     app.kubernetes.io/name: database-hooks
   ports:
-    - name: http
+    - name: http  # overlays and ServiceMonitors refer to this name
+      appProtocol: https  # Istio would otherwise infer plain HTTP from the name
       port: 8080
       targetPort: http
       protocol: TCP

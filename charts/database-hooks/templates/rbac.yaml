@@ -6,6 +6,10 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "database-hooks.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations:
+    {{- include "database-hooks.texts" . | nindent 4 }}
+  {{- end }}
 {{- $own := list (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" (list "database-hooks-token" "database-hooks-tls") "verbs" (list "get" "update")) }}
 ---
 {{ include "database-hooks.role" (list . "Role" "database-hooks-own-secrets" $own) }}

@@ -28,6 +28,10 @@ CASES = {
     "druid": (["druid"], [DRUID]),
     "init-sql": (["init-sql"], [INIT_SQL]),
     "monitoring": (["monitoring"], [MONITORING]),
+    "openshift": (
+        ["openshift"],
+        [f"podSecurityContext.{name}=null" for name in ("runAsUser", "runAsGroup", "fsGroup")],
+    ),
     "all": (["druid", "init-sql", "monitoring"], [DRUID, INIT_SQL, MONITORING]),
     "without-postgresql": (
         ["druid", "init-sql", "monitoring", "without-postgresql"],

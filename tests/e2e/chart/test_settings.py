@@ -131,6 +131,7 @@ def test_helm_says_what_to_write_in_the_place_of_an_earlier_value() -> None:
         pytest.param("druid.enable=true", id="a key that is misspelt"),
         pytest.param("settings.lower=1", id="no variable"),
         pytest.param("replicas=0", id="no pod"),
+        pytest.param("image.digest=latest", id="malformed digest"),
     ],
 )
 def test_a_value_that_means_nothing_is_refused(value: str) -> None:

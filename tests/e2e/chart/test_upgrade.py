@@ -119,6 +119,12 @@ def settings(admin: Admin) -> dict[str, str]:
     return {each["name"]: each["value"] for each in container["env"] if "value" in each}
 
 
+def security_contexts(admin: Admin) -> list[Manifest]:
+    """Return the security contexts of the Pod and its container."""
+    spec = admin.get("deployment", "database-hooks", *HERE)["spec"]["template"]["spec"]
+    return [each["securityContext"] for each in (spec, *spec["containers"])]
+
+
 def changed(admin: Admin, upgrade: Upgrade) -> set[tuple[str, str]]:
     """Return the settings that are not as they were before the upgrade."""
     return upgrade.before.items() - settings(admin).items()
@@ -192,6 +198,8 @@ def test_helm_goes_back_to_the_first_one_and_forth(
         pytest.skip("kubectl knows no earlier one")
     admin.run("helm", "rollback", "database-hooks", "1", *HERE)
     assert (shown_token(admin), settings(admin)) == (upgrade.token, upgrade.before)
+    before = security_contexts(admin)
     admin.run("helm", "upgrade", "database-hooks", CHART, *HERE, values)
+    assert security_contexts(admin) == before
     assert shown_token(admin) == upgrade.token
     assert changed(admin, upgrade) <= STORES
