@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from base64 import b64decode
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -159,7 +159,12 @@ def cluster(*objects: Manifest) -> MemoryCluster:
     return made
 
 
-def test_no_call_is_refused_while_the_hook_token_is_replaced(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "failing", [None, "get statefulset", "restart deployment", "restart statefulset"]
+)
+def test_no_request_is_rejected_during_a_token_rotation(
+    tmp_path: Path, failing: str | None
+) -> None:
     meta = {"name": "database-hooks-token", "namespace": "database-hooks"}
     old = {"apiVersion": "v1", "kind": "Secret", "metadata": meta}
     api = cluster(old | {"stringData": {"token": "old", "previous": "old"}})
@@ -175,17 +180,29 @@ def test_no_call_is_refused_while_the_hook_token_is_replaced(tmp_path: Path) -> 
                 file.write_bytes(b64decode(held[key]))
         assert sent[-1] in accepted()
 
-    (replace,) = commands("Rotate the hook token")
-    Shell(tmp_path, Kubectl(api, tmp_path, restarted=restarted)).types(replace)
+    def kubectl(words: Sequence[str], stdin: str) -> str:
+        command = " ".join(words)
+        if "get statefulset" in command:  # a selector without a match is not an error
+            return "" if failing == "get statefulset" else "statefulset/metacontroller\n"
+        if failing and failing in command:
+            raise PermissionError(command)
+        return Kubectl(api, tmp_path, restarted=restarted)(words, stdin)
+
+    (rotate,) = commands("Rotate the hook token")
+    # An interactive shell continues after an error.
+    code = int(Shell(tmp_path, kubectl).types(f"set +e\n{rotate}echo $?"))
     restarted("deployment/database-hooks")
-    assert (len(sent), set(accepted())) == (2, {sent[-1]})
+    if failing:
+        assert (code != 0, sent) == (True, [b"old"])
+    else:
+        assert (code, len(sent), set(accepted())) == (0, 2, {sent[-1]})
 
 
 def test_argo_cd_is_told_of_every_kind(tmp_path: Path) -> None:
     meta = {"name": "argocd-cm", "namespace": "argocd"}
     api = cluster({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"url": "a"}})
     (tmp_path / "metacontroller").symlink_to(ROOT / "metacontroller")
-    (tell,) = commands("Monitoring")
+    (tell,) = commands("Argo CD")
     Shell(tmp_path, Kubectl(api, tmp_path)).types(tell)
     data = (api.get(CONFIG_MAP, "argocd", "argocd-cm") or {})["data"]
     told = {key.rpartition("_")[2] for key in data if key.startswith("resource.customizations")}
