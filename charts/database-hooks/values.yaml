@@ -23,12 +23,15 @@ priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
 
-# Each field replaces the default of the same name, and null removes it.
-# Defaults: runAsNonRoot, the RuntimeDefault seccompProfile, and 65532 as runAsUser, runAsGroup and
-# fsGroup. On OpenShift, set these three IDs to null.
+# Each field replaces the default of the same name. Defaults: runAsNonRoot, the RuntimeDefault
+# seccompProfile, and 65532 as runAsUser, runAsGroup and fsGroup.
 podSecurityContext: {}
 # For both containers. Defaults: readOnlyRootFilesystem, no privilege escalation, no capabilities.
 securityContext: {}
+
+# Omits the default user and group IDs, so that OpenShift can assign them.
+openshift:
+  enabled: false
 
 serviceAccount:
   annotations: {}

@@ -9,22 +9,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
-{{- /* Replaces fields of a map and removes those set to null. Arguments: (list defaults overrides). */}}
+{{- /* Replaces top-level fields of a map. Arguments: (list defaults overrides). */}}
 {{- define "database-hooks.override" -}}
 {{- $result := index . 0 -}}
 {{- range $name, $value := index . 1 -}}
-{{- if kindIs "invalid" $value -}}
-{{- $_ := unset $result $name -}}
-{{- else -}}
 {{- $_ := set $result $name $value -}}
-{{- end -}}
 {{- end -}}
 {{- toYaml $result -}}
 {{- end }}
 
 {{- /* These defaults are not in values.yaml, which helm upgrade --reuse-values ignores. */}}
 {{- define "database-hooks.podSecurityContext" -}}
-{{- $defaults := dict "runAsNonRoot" true "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- if not (.Values.openshift).enabled -}}
+{{- $defaults = merge $defaults (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) -}}
+{{- end -}}
 {{- include "database-hooks.override" (list $defaults .Values.podSecurityContext) -}}
 {{- end }}
 {{- define "database-hooks.securityContext" -}}

@@ -28,10 +28,7 @@ CASES = {
     "druid": (["druid"], [DRUID]),
     "init-sql": (["init-sql"], [INIT_SQL]),
     "monitoring": (["monitoring"], [MONITORING]),
-    "openshift": (
-        ["openshift"],
-        [f"podSecurityContext.{name}=null" for name in ("runAsUser", "runAsGroup", "fsGroup")],
-    ),
+    "openshift": (["openshift"], ["openshift.enabled=true"]),
     "all": (["druid", "init-sql", "monitoring"], [DRUID, INIT_SQL, MONITORING]),
     "without-postgresql": (
         ["druid", "init-sql", "monitoring", "without-postgresql"],
