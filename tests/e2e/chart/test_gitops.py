@@ -1,0 +1,208 @@
+"""Helm and the Argo CD health check against a running controller that the chart installed."""
+
+import json
+import secrets
+from contextlib import contextmanager
+
+import pytest
+import yaml
+
+from hooks.core import manifests
+from metalocal.remote.cluster import KubeCluster
+from tests.app.running import until
+from tests.docs.pages import commands
+from tests.e2e.apiserver import others
+from tests.e2e.apiserver.installation import ADMIN_SECRET, prepared
+from tests.e2e.apiserver.operation import operating
+from tests.e2e.chart.argocd import evaluate_health
+from tests.e2e.chart.released import HERE, INSTALLED, NAMESPACE
+from tests.e2e.chart.rendering import CHART, CRD_CHART
+
+RELEASE = "database-hooks"
+SECRETS = ("database-hooks-token", "database-hooks-tls")
+FORCE = ("--force-replace", "--server-side=false")
+TEAM = ("--namespace", "team-a")
+
+
+@pytest.fixture(scope="module")
+def installation(admin, control_plane, postgres, openbao, tmp_path_factory):
+    """Everything except the release of the controller."""
+    with pytest.MonkeyPatch.context() as patch:
+        # Without a node, a real Metacontroller cannot reach the chart's Service.
+        patch.delenv("METACONTROLLER_BIN", raising=False)
+        made = prepared(tmp_path_factory.mktemp("gitops"), control_plane, postgres, openbao)
+        admin.run("helm", "install", "crds", CRD_CHART, *HERE, "--create-namespace")
+        admin.established()
+        files = ("--from-file=username", "--from-file=password")
+        made.administrator.kubectl("create", "secret", "generic", ADMIN_SECRET, *HERE, *files)
+        yield made
+
+
+@contextmanager
+def running_release(admin, installation, chart):
+    """Install a chart and run it. As in a cluster, Metacontroller reads the Secrets only once."""
+    values = (
+        f"--set=postgresql.settings.OPENBAO_ADDRESS={installation.openbao.address}",
+        f"--set-file=ca.postgresql={installation.postgres.ca_file}",
+        f"--set-file=ca.openbao={installation.openbao.ca_file}",
+    )
+    admin.run("helm", "install", RELEASE, chart, *HERE, *values)
+    try:
+        with operating(installation) as operation:
+            operation.administrator.apply(*installation.sample("postgresqlinstance-minimal"))
+            operation.becomes_ready("pginstance", "shared")
+            yield operation
+    finally:
+        admin.run("helm", "uninstall", RELEASE, *HERE)
+        admin.run("kubectl", "delete", "secret", *SECRETS, *HERE, "--ignore-not-found")
+
+
+def build(kind, name, **spec):
+    metadata = {"name": name, "namespace": "team-a"}
+    api_version = "database.ddupan.top/v1alpha1"
+    return {"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec}
+
+
+def build_tenant(name, **spec):
+    return build("PostgreSQLTenant", name, **{"instanceRef": "shared", **spec})
+
+
+def deploy(admin, directory, *objects, timeout="120s"):
+    """Install or upgrade an application chart with --wait; return the exit code and output."""
+    name = manifests.name(objects[0])
+    (directory / "templates").mkdir(exist_ok=True)
+    (directory / "Chart.yaml").write_text(f"apiVersion: v2\nname: {name}\nversion: 1.0.0\n")
+    (directory / "templates" / "objects.yaml").write_text(yaml.safe_dump_all(objects))
+    flags = ("--install", "--wait", f"--timeout={timeout}")
+    return admin.attempt("helm", "upgrade", name, directory, *TEAM, *flags)
+
+
+def read_secrets(admin):
+    return {name: admin.get("secret", name, *HERE).get("data") for name in SECRETS}
+
+
+def assert_syncs_survive(admin, operation, *helm_commands):
+    before = read_secrets(admin)
+    for command in helm_commands:
+        admin.run("helm", *command, *HERE)
+        assert read_secrets(admin) == before, command
+        name = f"t{secrets.token_hex(4)}"
+        operation.administrator.apply(build_tenant(name))
+        operation.becomes_ready("pgtenant", name, "team-a")
+
+
+@pytest.fixture(scope="class")
+def operation(admin, installation):
+    with running_release(admin, installation, CHART) as running:
+        yield running
+
+
+class TestCurrentChart:
+    """These tests share one release, which is uninstalled before the tests below."""
+
+    def test_wait_fails_for_an_invalid_tenant_until_it_is_fixed(self, admin, operation, tmp_path):
+        invalid = build_tenant("invalid", extensions=["nosuch"])
+        code, output = deploy(admin, tmp_path, invalid, timeout="8s")
+        tenant = operation.get("pgtenant", "invalid", "team-a")
+        assert (code, evaluate_health(tenant)[0]) == (1, "Degraded")
+        assert "nosuch" in output
+        assert manifests.condition(tenant, "Ready")["message"] in output
+
+        code, output = deploy(admin, tmp_path, build_tenant("invalid"))
+        assert code == 0, output
+
+    def test_wait_passes_for_a_valid_tenant_until_a_bad_edit(self, admin, operation, tmp_path):
+        code, output = deploy(admin, tmp_path, build_tenant("valid"))
+        tenant = operation.get("pgtenant", "valid", "team-a")
+        assert (code, evaluate_health(tenant)[0]) == (0, "Healthy"), output
+
+        edited = build_tenant("valid", extensions=["nosuch"])
+        code, output = deploy(admin, tmp_path, edited, timeout="8s")
+        assert (code, "nosuch" in output) == (1, True), output
+
+    def test_objects_applied_together_are_never_degraded(self, admin, operation, tmp_path):
+        (instance,) = operation.installation.sample("postgresqlinstance-minimal")
+        instance["metadata"]["name"] = "together"
+        tenant = build_tenant("together", instanceRef="together")
+        login = build("PostgreSQLLogin", "together", tenantRef="together")
+        history = {each["kind"]: [] for each in (instance, tenant, login)}
+
+        def record(_change, found):
+            if manifests.name(found) == "together":
+                history[found["kind"]].append(evaluate_health(found))
+
+        with KubeCluster(admin.kubeconfig, others.now) as cluster:
+            cluster.subscribe(record)
+            for kind in cluster.kinds:
+                if kind.kind in history:
+                    cluster.list(kind)  # starts the watch
+            code, output = deploy(admin, tmp_path, instance, tenant, login)
+            assert code == 0, output
+            until(lambda: all(seen and seen[-1][0] == "Healthy" for seen in history.values()))
+        for seen in history.values():
+            assert {status for status, _ in seen} == {"Progressing", "Healthy"}, str(seen)
+
+    def test_syncs_survive_forced_upgrades_and_rollbacks(self, admin, operation):
+        assert_syncs_survive(
+            admin,
+            operation,
+            ("upgrade", RELEASE, CHART, *FORCE),
+            ("rollback", RELEASE, "1"),
+            ("rollback", RELEASE, "1", *FORCE),
+        )
+        token = operation.secret(NAMESPACE, SECRETS[0])["token"]
+        assert token not in admin.run("helm", "get", "all", RELEASE, "--revision=2", *HERE)
+
+
+def test_syncs_survive_a_forced_upgrade_from_the_released_chart(admin, installation):
+    released = INSTALLED / "ad0bf7e" / "database-hooks-0.1.0.tgz"
+    with running_release(admin, installation, released) as operation:
+        assert_syncs_survive(
+            admin,
+            operation,
+            ("upgrade", RELEASE, CHART, *FORCE),
+            ("rollback", RELEASE, "1", "--server-side=false"),
+            ("rollback", RELEASE, "2", *FORCE),
+            ("rollback", RELEASE, "1"),
+        )
+
+
+@pytest.mark.parametrize(
+    ("name", "label"),
+    [("metacontroller", "metacontroller"), ("mc-metacontroller-helm", "metacontroller-helm")],
+    ids=["manifests", "chart"],
+)
+def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, installation, name, label):
+    who = installation.administrator
+    labels = {"app.kubernetes.io/name": label}
+    pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
+    who.apply(
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "metacontroller"}},
+        {
+            "apiVersion": "apps/v1",
+            "kind": "StatefulSet",
+            "metadata": {"name": name, "namespace": "metacontroller", "labels": labels},
+            "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
+        },
+    )
+    admin.run("helm", "upgrade", "--install", RELEASE, CHART, *HERE)
+    old = json.dumps({"stringData": {"token": "old", "previous": "old"}})
+    who.kubectl("patch", "secret", SECRETS[0], *HERE, "--patch", old)
+    admin.run("helm", "upgrade", RELEASE, CHART, *HERE)
+    before = read_secrets(admin)
+
+    # Without a node, no rollout completes.
+    skip_waiting = 'kubectl() { [[ "$*" == *"rollout status"* ]] || command kubectl "$@"; }'
+    who.types(skip_waiting, *commands("Rotate the hook token"))
+    rotated = read_secrets(admin)
+    admin.run("helm", "rollback", RELEASE, "2", *HERE)
+    rolled_back = read_secrets(admin)
+    restarted = who.get("statefulset", name, "-n", "metacontroller")
+    who.kubectl("delete", "statefulset", name, "-n", "metacontroller")
+    admin.run("helm", "uninstall", RELEASE, *HERE)
+    who.kubectl("delete", "secret", *SECRETS, *HERE)
+
+    assert "kubectl.kubernetes.io/restartedAt" in manifests.annotations(
+        restarted["spec"]["template"]
+    )
+    assert before != rotated == rolled_back
