@@ -5,7 +5,7 @@ The first Pod populates these Secrets, and Metacontroller caches their data, so 
   forced upgrade or rollback would replace it. Once it exists, it is no longer rendered.
 - Without a cluster (helm template, Argo CD), it is an ordinary empty Secret, because Argo CD
   recreates hooks on every sync.
-- A Secret that chart 0.1.0 put in the release manifest must stay there, or Helm would delete it.
+- A Secret that chart 0.1 put in the release manifest must stay there, or Helm would delete it.
   It is rendered with its current data. Unlike data, stringData is not removed by a rollback to a
   revision that lacks it.
 */}}

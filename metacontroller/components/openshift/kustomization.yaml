@@ -3,3 +3,6 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
   - path: security-context.yaml
+    target:
+      kind: Deployment
+      name: database-hooks

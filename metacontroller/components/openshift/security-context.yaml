@@ -1,12 +1,6 @@
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: database-hooks
-  namespace: database-hooks
-spec:
-  template:
-    spec:
-      securityContext:
-        runAsUser: null
-        runAsGroup: null
-        fsGroup: null
+- op: remove
+  path: /spec/template/spec/securityContext/runAsUser
+- op: remove
+  path: /spec/template/spec/securityContext/runAsGroup
+- op: remove
+  path: /spec/template/spec/securityContext/fsGroup
