@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
-from contextlib import chdir
+import subprocess
 
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
@@ -25,12 +26,17 @@ class UpgradableServer(PostgresServer):
         for name in ("pg_hba.conf", "postgresql.conf", "server.key", "server.crt"):
             shutil.copy(old_data / name, self._data)
             self._give(self._data / name)
-        with chdir(self._data):  # pg_upgrade puts its sockets in the working directory
-            self._launch(
-                "pg_upgrade",
+        subprocess.run(
+            [
+                self.programs / "pg_upgrade",
                 *(f"--old-bindir={old_programs}", f"--old-datadir={old_data}"),
                 *(f"--new-datadir={self._data}", "--username=postgres", "--no-sync"),
-            ).finish()
+            ],
+            cwd=self._data,  # for its sockets
+            user=self._account and self._account.uid,
+            env={"LC_ALL": "C", "PATH": os.defpath},
+            check=True,
+        )
         self._run()
 
 
