@@ -67,14 +67,14 @@ def prepared(
     _require_matching_hook(fixture, hook)
     must_provision = was_provisioned(parent)
     if hook == "finalize" and _mark_deleted(fixture, now, report):
-        must_provision |= not parent.get("status") and parent["kind"] != POSTGRES_CLUSTER
+        must_provision |= not objects.has_status(parent) and parent["kind"] != POSTGRES_CLUSTER
     needed = Dependencies(fixture, empty, report)
     needed.prepare_servers(servers)
     # An ExternalSecret or Secret from the original cluster would conflict with the new ones.
     inputs = [each for each in needed.related if not (needed.chain and _is_projection(each))]
     with Environment(servers, now, [*inputs, *needed.secrets]) as environment:
         for obj in needed.chain:
-            is_new = obj in needed.related and not obj.get("status")
+            is_new = obj in needed.related and not objects.has_status(obj)
             if must_provision or is_new or was_provisioned(obj):
                 _provision(environment, obj, report)
         if must_provision:
@@ -124,7 +124,7 @@ def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:
 def _provision(environment: Environment, obj: Manifest, report: Report) -> None:
     """Provision an object. It keeps its own status if it has one."""
     result = provision(environment, obj)
-    obj["status"] = obj.get("status") or result["status"]
+    obj["status"] = (obj if objects.has_status(obj) else result)["status"]
     if was_provisioned(result):
         report(f"provisioned {manifests.title(obj)}")
     else:

@@ -101,6 +101,11 @@ def group(objects: Iterable[Manifest]) -> Manifest:
     return groups
 
 
+def has_status(obj: Manifest) -> bool:
+    """Return whether an object has more than the default status of its CRD."""
+    return bool((obj.get("status") or {}).keys() - {"observedGeneration"})
+
+
 def is_ready(obj: Manifest) -> bool:
     """Return whether the Ready condition of an object is True."""
     return manifests.condition(obj, "Ready").get("status") == "True"
