@@ -12,7 +12,7 @@ from typing import Literal
 from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests, report
 from hooks.core.conditions import READY, RECONCILING, Condition, ready_from_status
-from hooks.core.decision import A, Act, Decision, F, Gate, Stuck, Wait
+from hooks.core.decision import A, Act, Decision, F, Gate, Wait
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 
@@ -134,8 +134,7 @@ def judged(
 ) -> Standing:
     """Return the diagnosis for a decision."""
     ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
-    remedy = decision.verdict.remedy if isinstance(decision.verdict, Wait | Stuck) else None
-    return trying_again(Standing(ready, passed(gates, decision), remedy=remedy), decision)
+    return trying_again(Standing(ready, passed(gates, decision), remedy=decision.remedy), decision)
 
 
 def trying_again(why: Standing, decision: Decision[A]) -> Standing:

@@ -142,6 +142,11 @@ class Decision(Generic[A_co]):
         return isinstance(self.verdict, Wait) and self.verdict.inconclusive
 
     @property
+    def remedy(self) -> Remedy | None:
+        """What a user should do next, if the verdict specifies it."""
+        return self.verdict.remedy if isinstance(self.verdict, Wait | Stuck) else None
+
+    @property
     def cap(self) -> float:
         """The longest delay before the next sync, in seconds."""
         return MAX_BACKOFF_MANUAL if isinstance(self.verdict, Stuck) else MAX_BACKOFF_TRANSIENT

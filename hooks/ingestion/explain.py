@@ -11,6 +11,7 @@ from hooks.clients import Kubernetes, druid
 from hooks.core import manifests
 from hooks.core.conditions import READY, ready_from_status
 from hooks.core.contract import Request
+from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.ingestion import gates, reasons, router, status
 from hooks.ingestion.facts import Facts
@@ -62,7 +63,9 @@ def judged(found: Manifest, seen: Facts | Invalid) -> Standing:
     if decision.inconclusive and seen.druid_error:
         steps = _unanswered(seen)
     now = {**found, "status": status.write(seen, decision, found)}
-    return standing.trying_again(replace(by_status(now), steps=steps), decision)
+    return standing.trying_again(
+        replace(by_status(now), steps=steps, remedy=decision.remedy), decision
+    )
 
 
 def _unanswered(seen: Facts) -> tuple[Step, ...]:
@@ -94,6 +97,9 @@ def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Ite
     name, here, reason = manifests.name(found), kubectl(found), why.ready.reason
     if reason == druid.values.Unauthorized.reason:
         yield from _login(found)
+        return
+    if why.remedy is Remedy.EDIT:
+        yield f"{here} edit druidin {name}"
         return
     cluster = (found.get("spec") or {}).get("druidCluster")
     patch = f"{here} patch druidin {name} --type=merge -p"

@@ -8,7 +8,7 @@ own reason.
 from __future__ import annotations
 
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
-from hooks.core.errors import EffectError
+from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import policies, reasons
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.reasons import Fault, for_good
@@ -300,7 +300,9 @@ def _unresolved(facts: Facts) -> Wait | Stuck | None:
             found = f"spec.ingestion.{one.path} differs from {where}"
             if one.holder:
                 fix = f"specify the same {one.kind} in both objects, or in only one"
-                return Stuck(reasons.DRIFTED, f"{found}, which {one.holder} configures: {fix}")
+                return Stuck(
+                    reasons.DRIFTED, f"{found}, which {one.holder} configures: {fix}", Remedy.EDIT
+                )
             restore = "" if one.after_write else ", or set spec.drift to Restore to overwrite it"
             return Stuck(reasons.DRIFTED, f"{found}: copy Druid's value to the spec{restore}")
     return None

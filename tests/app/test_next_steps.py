@@ -84,6 +84,7 @@ def steps(kind: Kind, found: Manifest, reason: str, held: str | Remedy) -> Itera
             "",
             """-n team-a patch druidin load --type=merge -p '{"spec":{"suspend":false}}'""",
         ),
+        (why.INGESTION, ingestion(), "Drifted", Remedy.EDIT, "-n team-a edit druidin load"),
         (why.INGESTION, ingestion(), "Forbidden", "", "-n team-a describe druidin load"),
         (
             why.CLUSTER,
