@@ -33,6 +33,15 @@ spec:
             summary: "At least one {{ $labels.resource }} is not Ready: {{ $labels.reason }}"
             description: >-
               This has lasted 30 minutes. Run kubectl get KIND -A -o wide to see objects and reasons.
+        - alert: DatabaseRotationOverdue
+          # An object with an overdue rotation is synced at least every ten minutes or so.
+          expr: sum by (resource) (increase(hooks_rotation_overdue_total[15m])) > 0
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: A credential rotation of a {{ $labels.resource }} is overdue
+            description: The CredentialRotated condition of the object gives the cause.
         - alert: DatabaseHooksNotCalled
           expr: >-
             sum(increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[30m])) == 0

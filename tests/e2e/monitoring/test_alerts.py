@@ -58,6 +58,14 @@ DAYS = {
         },
         ["DatabaseObjectNotReady"],
     ),
+    "a rotation is overdue": (
+        FINE | {'hooks_rotation_overdue_total{resource="tenant"}': "0+1x600"},
+        ["DatabaseRotationOverdue"],
+    ),
+    "a rotation was delayed for twenty minutes": (
+        FINE | {'hooks_rotation_overdue_total{resource="tenant"}': "1x575 1+1x20 21x5"},
+        [],
+    ),
     "no pod": ({}, ["DatabaseHooksDown"]),
     "no calls any more": (
         UP | {CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x500 500x100"},
