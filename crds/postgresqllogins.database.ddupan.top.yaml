@@ -239,7 +239,8 @@ spec:
                     Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
                     are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
                     InstanceNotReady, TenantNotReady, Conflict, ProvisioningFailed and
-                    CredentialProjectionFailed.
+                    CredentialProjectionFailed. PrivilegesMatch reports whether the catalog agrees
+                    with spec.access, and CredentialRotated the state of credential rotation.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

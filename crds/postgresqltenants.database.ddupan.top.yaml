@@ -291,6 +291,7 @@ spec:
                     Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
                     are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
                     InstanceNotReady, Conflict, ProvisioningFailed and CredentialProjectionFailed.
+                    CredentialRotated reports the state of credential rotation, if it is in use.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
