@@ -3,12 +3,31 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from hooks.core.names import DNS_SUBDOMAIN, MAX_NAME
+from hooks.core import durations
+from hooks.core.names import DNS_SUBDOMAIN, IDENTIFIER, MAX_NAME
 from hooks.core.options import PREFIX, Options, option
 
 ALLOWED_NAMESPACES = f"{PREFIX}allowed-namespaces"
+CONNECTION_LIMIT = f"{PREFIX}connection-limit"
+LIMIT_EXCEPTIONS = f"{PREFIX}connection-limit-exceptions"
+MAX_LOGINS = f"{PREFIX}max-logins"
+ALLOWED_ATTRIBUTES = f"{PREFIX}allowed-role-attributes"
+
+ALLOWABLE = frozenset({"BYPASSRLS", "REPLICATION"})
+"""The role attributes that an administrator can allow."""
+
+_TIMEOUTS = (
+    "statement_timeout",
+    "lock_timeout",
+    "idle_in_transaction_session_timeout",
+    "idle_session_timeout",
+    "transaction_timeout",
+)
+_LONGEST_TIMEOUT = 24 * 86400 * 1000
+"""PostgreSQL stores milliseconds in 32 bits."""
 
 _ANY_LENGTH = 256 * 1024
 """What Kubernetes allows for all annotations of an object."""
@@ -26,9 +45,83 @@ def _host_and_port(text: str) -> tuple[str, int]:
     return host, int(port)
 
 
+def _connection_limit(text: str) -> int:
+    # The controller needs a connection beside the application's.
+    if not re.fullmatch("-1|[0-9]{1,6}", text) or int(text) in (0, 1):
+        raise ValueError("use a limit from 2 to 999999, or -1 for none")
+    return int(text)
+
+
+def _count(text: str) -> int:
+    if not re.fullmatch("[0-9]{1,6}", text):
+        raise ValueError("use a number from 0 to 999999")
+    return int(text)
+
+
+def _entries(text: str, is_key: Callable[[str], object], form: str) -> dict[str, str]:
+    """Parse key=value entries that are separated by commas or newlines."""
+    entries: dict[str, str] = {}
+    for number, entry in enumerate(filter(str.strip, re.split("[,\n]", text)), start=1):
+        key, _, value = map(str.strip, entry.lower().partition("="))
+        if not (is_key(key) and value):
+            raise ValueError(f"write entry {number} as {form}")
+        if key in entries:
+            raise ValueError(f"list {key} only once")
+        entries[key] = value
+    return entries
+
+
+def _exceptions(text: str) -> Mapping[str, int]:
+    is_tenant = re.compile("[a-z0-9-]{1,63}/[a-z0-9.-]{1,253}").fullmatch
+    entries = _entries(text, is_tenant, "namespace/name=limit, such as team-a/billing=50")
+    return {tenant: _connection_limit(limit) for tenant, limit in entries.items()}
+
+
+def _milliseconds(text: str) -> int:
+    if re.fullmatch("0|[0-9]{1,9}ms", text):
+        return int(text.removesuffix("ms"))
+    seconds = durations.parse(text.replace("min", "m"))
+    if seconds is None or seconds * 1000 > _LONGEST_TIMEOUT:
+        raise ValueError("use timeouts with a unit, up to 24d, such as 500ms, 30s or 5min")
+    return seconds * 1000
+
+
+def _timeouts(text: str) -> Mapping[str, int]:
+    form = f"name=duration, with one of {', '.join(_TIMEOUTS)}"
+    entries = _entries(text, lambda name: name in _TIMEOUTS, form)
+    return {name: _milliseconds(value) for name, value in entries.items()}
+
+
+def _attributes(text: str) -> Mapping[str, frozenset[str]]:
+    form = "role=REPLICATION, role=BYPASSRLS or role=REPLICATION+BYPASSRLS"
+    allowed = {
+        role: frozenset(map(str.strip, names.upper().split("+")))
+        for role, names in _entries(text, IDENTIFIER.match, form).items()
+    }
+    if any(names - ALLOWABLE for names in allowed.values()):
+        raise ValueError(f"use {form}")
+    return allowed
+
+
 @dataclass(frozen=True, slots=True)
 class InstanceOptions(Options):
     """The options of an Instance; see docs/annotations.md."""
 
     allowed_namespaces: tuple[str, ...] | None = option(_patterns, limit=_ANY_LENGTH)
     client_endpoint: tuple[str, int] | None = option(_host_and_port)
+    connection_limit: int | None = option(_connection_limit)
+    connection_limit_exceptions: Mapping[str, int] | None = option(_exceptions)
+    max_logins: int | None = option(_count)
+    database_defaults: Mapping[str, int] | None = option(_timeouts)
+    allowed_role_attributes: Mapping[str, frozenset[str]] | None = option(_attributes)
+
+    def limit_for(self, namespace: str, tenant: str) -> int | None:
+        """Return the connection limit of each role of a Tenant; None leaves them as they are."""
+        if "connection_limit_exceptions" in self.invalid:
+            return None
+        exceptions = self.connection_limit_exceptions or {}
+        return exceptions.get(f"{namespace}/{tenant}", self.connection_limit)
+
+    def allowed_attributes(self, role: str) -> frozenset[str]:
+        """Return the attributes that a role and its rotation slots may have."""
+        return (self.allowed_role_attributes or {}).get(role, frozenset())
