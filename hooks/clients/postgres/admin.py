@@ -14,6 +14,7 @@ from hooks.clients.postgres import locks
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.databases import DATABASES, Databases
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Meaning, translating
+from hooks.clients.postgres.limits import Limits
 from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.registry import Registry
 from hooks.clients.postgres.roles import Roles, role_query
@@ -26,6 +27,7 @@ from hooks.clients.postgres.values import (
     ServerInfo,
     Snapshot,
 )
+from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
 
 R_co = TypeVar("R_co", bound=Rows, covariant=True)
@@ -139,9 +141,16 @@ class Admin:
         self.logins = Accounts(logins, LoginRows, sorted(keepers))
         self.databases = Databases(tenants, sorted(keepers))
         self.memberships = Memberships(logins)
+        self.limits = Limits(tenants)
         self.blockers = locks.Blockers(connection)
         self._connection = connection
         self._schema = schema
+
+    @translating("cannot reuse the session")
+    def resume(self, deadline: Deadline) -> None:
+        """Continue in another request; raise Unavailable if the session has ended."""
+        self._connection.deadline = deadline
+        self._connection.rows("SELECT 1")
 
     @translating("cannot take the tenant's lock")
     def try_lock(self, key: str) -> bool:
@@ -149,8 +158,13 @@ class Admin:
         return locks.take(self._connection, key, self.blockers)
 
     @contextmanager
-    def telling_how_to_make_room(self, role: str, database: str) -> Iterator[None]:
-        """Add the statement that raises the connection limit to a LimitReached error."""
+    def telling_how_to_make_room(
+        self, role: str, database: str, advice: str = ""
+    ) -> Iterator[None]:
+        """Add the statement that raises the connection limit to a LimitReached error.
+
+        `role` is the original role, whose limit its slots follow. `advice` replaces ALTER ROLE.
+        """
         try:
             yield
         except LimitReached as reached:
@@ -159,6 +173,8 @@ class Admin:
             found = self.tenants.roles.role(role) if of_role else self.databases.database(database)
             more = found.connection_limit + 1 if found else -1
             fix = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
+            if of_role and advice:
+                fix = advice
             raise LimitReached(SYSTEM, f"{reached.detail}: {fix}", code=reached.code) from reached
 
     @translating("cannot look at the server")

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 
 import psycopg
 from psycopg import sql
 
+from hooks.clients.postgres import locales
 from hooks.clients.postgres.errors import DROPS, SYSTEM, translating
 from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import Available, Database
@@ -16,6 +18,16 @@ from hooks.core.errors import Blocked, Denied, Taken
 # Warnings of a GRANT or REVOKE that had no effect.
 _NO_EFFECT = {"01006", "01007"}
 
+TIMEOUTS_SINCE = {"idle_session_timeout": 140000, "transaction_timeout": 170000}
+"""The timeouts that older servers lack, with the version that introduced each."""
+
+# A row if the database is not open yet: an earlier release enabled LOGIN before it created the
+# database. The column is whether the controller has just created it.
+_UNOPENED = """
+    SELECT t.database_oid IS NULL AND shobj_description(d.oid, 'pg_database') IS NULL
+    FROM {table} t JOIN pg_database d ON d.datname = t.database_name
+    WHERE t.uid = %s AND (NOT t.opened OR t.database_oid IS NULL)
+"""
 
 # A managed role never retains CONNECT, whatever its name. A login's role is recognized by its
 # comment, because older registries have no table of logins.
@@ -30,7 +42,13 @@ DATABASES = """
             AND NOT has_database_privilege(r.oid, d.oid, 'CONNECT')
             AND NOT EXISTS (SELECT FROM {schema}.tenant t WHERE t.role_name = r.rolname)
             AND shobj_description(r.oid, 'pg_authid') IS DISTINCT FROM 'made by database-hooks'
-        ) AS keepers_missing
+        ) AS keepers_missing,
+        (SELECT json_strip_nulls(json_build_object('encoding', pg_encoding_to_char(d.encoding),
+            'lc_collate', d.datcollate, 'lc_ctype', d.datctype,
+            'icu_locale', coalesce(j ->> 'datlocale', j ->> 'daticulocale'),
+            'locale_provider', CASE j ->> 'datlocprovider'
+                WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' ELSE 'libc' END))
+            FROM to_jsonb(d) j) AS locale
     FROM pg_database d WHERE
 """
 
@@ -97,8 +115,10 @@ class Databases:
             each for each in offered if each.name in extensions or any(map(each.resembles, missing))
         ]
 
-    @translating("cannot create the database")
-    def create_database(self, name: str, *, owner: str) -> Database | None:
+    @translating("cannot create the database", locales.ERRORS)
+    def create_database(
+        self, name: str, *, owner: str, locale: locales.Locale = locales.DEFAULT
+    ) -> Database | None:
         """Create a database from template0, which has no sessions and no local additions.
 
         Connections stay disabled: PUBLIC has CONNECT at first, and a session outlives a REVOKE.
@@ -106,8 +126,17 @@ class Databases:
         statement = "CREATE DATABASE {} OWNER {} TEMPLATE template0 ALLOW_CONNECTIONS false"
         self._connection.run_to_the_end(
             sql.SQL(statement).format(sql.Identifier(name), sql.Identifier(owner))
+            + locales.clauses(locale, self._table)
         )
         return self.database(name)
+
+    @translating("cannot set the default timeouts of the database")
+    def set_timeouts(self, name: str, milliseconds: Mapping[str, int]) -> None:
+        """Set the database's defaults for those timeouts that the server has."""
+        for setting, value in milliseconds.items():
+            if self._table.since(TIMEOUTS_SINCE.get(setting, 0)):
+                statement = f"ALTER DATABASE {{database}} SET {{setting}} = {value:d}"
+                self._on_database(statement, name, setting=sql.Identifier(setting))
 
     @translating("cannot take the rights on the database away from PUBLIC")
     def secure_database(self, uid: str, name: str) -> None:
@@ -125,14 +154,11 @@ class Databases:
                 )
             if _NO_EFFECT & set(self._connection.warnings):
                 raise Denied(SYSTEM, "the admin role does not inherit the rights of the owner")
-            changes = "COMMENT ON DATABASE {database} IS 'made by database-hooks'"
-            # An earlier release enabled LOGIN before it created the database.
-            closed = (
-                "SELECT uid FROM {table} WHERE uid = %s AND (NOT opened OR database_oid IS NULL)"
-            )
-            if self._table.read(closed, [uid]):
-                changes += "; ALTER DATABASE {database} ALLOW_CONNECTIONS true"
-            self._on_database(changes, name)
+            for (is_new,) in self._table.read(_UNOPENED, [uid]):
+                changes = "ALTER DATABASE {database} ALLOW_CONNECTIONS true"
+                if is_new:
+                    changes += "; COMMENT ON DATABASE {database} IS 'made by database-hooks'"
+                self._on_database(changes, name)
             self._table.write(
                 """
                 UPDATE {schema}.tenant t SET

@@ -296,6 +296,7 @@ class Database:
         connection_limit: -1 for none; -2 if an interrupted DROP left the database invalid.
         public_privileges: those of PUBLIC, such as CONNECT.
         keepers_missing: existing roles that should retain CONNECT and lack it.
+        locale: its encoding and locale, by the names of the options of CREATE DATABASE.
     """
 
     oid: int
@@ -305,6 +306,7 @@ class Database:
     is_template: bool
     public_privileges: frozenset[str]
     keepers_missing: frozenset[str] = frozenset()
+    locale: Mapping[str, str] = field(default_factory=dict, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

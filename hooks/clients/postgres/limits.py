@@ -1,0 +1,107 @@
+"""Read and set the connection limits of registered roles, and find who uses the connections."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+
+import psycopg
+from psycopg import sql
+
+from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.locks import Blockers
+from hooks.clients.postgres.privileges.model import quote
+from hooks.clients.postgres.table import Table
+from hooks.core.errors import Denied
+
+# Each role and slot that has its recorded OID, with its account's row and its Tenant.
+_ROLES = """
+    SELECT r.oid, r.rolname, r.rolconnlimit, a.role_name AS account, a.instance_uid, a.state,
+        t.namespace, t.name
+    FROM ({accounts}) a JOIN {schema}.tenant t USING (database_name),
+        LATERAL (SELECT a.role_name, a.role_oid
+            UNION ALL SELECT key, value::oid FROM jsonb_each_text(a.slots)) s (name, oid)
+    JOIN pg_roles r ON r.oid = s.oid AND r.rolname = s.name
+"""
+_ACCOUNTS = """
+    SELECT role_name, role_oid, database_name, instance_uid, state,
+        to_jsonb(a) #> '{{rotation,slots}}' AS slots FROM {rows} a
+"""
+
+_LIMITS = """
+    SELECT account AS role, namespace, name AS tenant, array_agg(rolconnlimit) AS limits
+    FROM ({roles}) r WHERE instance_uid = %s AND state = 'managed' AND rolconnlimit <> 0
+    GROUP BY 1, 2, 3 ORDER BY 1
+"""
+_OF_ACCOUNT = "SELECT oid::int8, rolname, rolconnlimit FROM ({roles}) r WHERE account = %s"
+
+# A role can block ALTER ROLE indefinitely by changing its password in an open transaction.
+_ALTERING = """
+    SELECT l.pid FROM pg_locks l, pg_stat_get_activity(l.pid) a
+    WHERE l.relation = 'pg_authid'::regclass AND l.mode = 'RowExclusiveLock'
+        AND a.pid = l.pid AND a.usesysid::int8 = ANY(%s::int8[])
+"""
+
+# Other roles' backend_type is hidden. Background processes have no role or no database.
+_USAGE = """
+    SELECT CASE WHEN r.state = 'managed' THEN r.namespace || '/' || r.name END,
+        pg_get_userbyid(a.usesysid)::text, count(*)
+    FROM pg_stat_get_activity(NULL) a LEFT JOIN ({roles}) r ON r.oid = a.usesysid
+    WHERE a.datid IS NOT NULL AND pg_get_userbyid(a.usesysid) <> session_user
+    GROUP BY 1, 2 ORDER BY 3 DESC, 2
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class AccountLimits:
+    """The distinct limits of a role and its slots, other than 0."""
+
+    role: str
+    namespace: str
+    tenant: str
+    limits: frozenset[int]
+
+
+class Limits:
+    """The connections of the roles of all Tenants and logins."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+        self._connection = table.connection
+
+    @translating("cannot read the connection limits")
+    def of_instance(self, uid: str) -> list[AccountLimits]:
+        """Read the limits of an Instance's managed accounts."""
+        return self._table.found(AccountLimits, self._compose(_LIMITS), [uid])
+
+    @translating("cannot set the connection limit")
+    def set_limit(self, role: str, limit: int) -> None:
+        """Set the limit of a role and its slots. A limit of 0 is an administrator's lock."""
+        roles = self._connection.rows(self._compose(_OF_ACCOUNT), [role])
+        statements = "; ".join(
+            f"ALTER ROLE {quote(name)} CONNECTION LIMIT {limit:d}"
+            for _, name, current in sorted(roles)
+            if current not in (0, limit)
+        )
+        if not statements:
+            return
+        for (pid,) in self._connection.rows(_ALTERING, [[oid for oid, _, _ in roles]]):
+            Blockers(self._connection).terminate(pid)
+        try:
+            self._table.retry(role, partial(self._connection.rows, statements))
+        except psycopg.errors.InsufficientPrivilege as error:
+            advice = f"the admin role cannot alter this role: have a superuser run {statements}"
+            raise Denied(SYSTEM, advice) from error
+
+    @translating("cannot read the server's sessions")
+    def usage(self) -> list[tuple[str | None, str, int]]:
+        """Return Tenant, role and number of sessions for all but the admin role, busiest first."""
+        return self._connection.rows(self._compose(_USAGE))
+
+    def _compose(self, query: str) -> sql.Composed:
+        table = self._table
+        accounts = sql.SQL(" UNION ALL ").join(
+            table.compose(_ACCOUNTS, rows=sql.Identifier(table.schema, name))
+            for name in (("tenant", "login") if table.has_logins() else ("tenant",))
+        )
+        return table.compose(query, roles=table.compose(_ROLES, accounts=accounts))
