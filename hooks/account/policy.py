@@ -14,6 +14,7 @@ ALLOWED_NAMESPACES = f"{PREFIX}allowed-namespaces"
 CONNECTION_LIMIT = f"{PREFIX}connection-limit"
 LIMIT_EXCEPTIONS = f"{PREFIX}connection-limit-exceptions"
 MAX_LOGINS = f"{PREFIX}max-logins"
+DATABASE_DEFAULTS = f"{PREFIX}database-defaults"
 ALLOWED_ATTRIBUTES = f"{PREFIX}allowed-role-attributes"
 
 ALLOWABLE = frozenset({"BYPASSRLS", "REPLICATION"})
@@ -114,6 +115,11 @@ class InstanceOptions(Options):
     max_logins: int | None = option(_count)
     database_defaults: Mapping[str, int] | None = option(_timeouts)
     allowed_role_attributes: Mapping[str, frozenset[str]] | None = option(_attributes)
+
+    @property
+    def has_limits(self) -> bool:
+        """Whether the connection limit of any Tenant is set."""
+        return bool(self.connection_limit or self.connection_limit_exceptions)
 
     def limit_for(self, namespace: str, tenant: str) -> int | None:
         """Return the connection limit of each role of a Tenant; None leaves them as they are."""

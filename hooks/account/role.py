@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from hooks.account import limits
 from hooks.account.credential import stored_credentials
 from hooks.account.facts import AccountFacts, Observed, Provision
+from hooks.account.policy import ALLOWABLE
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
@@ -42,7 +44,8 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
             f"role {facts.username!r} is not the one that was created for rotation:"
         )
     faults = (_fault(facts, name, each) for name, each in roles.items())
-    return next(filter(None, faults), None) or _password(facts, role, row)
+    fault = next(filter(None, faults), None)
+    return fault or limits.before_first_login(facts) or _password(facts, role, row)
 
 
 def _missing(facts: AccountFacts) -> Verdict[Provision]:
@@ -57,10 +60,10 @@ def _missing(facts: AccountFacts) -> Verdict[Provision]:
 
 def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
     alter = f'ALTER ROLE "{name}"'
-    if role.attributes:
-        names = sorted(role.attributes)
+    if disallowed := role.attributes - _allowed_attributes(facts):
+        names = sorted(disallowed)
         cause = f"has the disallowed attribute {' and '.join(names)}"
-        fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=role.attributes <= _ADMIN_ATTRIBUTES)
+        fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES)
     elif role.memberships:
         cause, fix = describe_memberships(role.memberships, name)
     elif not role.can_login and facts.row.opened and name == facts.username:
@@ -68,10 +71,26 @@ def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
     elif role.expired:
         cause, fix = "has expired (VALID UNTIL)", _run(f"{alter} VALID UNTIL 'infinity'")
     elif role.connection_limit == 0:
-        cause, fix = "has CONNECTION LIMIT 0", _run(f"{alter} CONNECTION LIMIT -1")
+        cause, fix = "has CONNECTION LIMIT 0", _run(_unlock(facts))
     else:
         return None
     return Stuck(PROVISIONING_FAILED, f"role {name!r} {cause}: {fix}")
+
+
+def _allowed_attributes(facts: AccountFacts) -> frozenset[str]:
+    """Return what the role and its slots may have. An invalid annotation makes no role unready."""
+    options, was_ready = facts.instance.options, facts.previous.ready.get("status") == "True"
+    if "allowed_role_attributes" in options.invalid and was_ready:
+        return ALLOWABLE
+    return options.allowed_attributes(facts.row.role)
+
+
+def _unlock(facts: AccountFacts) -> str:
+    """Return the statements that lift a limit of 0 from the original role and its slots."""
+    current = facts.server.role.connection_limit if facts.server.role else 0
+    limit = limits.limit_of(facts) or current or -1
+    names = facts.row.role, *facts.slots
+    return "; ".join(f'ALTER ROLE "{name}" CONNECTION LIMIT {limit}' for name in names)
 
 
 def describe_memberships(memberships: frozenset[Membership], member: str) -> tuple[str, str]:

@@ -27,6 +27,7 @@ class LoginFacts(Observed):
         privileges: what the catalog shows; read once the role is verified and can log in.
         inherited: the memberships through which the Tenant's role inherits this one.
         revision: of the registry row; read only while privileges are missing.
+        others: the number of the Tenant's other logins; read only if it can keep this one out.
     """
 
     spec: LoginSpec
@@ -35,6 +36,7 @@ class LoginFacts(Observed):
     privileges: Privileges | EffectError | None = None
     inherited: frozenset[Membership] | EffectError = frozenset()
     revision: str | None = None
+    others: int | EffectError = 0
 
     @property
     def owner(self) -> Row:
@@ -71,7 +73,15 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     previous = Previous.of(parent)
     found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
     facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
+    if facts.row is None and instance.options.max_logins:
+        facts = replace(facts, others=read_or_error(lambda: _count_others(spec, row, session)))
     return _with_privileges(facts, session)
+
+
+def _count_others(spec: LoginSpec, tenant: Row, session: AccountSession) -> int:
+    """Logins that a moved database left in another namespace are disabled, and do not count."""
+    rows = session.admin().logins.rows.in_database(tenant.database)
+    return sum(row.namespace == tenant.namespace and row.name != spec.identity.name for row in rows)
 
 
 def refresh(facts: LoginFacts, session: AccountSession) -> LoginFacts:

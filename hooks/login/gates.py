@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from hooks.account import gates, role, secret
+from hooks.account import gates, limits, role, secret
 from hooks.account.credential import credential_stored
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
+from hooks.account.policy import MAX_LOGINS
 from hooks.account.reasons import (
     DEPENDENCY_UNAVAILABLE,
     FAILURES,
@@ -80,12 +81,30 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
     return role.name_allowed(facts.account) if problem is None else Stuck(INVALID_SPEC, problem)
 
 
+def within_quota(facts: LoginFacts) -> Verdict[Provision]:
+    """The Instance allows the Tenant another PostgreSQLLogin, or this one is not new."""
+    account, instance = facts.account, facts.account.instance
+    if facts.row is not None or facts.spec.identity.owns(account.credential):
+        return Met()
+    if isinstance(facts.others, EffectError):
+        return Wait.on(facts.others, reason=INSTANCE_NOT_READY)
+    allowed = instance.options.max_logins
+    if allowed is None or facts.others < allowed:
+        return limits.invalid_policy(account, "max_logins") or Met()
+    return Stuck(
+        INVALID_SPEC,
+        f"spec.tenantRef: PostgreSQLInstance {instance.name} limits the PostgreSQLLogins of a"
+        f" Tenant to {allowed}: delete one, or ask its administrator to raise {MAX_LOGINS}",
+    )
+
+
 PRESENT: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("TenantFound", tenant_found, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("InstanceReady", instance_ready, "Pending", frozenset({INSTANCE_NOT_READY})),
     Gate("TenantReady", tenant_ready, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("NamesAllowed", name_allowed, "Pending", frozenset({INVALID_SPEC})),
     Gate("EarlierRemoved", predecessor_removed, "Pending", FAILURES),
+    Gate("WithinQuota", within_quota, "Pending", frozenset({INVALID_SPEC})),
     Gate("Registered", registered, "Planned", FAILURES | {IMMUTABLE_FIELD}).on(account_of),
     Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES).on(account_of),
     Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(account_of),

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
+from hooks.account import limits
+from hooks.account.policy import InstanceOptions
 from hooks.account.session import AccountSession
 from hooks.clients import Login, Role, Row
 from hooks.clients.instances import endpoint_of
@@ -38,9 +40,10 @@ def as_owner(
         )
     admin, postgres = session.admin(), session.services.postgres
     endpoint = replace(endpoint_of(session.manifest or {}), database=tenant.database)
+    advice = limits.advice(InstanceOptions.of(session.manifest or {}), tenant)
     with ExitStack() as stack:
         try:
-            with admin.telling_how_to_make_room(credentials.username, tenant.database):
+            with admin.telling_how_to_make_room(tenant.role, tenant.database, advice):
                 opened = stack.enter_context(
                     postgres.owner(endpoint, credentials, role, admin.blockers)
                 )

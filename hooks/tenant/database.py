@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from hooks.account import limits
 from hooks.account.facts import AccountFacts, Provision
-from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
+from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Available, Database, Row
-from hooks.core.decision import Act, Stuck, Verdict
+from hooks.clients.postgres import locales
+from hooks.core.decision import Act, Met, Stuck, Verdict
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
 
@@ -21,7 +23,7 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
     account = facts.account
     row, database = account.row, account.server.database
     if database is None:
-        return _missing(account)
+        return _missing(account, facts.spec.options.database_locale)
     recorded, owned = database.oid == row.database_oid, database.owner_oid == row.role_oid
     if recorded and not owned:
         statement = f'ALTER DATABASE "{row.database}" OWNER TO "{row.role}"'
@@ -31,13 +33,30 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
             f"database {row.database!r} is not the one that was created for this Tenant, or has"
             " another owner:"
         )
-    return _state(database, row) or _open(facts) or extensions_installed(facts)
+    verdict = _state(database, row) or _open(facts) or extensions_installed(facts)
+    differences = facts.spec.options.locale_differences(database.locale)
+    if differences and isinstance(verdict, Met):
+        return Met(
+            f"database {row.database!r} has {' and '.join(differences)}, which cannot be changed:"
+            " correct the annotations, or copy the data to a new Tenant"
+        )
+    return verdict
 
 
-def _missing(facts: AccountFacts) -> Verdict[Provision]:
+def invalid_locale(facts: TenantFacts) -> Stuck | None:
+    """Report an invalid encoding or locale while the database has yet to be created."""
+    options = facts.spec.options
+    was_created = facts.account.server.database or (facts.row and facts.row.database_oid)
+    if was_created or not options.has_invalid_locale:
+        return None
+    problem = "the database is not created, because its encoding and locale cannot be changed later"
+    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
+
+
+def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
     name, renamed = facts.row.database, facts.server.renamed_database
     if facts.row.database_oid is None:
-        create = CreateDatabase(name, facts.row.role)
+        create = CreateDatabase(name, facts.row.role, locale)
         return Act(create, PROVISIONING_FAILED, f"creating database {name!r}")
     if renamed is not None:
         statement = f'ALTER DATABASE "{renamed}" RENAME TO "{name}"'
@@ -73,6 +92,8 @@ def _open(facts: TenantFacts) -> Verdict[Provision] | None:
     if role is not None and role.can_login:  # granted by a release without the column `opened`
         message = f"recording that role {row.role!r} may log in"
         return Act(RecordOpened(row.uid, row.role), PROVISIONING_FAILED, message)
+    if unknown := limits.invalid_policy(facts.account, "database_defaults"):
+        return unknown
     action = OpenDatabase(row.uid, row.role, row.database, facts.installable)
     return Act(action, PROVISIONING_FAILED, f"preparing database {row.database!r} for its owner")
 
@@ -83,9 +104,12 @@ class CreateDatabase:
 
     database: str
     owner: str
+    locale: locales.Locale = locales.DEFAULT
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
-        database = session.admin().databases.create_database(self.database, owner=self.owner)
+        database = session.admin().databases.create_database(
+            self.database, owner=self.owner, locale=self.locale
+        )
         return replace(facts, server=replace(facts.server, database=database))
 
 
@@ -131,6 +155,8 @@ class OpenDatabase:
         if not (by_owner and postgres.is_fit(endpoint)):
             postgres.prepare(endpoint, session.admin_login(), self.extensions, owner=self.role)
             names = frozenset(each.name for each in self.extensions)
+        if timeouts := facts.instance.options.database_defaults:
+            session.admin().databases.set_timeouts(self.database, timeouts)
         session.accounts().roles.open(self.uid, self.role, extensions=names)
         row = replace(facts.row, opened=True, extensions=facts.row.extensions | names)
         role = facts.server.role and replace(facts.server.role, can_login=True)

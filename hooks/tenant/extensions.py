@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from hooks.account import limits
 from hooks.account.credential import stored_credentials
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, INVALID_SPEC, PROVISIONING_FAILED
@@ -82,7 +83,8 @@ class CreateExtension:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         endpoint = replace(facts.instance.endpoint, database=self.database)
         postgres = session.services.postgres
-        with session.admin().telling_how_to_make_room(facts.username, self.database):
+        advice = limits.advice(facts.instance.options, facts.row)
+        with session.admin().telling_how_to_make_room(facts.row.role, self.database, advice):
             probe = postgres.create_extension(endpoint, stored_credentials(facts), *self.extensions)
         return replace(facts, probe=probe)
 

@@ -10,7 +10,7 @@ from hooks.account.gates import account_of
 from hooks.account.policy import ALLOWED_NAMESPACES
 from hooks.account.reasons import FAILURES, IMMUTABLE_FIELD, INSTANCE_NOT_READY, INVALID_SPEC
 from hooks.core.decision import Gate, Met, Stuck, Verdict
-from hooks.tenant.database import database_ready
+from hooks.tenant.database import database_ready, invalid_locale
 from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.ownership import credential_stored, registered
@@ -46,7 +46,7 @@ def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
             f"spec.database: {database!r} is the administrative database of PostgreSQLInstance"
             f" {instance.name}: choose another name",
         )
-    return role.name_allowed(facts.account)
+    return invalid_locale(facts) or role.name_allowed(facts.account)
 
 
 PRESENT: tuple[Gate[TenantFacts, Provision], ...] = (

@@ -10,7 +10,6 @@ from typing import Annotated, Literal
 
 from pydantic import Field, ValidationError
 
-from hooks.account.options import AccountOptions
 from hooks.account.spec import (
     AccountKind,
     AccountSpec,
@@ -30,6 +29,7 @@ from hooks.core import ways_out
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.names import IDENTIFIER, IDENTIFIER_RULE
+from hooks.tenant.options import TenantOptions
 
 TENANT = AccountKind(
     TENANTS, "Tenant", "database", "database.ddupan.top/tenant", lambda admin: admin.tenants
@@ -47,6 +47,7 @@ class TenantSpec:
 
     account: AccountSpec
     extensions: frozenset[str]
+    options: TenantOptions
 
 
 class _Tenant(Model):
@@ -65,7 +66,7 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
     except ValidationError as error:
         return problems_of(error)
     identity, secret_name = Identity.of(TENANT, parent), model.credential.secret_name
-    child = child_name(model.instance_ref, identity.name)
+    child, options = child_name(model.instance_ref, identity.name), TenantOptions.of(parent)
     account = AccountSpec(
         identity=identity,
         instance=model.instance_ref,
@@ -76,9 +77,12 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         kv_path=config.kv_path(identity.namespace, identity.name),
         recovery=recovery(identity, config),
         config=config,
-        options=AccountOptions.of(parent),
+        options=options,
+        tenant=(identity.namespace, identity.name),
     )
-    return list(_problems(account, model)) or TenantSpec(account, frozenset(model.extensions))
+    return list(_problems(account, model)) or TenantSpec(
+        account, frozenset(model.extensions), options
+    )
 
 
 def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from hooks.account.options import AccountOptions
 from hooks.account.spec import AccountSpec, Identity
 from hooks.core.manifests import Manifest
+from hooks.tenant.options import TenantOptions
 from hooks.tenant.spec import TENANT, TenantSpec, parse, recovery
 from tests.builders import CONFIG, merged, tenant
 from tests.tables import rows
@@ -34,9 +34,10 @@ def test_omitted_names_are_derived() -> None:
         kv_path="postgresql/team-a/orders",
         recovery=recovery(identity, CONFIG),
         config=CONFIG,
-        options=AccountOptions(),
+        options=TenantOptions(),
+        tenant=("team-a", "orders"),
     )
-    assert parse(tenant(), CONFIG) == TenantSpec(account, extensions=frozenset())
+    assert parse(tenant(), CONFIG) == TenantSpec(account, frozenset(), TenantOptions())
 
 
 def test_given_names_are_taken_and_the_external_secret_keeps_its_own() -> None:

@@ -1,0 +1,91 @@
+"""The annotations of a PostgreSQLTenant."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Self
+
+from hooks.account.options import AccountOptions
+from hooks.clients.postgres.locales import Locale
+from hooks.core import manifests
+from hooks.core.manifests import Manifest
+from hooks.core.options import PREFIX, option
+
+_LOCALE_OPTIONS = frozenset({"encoding", "locale", "lc_collate", "lc_ctype", "icu_locale"})
+_ABOUT_LOCALE = re.compile("locale|collat|ctype|encod|charset|^icu|^lc[-_]", re.IGNORECASE)
+
+# The server encodings that can be converted to UTF8, which the controller's sessions use.
+_ENCODING = re.compile(
+    "utf8|sqlascii|latin([1-9]|10)|iso8859[5-8]|win(866|874|125[0-8])|koi8[ru]"
+    "|euc(cn|jp|jis2004|kr|tw)"
+)
+
+
+def _normalized(name: str) -> str:
+    """Return one spelling for names such as en_US.UTF-8 and en_US.utf8."""
+    return "c" if name == "POSIX" else re.sub("[-_]", "", name.lower())
+
+
+def _subtags(tag: str) -> list[str]:
+    """Return what the server's canonicalization of a language tag leaves unchanged."""
+    return sorted(each for each in re.split("[-_]", tag.lower()) if each != "true")
+
+
+def _encoding(text: str) -> str:
+    if not (text.isascii() and _ENCODING.fullmatch(_normalized(text))):
+        raise ValueError("use PostgreSQL's name of a server encoding, such as UTF8 or LATIN1")
+    return text.upper()
+
+
+def _libc_locale(text: str) -> str:
+    if not re.fullmatch("[A-Za-z][A-Za-z0-9_.@ -]*", text):
+        raise ValueError("use a locale of the server's operating system, such as C or en_US.UTF-8")
+    return text.upper() if text.upper() in ("C", "POSIX") else text
+
+
+def _icu_locale(text: str) -> str:
+    if not re.fullmatch("[A-Za-z]{2,3}([-_][A-Za-z0-9]{1,8})*", text):
+        raise ValueError("use a language tag, such as de-DE or und-u-kn")
+    return text.replace("_", "-")
+
+
+@dataclass(frozen=True, slots=True)
+class TenantOptions(AccountOptions):
+    """The options of a PostgreSQLTenant; see docs/annotations.md."""
+
+    encoding: str | None = option(_encoding, limit=63)
+    locale: str | None = option(_libc_locale, limit=63)
+    lc_collate: str | None = option(_libc_locale, limit=63)
+    lc_ctype: str | None = option(_libc_locale, limit=63)
+    icu_locale: str | None = option(_icu_locale, limit=63)
+
+    @classmethod
+    def of(cls, manifest: Manifest) -> Self:
+        """Parse the annotations; a guessed name such as `collation` counts as a misspelt locale."""
+        options, keys = super(TenantOptions, cls).of(manifest), manifests.annotations(manifest)
+        names = {key.removeprefix(PREFIX) for key in keys if key.startswith(PREFIX)}
+        if any(map(_ABOUT_LOCALE.search, names - cls.declared().keys())):
+            return replace(options, invalid=options.invalid | {"locale"})
+        return options
+
+    @property
+    def has_invalid_locale(self) -> bool:
+        """Whether it is unknown with which encoding or locale the database must be created."""
+        return bool(self.invalid & _LOCALE_OPTIONS)
+
+    @property
+    def database_locale(self) -> Locale:
+        """The requested encoding and locale."""
+        collate, ctype = self.lc_collate or self.locale, self.lc_ctype or self.locale
+        return Locale(self.encoding, collate, ctype, self.icu_locale)
+
+    def locale_differences(self, found: Mapping[str, str]) -> list[str]:
+        """Describe each requested option that a database does not have."""
+        differences = []
+        for name, wanted in self.database_locale.options.items():
+            key = _subtags if name == "icu_locale" else _normalized
+            if name in found and key(found[name]) != key(wanted):
+                differences.append(f"{name.upper()} {found[name]!r} instead of {wanted!r}")
+        return differences
