@@ -29,6 +29,7 @@ class Facts:
             this name, mostly to this one before it was created again.
         hand_over: the statement that gives the admin role the Tenants' roles of another one; empty
             when it may administer them all.
+        connection_notes: who fills the server, and the limits that could not be set.
     """
 
     spec: Spec
@@ -39,6 +40,7 @@ class Facts:
     orphans: tuple[str, ...] | EffectError | None = None
     inherited: tuple[str, ...] | EffectError = ()
     hand_over: str | EffectError = ""
+    connection_notes: tuple[str, ...] = ()
 
 
 def gather(spec: Spec, access: InstanceSession, period: float) -> Facts:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack
+from dataclasses import replace
 
-from hooks.clients import INSTANCES, LOGINS, TENANTS, Services
+from hooks.account.policy import InstanceOptions
+from hooks.clients import INSTANCES, LOGINS, TENANTS, Login, Services
 from hooks.clients.instances import InstanceSession
 from hooks.clients.parents import live
 from hooks.core import contract, manifests, ways_out
@@ -16,9 +18,10 @@ from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import is_current, recheck
-from hooks.instance import explain, facts, status
+from hooks.instance import connections, explain, facts, status
 from hooks.instance.facts import Facts
 from hooks.instance.gates import evaluate, ready_despite_sweep
+from hooks.instance.reserve import ReservedSessions
 from hooks.instance.spec import Config, Spec, parse
 from hooks.instance.writes import Action
 from hooks.standing import Standing
@@ -39,6 +42,7 @@ class InstanceHooks:
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
         self._on_effect = on_effect
+        self._reserved = ReservedSessions()
         self._adopt = ways_out.adopt_command(config.controller_namespace, "NAMESPACE") + " --apply"
 
     def customize(self, request: Request) -> list[Manifest]:  # noqa: ARG002  the hook's shape
@@ -61,12 +65,29 @@ class InstanceHooks:
         if outcome.busy and is_current(parent):
             return Response(previous, recheck=MIN_RECHECK)
         decision = ready_despite_sweep(outcome.decision)
-        reported = status.present(
-            outcome.facts, outcome.decision, parent, self._adopt, services.now
-        )
-        met = isinstance(decision.verdict, Met)
+        met, observed = isinstance(decision.verdict, Met), outcome.facts
+        if met or connections.is_full(observed):
+            notes = self._limit_connections(observed, InstanceOptions.of(parent), services)
+            observed = replace(observed, connection_notes=notes)
+        reported = status.present(observed, outcome.decision, parent, self._adopt, services.now)
         again = None if met else recheck(decision, reported, services.now)
         return Response(reported, recheck=again)
+
+    def _limit_connections(
+        self, observed: Facts, options: InstanceOptions, services: Services
+    ) -> tuple[str, ...]:
+        """Enforce the limits over the reserved session, and return what to report."""
+        spec, login, notes = observed.spec, observed.login, []
+        assert isinstance(login, Login)  # noqa: S101  the server was contacted
+        try:
+            with self._reserved.use(spec.name, (spec.endpoint, login), services) as admin:
+                if connections.is_full(observed):
+                    notes += connections.largest_user(admin)
+                notes += connections.enforce(admin, spec.uid, options, self._on_effect)
+        except EffectError as error:
+            if options.has_limits and not connections.is_full(observed):
+                notes.append(f"the connection limits were not verified: {error}")
+        return tuple(notes)
 
     def _probe(
         self, spec: Spec, parent: Manifest, services: Services
@@ -97,6 +118,7 @@ class InstanceHooks:
         if not contract.must_finalize(request):
             return contract.released(request)
         name = manifests.name(parent)
+        self._reserved.release(name)
         message = self._tenants_left(name, services) or _logins_left(name, services)
         if not message:
             return Response(parent.get("status") or {}, finalized=True)

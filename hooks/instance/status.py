@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
-from hooks.account.policy import InstanceOptions
+from hooks.account.policy import DATABASE_DEFAULTS, InstanceOptions
 from hooks.clients import RegistryInfo, ServerInfo
+from hooks.clients.postgres.databases import TIMEOUTS_SINCE
 from hooks.core import report, ways_out
 from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.decision import Decision, Stuck, Wait
@@ -24,15 +25,25 @@ def present(
     facts: Facts, decision: Decision[Action], parent: Manifest, adopt: str, now: datetime
 ) -> Manifest:
     """Return the status of a live Instance; `adopt` is the command that hands databases over."""
-    notes = [*InstanceOptions.of(parent).problems, *_notes(facts, decision, adopt)]
+    options = InstanceOptions.of(parent)
+    notes = [*options.problems, *_unsupported(options, facts), *facts.connection_notes]
+    notes += _notes(facts, decision, adopt)
     message = "; ".join(["the server is reachable and its registry is usable", *notes])
     decision = ready_despite_sweep(decision)
+    decision = decision.told(lambda failure: "; ".join((failure, *facts.connection_notes)))
     previous = (parent.get("status") or {}).get("phase")
     fields: Manifest = {"phase": report.phase(decision, previous, PHASES[1:])}
     if isinstance(facts.server, ServerInfo):
         fields["postgresqlVersion"] = facts.server.version
     current = report.ready(decision, condition(parent, READY), met=message, now=now)
     return report.write(fields, current, parent, now)
+
+
+def _unsupported(options: InstanceOptions, facts: Facts) -> Iterator[str]:
+    server = facts.server
+    for name in options.database_defaults or ():
+        if isinstance(server, ServerInfo) and server.version_num < TIMEOUTS_SINCE.get(name, 0):
+            yield f"this server has no {name}: remove it from annotation {DATABASE_DEFAULTS}"
 
 
 def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str]:

@@ -1,0 +1,63 @@
+"""Enforce an Instance's connection limits, and name who fills its server.
+
+Accounts apply their own limits too, but a tenant can stop those syncs with an invalid spec or by
+using all connections. This depends only on the registry, and never affects Ready.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+
+from hooks.account.limits import SetConnectionLimit
+from hooks.account.policy import CONNECTION_LIMIT, InstanceOptions
+from hooks.clients import Admin
+from hooks.clients.postgres.errors import LimitReached
+from hooks.core import ways_out
+from hooks.core.errors import EffectError, OutOfTime, read_or_error
+from hooks.instance.facts import Facts
+
+_TOO_MANY_CONNECTIONS = "53300"
+_MAX_FAILURES = 3
+
+
+def is_full(facts: Facts) -> bool:
+    """Return whether the server rejected the admin role because of max_connections."""
+    error = facts.server
+    is_of_server = isinstance(error, EffectError) and error.code == _TOO_MANY_CONNECTIONS
+    return is_of_server and not isinstance(error, LimitReached)
+
+
+def largest_user(admin: Admin) -> list[str]:
+    """Name the Tenant or unmanaged role with the most sessions, and the fix."""
+    usage, totals = admin.limits.usage(), Counter[str]()
+    for tenant, role, sessions in usage:
+        totals[tenant or role] += sessions
+    for name, _ in totals.most_common(1):
+        roles = ways_out.few(repr(role) for tenant, role, _ in usage if tenant == name)
+        who = f"Tenant {name} (role {roles})" if roles else f"the unmanaged role {name!r}"
+        how = f"annotation {CONNECTION_LIMIT}" if roles else "ALTER ROLE"
+        fix = f"limit it with {how}, then terminate its sessions"
+        return [f"{who} has the most connections: {fix}; see docs/runbook.md#the-server-is-full"]
+    return []
+
+
+def enforce(
+    admin: Admin, uid: str, options: InstanceOptions, on_effect: Callable[[object, str], None]
+) -> list[str]:
+    """Correct the limits of all managed accounts, and return the first failures."""
+    if not options.has_limits:
+        return []
+    failures = []
+    for account in admin.limits.of_instance(uid):
+        limit = options.limit_for(account.namespace, account.tenant)
+        if limit is None or account.limits == {limit}:
+            continue
+        error = read_or_error(partial(admin.limits.set_limit, account.role, limit))
+        if isinstance(error, OutOfTime):
+            break  # the next sync continues
+        on_effect(SetConnectionLimit(account.role, limit), type(error).__name__ if error else "ok")
+        if error:
+            failures.append(f"role {account.role!r} does not have its connection limit: {error}")
+    return failures[:_MAX_FAILURES]
