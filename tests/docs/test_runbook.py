@@ -3,6 +3,7 @@
 import ast
 import re
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 from types import ModuleType
 from typing import get_args
@@ -182,6 +183,37 @@ def literal(node: ast.AST) -> str:
     return "".join(str(part.value) if isinstance(part, ast.Constant) else "{}" for part in parts)
 
 
+def texts(node: ast.expr, function: ast.FunctionDef) -> list[str]:
+    """Return the texts of an expression, with each value that its variables were given before."""
+    if isinstance(node, ast.FormattedValue):
+        return texts(node.value, function)
+    if isinstance(node, ast.JoinedStr):
+        return list(map("".join, product(*(texts(part, function) for part in node.values))))
+    assigned = [
+        value
+        for each in ast.walk(function)
+        if isinstance(each, ast.Assign) and each.end_lineno < node.lineno
+        for target, value in zip(elements(each.targets[0]), elements(each.value), strict=False)
+        if isinstance(node, ast.Name) and ast.unparse(target) == node.id
+    ]
+    return [found for value in assigned for found in texts(value, function)] or [literal(node)]
+
+
+def elements(node: ast.expr) -> list[ast.expr]:
+    return node.elts if isinstance(node, ast.Tuple) else [node]
+
+
+def conflict_messages() -> Iterator[str]:
+    """Yield the message of every Conflict; `Fix.conflict` only passes on those of its callers."""
+    functions = (node for node in nodes() if isinstance(node, ast.FunctionDef))
+    for function in (each for each in functions if each.name != "conflict"):
+        for call in (node for node in ast.walk(function) if isinstance(node, ast.Call)):
+            if call.args and ast.unparse(call.args[0]) == "CONFLICT":
+                yield from texts(call.args[1], function)
+            elif ast.unparse(call.func).endswith(".conflict"):
+                yield from texts(call.args[0], function)
+
+
 def shown_conflicts() -> list[list[str]]:
     """Return what the table quotes, each in the pieces between its dots."""
     return [
@@ -194,6 +226,7 @@ def shown_conflicts() -> list[list[str]]:
 def test_the_messages_that_the_runbook_quotes_are_messages_of_the_code() -> None:
     trees = [ast.parse(module.read_text()) for module in (ROOT / "hooks").rglob("*.py")]
     known = "\n".join(literal(node) for tree in trees for node in ast.walk(tree))
+    known += "\n".join(conflict_messages())
     ends = {
         " ".join(piece.split()[-4:])
         for says, _do in rows(section(RUNBOOK, "Reasons"))
@@ -204,12 +237,7 @@ def test_the_messages_that_the_runbook_quotes_are_messages_of_the_code() -> None
 
 
 def test_every_message_of_a_conflict_is_in_the_table() -> None:
-    messages = [
-        literal(node.args[1] if ast.unparse(node.args[0]) == "CONFLICT" else node.args[0])
-        for node in nodes()
-        if isinstance(node, ast.Call) and node.args
-        if ast.unparse(node.args[0]) == "CONFLICT" or ast.unparse(node.func).endswith(".conflict")
-    ]
+    messages = list(conflict_messages())
     assert messages
     table = shown_conflicts()
     unknown = [

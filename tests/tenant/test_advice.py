@@ -527,7 +527,8 @@ def test_a_full_server_serves_the_program_again(world: Scene, administrator: Adm
             assert administrator.asks_why("pginstance", "shared") == [look, entry]
         world.operator("ALTER SYSTEM SET reserved_connections = 3")
         world.postgres.restart()
-        administrator.reads_the_row("53300", {"CONNECTION LIMIT 50": "CONNECTION LIMIT 4"})
+        administrator.reads_the_row("53300")
+        world.operator("ALTER ROLE {me} CONNECTION LIMIT 4")
         with ExitStack() as application:
             connect(world, application)
             world.sync_instance()
