@@ -1,0 +1,160 @@
+"""The policy of an Instance, on a real server with a non-superuser admin role."""
+
+import psycopg
+import pytest
+
+from tests.limits.conftest import instance_message, major_version, set_policy
+from tests.login.privileges import close_public_schema
+from tests.rotation.account import Account
+from tests.tenant.fuse import Fuse
+from tests.tenant.world import LOGINS
+
+
+def limits(env, where="true"):
+    query = f"SELECT rolconnlimit FROM pg_roles WHERE rolname ~ %s AND {where} ORDER BY rolname"  # noqa: S608
+    return env.asked(query, f"^{env.name}")
+
+
+def create_with_login(env):
+    env.born()
+    close_public_schema(env)
+    env.hired()
+
+
+def test_roles_have_their_limit_before_they_can_log_in(env):
+    set_policy(env, connection_limit="5")
+    seen = []
+    fuse = Fuse(before=lambda write: write == "open" and seen.append(limits(env)))
+    env.make_tenant()
+    env.sync(wrap=fuse.services)
+    close_public_schema(env)
+    env.make_login()
+    env.sync("reader", kind=LOGINS, wrap=fuse.services)
+    assert seen == [[5], [5, 5]]
+
+
+def test_limits_follow_the_annotations_for_logins_and_slots(env):
+    create_with_login(env)
+    Account(env).start()
+    for options, expected in (
+        ({"connection_limit": "5"}, 5),
+        ({"connection_limit_exceptions": f"team-a/{env.name}=9, team-b/{env.name}=3"}, 9),
+        ({"connection_limit_exceptions": f"{env.name}=7"}, 9),
+        ({"connection_limit_exceptions": None, "connection_limit": None}, 9),
+        ({"connection_limit": "-1"}, -1),
+    ):
+        set_policy(env, **options)
+        assert (env.after()[0], env.told("reader")[0]) == ("Ready", "Ready")
+        assert limits(env) == [expected] * 3
+    env.sync_instance()
+    env.effects.clear()
+    env.sync_instance()
+    env.sync()
+    assert env.effects == []
+
+
+def test_a_limit_of_zero_stays_until_the_advice_is_followed(env):
+    set_policy(env, connection_limit="5")
+    env.born()
+    Account(env).start()
+    env.operator("ALTER ROLE {me} CONNECTION LIMIT 0")
+    env.settle()
+    env.sync_instance()
+    assert limits(env) == [0, 0]
+    env.postgres.sql(env.ready()["message"].partition(" run ")[2], login=env.postgres.admin)
+    assert (env.after()[0], limits(env)) == ("Ready", [5, 5])
+
+
+def test_no_other_problem_delays_a_limit(env):
+    create_with_login(env)
+    env.edit(extensions=["missing"])
+    set_policy(env, connection_limit="6")
+    assert (env.after()[0], limits(env)) == ("InvalidSpec", [6, -1])
+
+    env.force(extensions=["not a name"])
+    set_policy(env, connection_limit="4")
+    with env.session(env.login()) as idle, env.session(env.login()) as blocker:
+        blocker.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'uncommitted'")
+        env.sync_instance()
+        assert limits(env) == [4, 4]
+        assert idle.execute("SELECT 1").fetchall() == [(1,)]
+        with pytest.raises(psycopg.OperationalError):
+            blocker.execute("COMMIT")
+
+
+def test_a_replaced_role_is_not_limited(env):
+    env.born()
+    env.operator("ALTER ROLE {me} RENAME TO {aside}")
+    env.postgres.sql(f"CREATE ROLE {env.name}", login=env.postgres.admin)
+    set_policy(env, connection_limit="4")
+    env.sync_instance()
+    assert (env.after()[0], limits(env)) == ("Conflict", [-1])
+
+
+@pytest.mark.parametrize("option", ["connection_limit", "conection_limit", "database_defaults"])
+def test_a_new_role_waits_for_a_valid_policy(env, option):
+    set_policy(env, **{option: "many"})
+    assert option.replace("_", "-") in instance_message(env)
+    env.make_tenant()
+    assert (env.after()[0], limits(env, "rolcanlogin")) == ("InstanceNotReady", [])
+    set_policy(env, **{option: None})
+    assert env.after()[0] == "Ready"
+
+
+def test_advice_at_the_limit_names_the_annotation_or_the_original_role(env):
+    set_policy(env, connection_limit="2")
+    env.born()
+    slot = Account(env).start()
+    env.make_login()
+    with env.session(slot), env.session(slot):
+        assert f"team-a/{env.name} raised in annotation" in env.told("reader")[1]
+        set_policy(env, connection_limit=None)
+        assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.told("reader")[1]
+
+
+def test_max_logins_rejects_only_new_logins(env):
+    set_policy(env, max_logins="1")
+    create_with_login(env)
+    env.make_login("worker")
+    for value, reason in (("0", "InvalidSpec"), ("x", "InstanceNotReady"), ("1", "InvalidSpec")):
+        set_policy(env, max_logins=value)
+        assert (env.told("reader")[0], env.told("worker")[0]) == ("Ready", reason)
+    assert len(env.registered()) == 1
+    env.fire()
+    assert env.told("worker")[0] == "Ready"
+
+
+def test_default_timeouts_are_set_once(env):
+    set_policy(env, database_defaults="statement_timeout=5min, transaction_timeout=1h")
+    create_with_login(env)
+    assert ("has no transaction_timeout" in instance_message(env)) == (major_version(env) < 17)
+    for expected in ("5min", "0"):
+        with env.session(env.login_of("reader")) as session:
+            assert session.execute("SHOW statement_timeout").fetchall() == [(expected,)]
+        env.owner("ALTER DATABASE {me} RESET statement_timeout")
+        assert env.after()[0] == "Ready"
+
+
+def test_allowed_attributes_extend_to_slots_but_not_to_logins(env):
+    create_with_login(env)
+    slot = Account(env).start().name
+    for role in (env.name, slot, f"{env.name}_reader"):
+        env.operator(f"ALTER ROLE {role} REPLICATION BYPASSRLS")
+    set_policy(env, allowed_role_attributes=f"{env.name}=BYPASSRLS")
+    assert env.after()[1].endswith('ALTER ROLE "NAME" NOREPLICATION')
+    for value in (f"{env.name}=REPLICATION+BYPASSRLS", "a mistake"):
+        set_policy(env, allowed_role_attributes=value)
+        assert (env.after()[0], env.told("reader")[0]) == ("Ready", "ProvisioningFailed")
+
+
+def test_a_replication_role_gets_its_limit_or_the_statement_for_a_superuser(env):
+    env.born()
+    env.operator("ALTER ROLE {me} REPLICATION")
+    set_policy(env, allowed_role_attributes=f"{env.name}=REPLICATION", connection_limit="7")
+    if major_version(env) < 16:
+        statement = f'ALTER ROLE "{env.name}" CONNECTION LIMIT 7'
+        env.settle()
+        assert env.ready()["message"].endswith(f"have a superuser run {statement}")
+        assert statement in instance_message(env)
+        env.operator(statement)
+    assert (env.after()[0], limits(env)) == ("Ready", [7])
