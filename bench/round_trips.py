@@ -1,0 +1,62 @@
+"""The round trips that the hooks need for a Tenant without annotations."""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from types import FrameType
+
+from urllib3.connection import HTTPConnection
+
+from bench.figures import Figure
+from bench.stage import Stage, until_ready
+from hooks.clients.postgres.connection import Connection
+from hooks.core.contract import Response
+from hooks.core.manifests import Manifest
+
+_COUNTED = {
+    Connection.wait.__code__: "SQL",
+    Connection.open.__code__: "connections",
+    HTTPConnection.getresponse.__code__: "HTTP",
+}
+
+# As measured at release ad0bf7e.
+_PROVISIONING = Counter(SQL=33, connections=1, HTTP=19)
+_IDLE = Counter(SQL=5, connections=1, HTTP=6)
+
+
+def measure(stage: Stage, number: int) -> list[Figure]:
+    """Count for a new Tenant, after another one has filled the caches and the session pool."""
+    _count(stage, stage.create(number))
+    tenant = stage.create(number + 1)
+    figures = []
+    for what, most in (("nothing to Ready", _PROVISIONING), ("idle sync", _IDLE)):
+        found, target = _count(stage, tenant), f"<= {_shown(most)}"
+        figures += [Figure(f"round trips, {what}", _shown(found), target=target, met=found <= most)]
+    return figures
+
+
+def _count(stage: Stage, tenant: Manifest) -> Counter[str]:
+    """Sync until the Tenant is Ready, at least once."""
+    counts = Counter[str]()
+
+    def count(frame: FrameType, event: str, _argument: object) -> None:
+        if event == "call" and frame.f_code in _COUNTED:
+            counts[_COUNTED[frame.f_code]] += 1
+
+    def sync() -> Response:
+        sys.setprofile(count)
+        try:
+            response = stage.answer(stage.call(tenant).body)
+        finally:
+            sys.setprofile(None)
+        stage.apply(tenant, response)
+        stage.world.projector.reconcile_all()
+        return response
+
+    until_ready(5, sync)
+    return counts
+
+
+def _shown(counts: Counter[str]) -> str:
+    return ", ".join(f"{name} {counts[name]}" for name in _COUNTED.values())
