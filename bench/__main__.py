@@ -14,7 +14,17 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from bench import attack, crowd, documents, idle, logins, memory, provisioning, rotation
+from bench import (
+    attack,
+    crowd,
+    documents,
+    idle,
+    logins,
+    memory,
+    provisioning,
+    rotation,
+    round_trips,
+)
 from bench.figures import Figure, table
 from bench.stage import staged
 
@@ -96,6 +106,8 @@ def _measure(directory: Path, scale: Scale) -> list[Figure]:  # noqa: PLR0915  a
             found += rotation.measure(few, ten[-2], ten[0], scale.idle)
         with _told("an idle login"):
             found += logins.measure(few, ten[-1], scale.idle, scale.tables)
+        with _told("round trips"):
+            found += round_trips.measure(few, 2000)
     return found + documents.measure()
 
 

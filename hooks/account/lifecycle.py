@@ -10,7 +10,7 @@ from functools import partial
 from typing import Generic, TypeVar
 
 from hooks import standing
-from hooks.account import external_secret, role, rotation, rotation_status, secret, status
+from hooks.account import external_secret, limits, role, rotation, rotation_status, secret, status
 from hooks.account.deletion import Removal
 from hooks.account.facts import Provision
 from hooks.account.gates import F, evaluate
@@ -161,6 +161,7 @@ class Provisioner(Generic[F]):
     def _urgent(self, facts: F) -> Iterator[Act[Provision]]:
         yield from self.urgent(facts)
         if facts.row is not None:
+            yield from limits.corrections(facts.account)
             yield from rotation.repairs(facts.account)
 
     def _run_urgent(self, facts: F, session: AccountSession, *, failed: Provision) -> None:

@@ -16,7 +16,7 @@ from hooks.core.options import PREFIX
 
 def limit_of(facts: AccountFacts) -> int | None:
     """Return the account's limit, or None if the Instance does not set one."""
-    return facts.instance.options.limit_for(*facts.spec.tenant)
+    return facts.instance.options.limit_for(*facts.spec.database_owner)
 
 
 def corrections(facts: AccountFacts) -> Iterator[Act[Provision]]:

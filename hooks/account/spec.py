@@ -146,6 +146,8 @@ class AccountSpec:
     recovery: Recovery
     config: Config
     options: AccountOptions
+    database_owner: tuple[str, str]
+    """The namespace and name of the object that owns the database."""
 
 
 class Model(BaseModel):

@@ -77,6 +77,7 @@ class LoginSpec:
             recovery=recovery(identity, self.tenant, self.config),
             config=self.config,
             options=self.options,
+            database_owner=(tenant_row.namespace, tenant_row.name),
         )
 
 

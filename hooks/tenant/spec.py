@@ -78,7 +78,7 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         recovery=recovery(identity, config),
         config=config,
         options=options,
-        tenant=(identity.namespace, identity.name),
+        database_owner=(identity.namespace, identity.name),
     )
     return list(_problems(account, model)) or TenantSpec(
         account, frozenset(model.extensions), options

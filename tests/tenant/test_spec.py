@@ -35,7 +35,7 @@ def test_omitted_names_are_derived() -> None:
         recovery=recovery(identity, CONFIG),
         config=CONFIG,
         options=TenantOptions(),
-        tenant=("team-a", "orders"),
+        database_owner=("team-a", "orders"),
     )
     assert parse(tenant(), CONFIG) == TenantSpec(account, frozenset(), TenantOptions())
 
