@@ -74,7 +74,7 @@ def _plans(
 
 def _told(plan: Plan, tell: Callable[[str], str]) -> Plan:
     """Return the plan in the words of the vault that answers."""
-    steps = tuple(replace(step, says=tell(step.says)) for step in plan.steps)
+    steps = tuple(replace(step, description=tell(step.description)) for step in plan.steps)
     return replace(plan, problems=tuple(map(tell, plan.problems)), steps=steps)
 
 
@@ -86,7 +86,7 @@ def _carry_out(plans: Iterator[tuple[str, Plan]], accepted: frozenset[Word]) -> 
         missing = [step.word for step in plan.steps if step.word not in accepted]
         done = f"not done, --apply lacks {','.join(missing)}" if missing else "done"
         for step in plan.steps:
-            print(f"{tenant}: {step.word}: {step.says} ({done})")  # noqa: T201  for who typed it
+            print(f"{tenant}: {step.word}: {step.description} ({done})")  # noqa: T201  for who typed it
         if not plan.problems and not plan.steps:
             print(f"{tenant}: nothing to adopt")  # noqa: T201  the same
     return code

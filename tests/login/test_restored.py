@@ -173,7 +173,7 @@ def test_the_logins_of_another_namespace_are_not_adopted(house: House) -> None:
 def test_a_name_that_nobody_has_is_told(house: House, *, installed: bool) -> None:
     if not installed:
         house.api.faults.append(Fault(path="/postgresqllogins", times=1, status=404))
-    with pytest.raises(Misconfigured, match=r"PostgreSQLTenant team-a/nobody is not there"):
+    with pytest.raises(Misconfigured, match=r"PostgreSQLTenant team-a/nobody does not exist"):
         adopt(house.services(), house.config, (NAMESPACE, "nobody"), frozenset())
 
 

@@ -92,11 +92,11 @@ def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
     {
         "other-name": (seen(replace(ROW, database="x")), "spec.database was 'x'"),
         "deleting": (seen(replace(ROW, state="deleting")), "deletion has begun"),
-        "half-restored": (seen(role=None), "the role is not there"),
-        "half-dropped": (seen(role=replace(ROLE, oid=1), database=None), "database is not there"),
+        "half-restored": (seen(role=None), "the role does not exist"),
+        "half-dropped": (seen(role=replace(ROLE, oid=1), database=None), "does not exist"),
         "renamed": (
             seen(role=None, renamed_role="x"),
-            'is still there, as \'x\': run ALTER ROLE "x" RENAME TO "orders"',
+            'was renamed to \'x\': run ALTER ROLE "x" RENAME TO "orders"',
         ),
         "elevated": (
             seen(role=replace(ROLE, attributes=frozenset({"CREATEDB"}))),
@@ -105,7 +105,7 @@ def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
         "other-owner": (seen(database=replace(DATABASE, owner_oid=1)), "not owned"),
         "foreign-credential": (
             seen(credential=replace(CREDENTIAL, owner={"tenant-uid": "x"})),
-            "a credential of somebody else",
+            "has another owner",
         ),
         "foreign-database": (
             seen(None, conflicts=(replace(ROW, uid="x", name="other"),), credential=None),
@@ -116,7 +116,7 @@ def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
                 replace(ROW, instance_uid="instance-1"),
                 instance=replace(SEEN_INSTANCE, uid="instance-2"),
             ),
-            "is still there",
+            "still exists",
         ),
     },
 )
@@ -225,9 +225,8 @@ def test_a_conflict_names_the_command_that_mends_it(ready: Scene, case: str) -> 
 def test_the_step_says_what_stays_under_another_name(ready: Scene) -> None:
     swap(ready)
     (step,) = run(ready).steps
-    assert step.says.replace(ready.name, "NAME") == (
-        "database 'NAME' as it is there now is this Tenant's; the database that it had stays as it"
-        " is, under the name 'aside_NAME'"
+    assert step.description.replace(ready.name, "NAME") == (
+        "adopt the current database 'NAME'; the previous database remains as 'aside_NAME'"
     )
 
 

@@ -1,0 +1,11 @@
+"""Adopt a database whose ownership the controller cannot verify.
+
+`hooks adopt` observes a Tenant under its lock, as a sync does, and lists the adoption steps. It
+applies them only if an administrator has approved them all. The next sync does the rest.
+"""
+
+from hooks.tenant.adopt.model import WORDS, Plan, Word
+from hooks.tenant.adopt.planning import plan
+from hooks.tenant.adopt.run import adopt
+
+__all__ = ["WORDS", "Plan", "Word", "adopt", "plan"]
