@@ -1,11 +1,12 @@
-"""`hooks adopt`: let a Tenant take over a database, or replace what it has lost."""
+"""`hooks adopt`: import or take over a database, or replace a lost database or password."""
 
 from __future__ import annotations
 
 import argparse
+import getpass
+import json
 import sys
-from collections.abc import Callable, Iterator
-from dataclasses import replace
+from collections.abc import Callable
 
 from hooks import wiring
 from hooks.clients import TENANTS
@@ -15,78 +16,127 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import WORDS, Plan, Word, adopt
+from hooks.tenant.adopt import WORDS, Choices, Plan, Word, adopt
+
+MAX_PASSWORD_BYTES = 1024
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Take the Tenants and the steps."""
+    """Add the target, the approved steps and the options for an import."""
     parser.add_argument(
-        "target", metavar="NAMESPACE[/NAME]", help="a Tenant, or all of a namespace"
+        "target", metavar="NAMESPACE[/NAME]", help="a Tenant, or all Tenants of a namespace"
     )
     parser.add_argument(
         "--apply",
         default="",
         metavar="STEPS",
-        help=f"carry out these steps, comma-separated: {', '.join(WORDS)};"
-        " without it they are only shown",
+        help=f"apply these comma-separated steps: {', '.join(WORDS)}; the default is a dry run",
+    )
+    parser.add_argument(
+        "--password-stdin",
+        action="store_true",
+        help="read the current password of an imported database's owner from stdin, and keep it",
+    )
+    parser.add_argument(
+        "--keep-connect",
+        metavar="ROLES",
+        help="the roles that keep the database privileges that they have through PUBLIC:"
+        " comma-separated names, all or none; a dry run shows the default",
     )
 
 
 def main(arguments: argparse.Namespace) -> int:
-    """Show the steps, and carry out those that were accepted."""
+    """List the adoption steps, and apply them if all are approved."""
     namespace, slash, name = arguments.target.partition("/")
-    if slash and not name:  # a variable of a script may have been empty
+    if slash and not name:  # a script's variable may have been empty
         return complain(
             f"{arguments.target} names no Tenant: remove the / for all Tenants of the namespace"
         )
-    words = {word.strip() for word in arguments.apply.split(",")} - {""}
-    accepted = frozenset(word for word in WORDS if word in words)
-    if words - accepted:
+    words = _split(arguments.apply)
+    approved = frozenset(word for word in WORDS if word in words)
+    if words - approved:
         return complain(f"--apply takes {', '.join(WORDS)}")
-    if not name and "credential" in accepted:
-        return complain("a new credential is made for one Tenant at a time: name it")
+    if not name and (approved & {"credential", "imported"} or arguments.password_stdin):
+        return complain("an import or a new password applies to one Tenant: use NAMESPACE/NAME")
     settings = Settings.from_process()
+    try:
+        choices = _choices(arguments)
+    except ValueError as error:
+        return complain(str(error))
     telemetry.setup(settings.log_level, stream=sys.stderr)
-    return _carry_out(_plans(settings, namespace, name, accepted), accepted)
+    try:
+        return _adopt_each(settings, namespace, name, approved, choices)
+    except EffectError as error:
+        return complain(str(error), code=NOT_DONE)
 
 
-def _plans(
-    settings: Settings, namespace: str, name: str, accepted: frozenset[Word]
-) -> Iterator[tuple[str, Plan]]:
-    """Plan for one Tenant, or for all of a namespace when no name is given."""
+def _split(text: str) -> frozenset[str]:
+    return frozenset(map(str.strip, text.split(","))) - {""}
+
+
+def _choices(arguments: argparse.Namespace) -> Choices:
+    keep = None if arguments.keep_connect is None else _split(arguments.keep_connect)
+    if keep == frozenset():
+        raise ValueError("--keep-connect takes comma-separated role names, all or none")
+    if not arguments.password_stdin:
+        return Choices(keep_connect=keep)
+    if sys.stdin.isatty():
+        return Choices(parse_password(getpass.getpass().encode()), keep)
+    return Choices(parse_password(sys.stdin.buffer.read(MAX_PASSWORD_BYTES + 1)), keep)
+
+
+def parse_password(data: bytes) -> str:
+    """Decode a password, without a byte order mark and final line breaks; raise ValueError."""
+    if len(data) > MAX_PASSWORD_BYTES:
+        raise ValueError(f"the password on stdin is longer than {MAX_PASSWORD_BYTES} bytes")
+    password = data.decode(json.detect_encoding(data), errors="replace").rstrip("\r\n")
+    if not password:
+        raise ValueError("there is no password on stdin: with kubectl exec, add -i")
+    if not (password.isascii() and password.isprintable()):
+        raise ValueError(
+            "the password must be one line of printable ASCII: change it first, or generate a new"
+            " one with --apply imported,credential"
+        )
+    return password
+
+
+def _adopt_each(
+    settings: Settings, namespace: str, name: str, approved: frozenset[Word], choices: Choices
+) -> int:
     bind, config = wiring.services(settings), wiring.tenant_config(settings)
-    names = [name]
+    names, plans = [name], []
     if not name:
         found = bind(Deadline(settings.request_seconds)).kubernetes.list(TENANTS)
-        names = sorted(
-            manifests.name(one) for one in found if manifests.namespace(one) == namespace
-        )
+        names = sorted(manifests.name(t) for t in found if manifests.namespace(t) == namespace)
         if not names:
-            print(f"{namespace}: this namespace has no PostgreSQLTenant")  # noqa: T201  for who typed it
+            sys.stdout.write(f"{namespace}: this namespace has no PostgreSQLTenant\n")
     for each in names:
-        bound = bind(Deadline(settings.request_seconds))
+        services = bind(Deadline(settings.request_seconds))
         try:
-            plan = adopt(bound, config, (namespace, each), accepted)
-            yield f"{namespace}/{each}", _told(plan, bound.credentials.named)
+            plan = adopt(services, config, (namespace, each), approved, choices)
         except EffectError as error:
-            yield f"{namespace}/{each}", Plan((str(error),))
+            plan = Plan((str(error),))
+        _report(f"{namespace}/{each}", plan, approved, services.credentials.named)
+        plans.append(plan)
+    if any(plan.problems or (approved and plan.unapproved(approved)) for plan in plans):
+        return NOT_DONE
+    if approved and not any(plan.steps or _repeats_import(plan, approved) for plan in plans):
+        return complain("--apply changed nothing: no adoption step is required", code=NOT_DONE)
+    return 0
 
 
-def _told(plan: Plan, tell: Callable[[str], str]) -> Plan:
-    """Return the plan in the words of the vault that answers."""
-    steps = tuple(replace(step, description=tell(step.description)) for step in plan.steps)
-    return replace(plan, problems=tuple(map(tell, plan.problems)), steps=steps)
+def _repeats_import(plan: Plan, approved: frozenset[Word]) -> bool:
+    """Return whether the import is already complete; only an adopted row has a salt."""
+    return "imported" in approved and plan.former is not None and plan.former.salt is not None
 
 
-def _carry_out(plans: Iterator[tuple[str, Plan]], accepted: frozenset[Word]) -> int:
-    code = 0
-    for tenant, plan in plans:
-        for problem in plan.problems:
-            code = complain(f"{tenant}: {problem}", code=NOT_DONE)
-        missing = [step.word for step in plan.steps if step.word not in accepted]
-        done = f"not done, --apply lacks {','.join(missing)}" if missing else "done"
-        for step in plan.steps:
-            print(f"{tenant}: {step.word}: {step.description} ({done})")  # noqa: T201  for who typed it
-        if not plan.problems and not plan.steps:
-            print(f"{tenant}: nothing to adopt")  # noqa: T201  the same
-    return code
+def _report(
+    tenant: str, plan: Plan, approved: frozenset[Word], name_vault: Callable[[str], str]
+) -> None:
+    complain(*(f"{tenant}: {name_vault(text)}" for text in (*plan.problems, *plan.notes)))
+    missing = plan.unapproved(approved)
+    outcome = f"not done, --apply lacks {','.join(missing)}" if missing else "done"
+    lines = [f"{step.word}: {step.description} ({outcome})" for step in plan.steps]
+    if not plan.steps and not plan.problems:
+        lines = ["nothing to adopt"]
+    sys.stdout.writelines(f"{tenant}: {line}\n" for line in lines)

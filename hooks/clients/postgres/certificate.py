@@ -11,7 +11,8 @@ import ipaddress
 import socket
 import ssl
 import struct
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import cast
 
@@ -42,6 +43,16 @@ def read(endpoint: Endpoint, deadline: Deadline, *, ca_file: Path | None) -> Cer
     Raises:
         EffectError: Refused, Unavailable, or Misconfigured without a usable CA file.
     """
+    with connect(endpoint, deadline, ca_file=ca_file) as connection:
+        shown = cast("ssl.SSLSocket", connection).getpeercert() or {}
+    return _names(shown, endpoint)
+
+
+@contextmanager
+def connect(
+    endpoint: Endpoint, deadline: Deadline, *, ca_file: Path | None, tls: bool = True
+) -> Iterator[socket.socket]:
+    """Open a socket that is ready for a startup message; the server's name is not verified."""
     context = _context(ca_file, verified=endpoint.verified)
     spare = deadline.left() - deadline.timeout(SYSTEM)
 
@@ -50,13 +61,15 @@ def read(endpoint: Endpoint, deadline: Deadline, *, ca_file: Path | None) -> Cer
 
     try:
         with socket.create_connection((endpoint.hostaddr, endpoint.port), left()) as plain:
+            if not tls:
+                yield plain
+                return
             _ask_for_tls(plain, left())
             plain.settimeout(left())
             with context.wrap_socket(plain, server_hostname=endpoint.host) as encrypted:
-                shown = encrypted.getpeercert() or {}
+                yield encrypted
     except (OSError, ValueError) as error:
         raise _explain(error) from error
-    return _names(shown, endpoint)
 
 
 def _context(ca_file: Path | None, *, verified: bool) -> ssl.SSLContext:

@@ -52,6 +52,13 @@ class Rows:
         rows = self._rows("uid = %s", [uid])
         return rows[0] if rows else None
 
+    @translating("cannot read the ownership registry")
+    def all_rows(self) -> list[Row]:
+        """Read all rows; none if the table does not exist yet."""
+        exists = "SELECT true FROM pg_tables WHERE schemaname = %s AND tablename = %s"
+        found = self._connection.rows(exists, [self._table.schema, self._table.name])
+        return self._rows("true ORDER BY namespace, name", ()) if found else []
+
     @translating("cannot record the tenant in the ownership registry")
     def insert_row(self, row: Row) -> None:
         """Record the intent. Raises Taken when the UID, database or role has a row."""
@@ -162,19 +169,17 @@ class TenantRows(Rows):
             [sorted(extensions), uid],
         )
 
-    @translating("cannot record in the ownership registry what was adopted")
-    def adopt(self, row: Row, *, former: str) -> None:
-        """Write a row whose adoption an administrator approved, replacing the row `former`."""
-        with self._connection.atomic():
-            if former:
-                self._table.change("DELETE FROM {table} WHERE uid = %s", [former])
-            self.insert_row(row)
-            if row.salt or row.rotation.dump():  # other rows also fit a registry before version 4
-                statement = "UPDATE {table} SET salt = %s, rotation = %s::jsonb WHERE uid = %s"
-                self._table.write(statement, [row.salt, row.rotation.dump(), row.uid])
-            if self._table.has_logins():  # logins move with their database
-                statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
-                self._table.change(statement, [row.instance_uid, row.database])
+    def replace_row(self, row: Row, *, former: str) -> None:
+        """Write an adopted row in place of the row `former`, within the caller's transaction."""
+        if former:
+            self._table.change("DELETE FROM {table} WHERE uid = %s", [former])
+        self.insert_row(row)
+        if row.salt or row.rotation.dump():  # other rows also fit a registry before version 4
+            statement = "UPDATE {table} SET salt = %s, rotation = %s::jsonb WHERE uid = %s"
+            self._table.write(statement, [row.salt, row.rotation.dump(), row.uid])
+        if self._table.has_logins():  # logins move with their database
+            statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
+            self._table.change(statement, [row.instance_uid, row.database])
 
 
 class LoginRows(Rows):

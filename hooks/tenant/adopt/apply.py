@@ -15,12 +15,12 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     """Write OpenBao first and the Tenant's row last, so that a sync finds both or no row."""
     row, former = plan.row, plan.former
     assert row is not None  # noqa: S101  the plan has steps
-    login = generate(row.role) if plan.has_step("credential", "moved") else None
+    login = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
     owner = facts.spec.identity.owner(row.instance_name, row.instance_uid)
     found = facts.credential if isinstance(facts.credential, Credential) else None
     if found and dict(found.owner) != owner:
         store.reassign(row.kv_path, owner, was=found.owner.get("tenant-uid", ""))
-    if login:
+    if login and (found is None or found.login != login):
         store.store(row.kv_path, login, after=(found or store.reserve(row.kv_path, owner)).version)
     if former and former.kv_path != row.kv_path:
         old = store.read(former.kv_path)
@@ -33,7 +33,14 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     admin.logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
     if former and plan.has_step("moved"):
         row = _retire_slots(row, former, admin)
-    admin.tenants.rows.adopt(row, former=former.uid if former else "")
+    # A sync sets the password of a registered role, but neither sets LOGIN nor replaces md5.
+    is_reset = plan.has_step("imported") and plan.has_step("credential")
+    admin.adoption.take_over(
+        row,
+        former=former.uid if former else "",
+        keep=plan.keep,
+        credentials=row.credentials(login) if login and is_reset else None,
+    )
 
 
 def apply_to_logins(plan: Plan, admin: Admin) -> None:

@@ -2,13 +2,43 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, get_args
 
-from hooks.clients import Row
+from hooks.clients import Login, Presence, Row
+from hooks.clients.postgres.adoption import Dependent, Owner
+from hooks.clients.postgres.challenge import Challenge
+from hooks.core.errors import EffectError
 
-Word = Literal["retained", "moved", "restored", "instance", "credential", "lost"]
+Word = Literal["retained", "moved", "restored", "instance", "credential", "lost", "imported"]
 WORDS: tuple[Word, ...] = get_args(Word)
+
+
+@dataclass(frozen=True, slots=True)
+class Choices:
+    """The values of --password-stdin and --keep-connect; None if not specified."""
+
+    password: str | None = field(default=None, repr=False)
+    keep_connect: frozenset[str] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Findings:
+    """What a plan is based on, in addition to the facts of a sync.
+
+    Attributes:
+        can_record_salt: the registry is migrated.
+        probe: the result of logging in to an unregistered database.
+        verified: the credentials that this login accepted, with their verifier's salt.
+    """
+
+    choices: Choices = field(default_factory=Choices)
+    owner: Owner | None = None
+    dependents: tuple[Dependent, ...] = ()
+    can_record_salt: bool = True
+    challenge: Challenge | EffectError | None = None
+    probe: Presence | EffectError | None = None
+    verified: Login | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +59,9 @@ class Plan:
         row, former: the registry row to write, and the one that it replaces.
         logins: the roles of PostgreSQLLogins whose OIDs have changed.
         login_slots: the rows of PostgreSQLLogins, with the new OIDs of their rotation slots.
+        keep: the roles that are granted the database privileges that PUBLIC loses.
+        verified: existing credentials to store in OpenBao.
+        notes: side effects to report.
     """
 
     problems: tuple[str, ...] = ()
@@ -37,6 +70,9 @@ class Plan:
     former: Row | None = None
     logins: tuple[str, ...] = ()
     login_slots: tuple[Row, ...] = ()
+    keep: tuple[str, ...] = ()
+    verified: Login | None = None
+    notes: tuple[str, ...] = ()
 
     def has_step(self, *words: Word) -> bool:
         """Return whether any of these steps is required."""
@@ -44,4 +80,6 @@ class Plan:
 
     def unapproved(self, approved: frozenset[Word]) -> list[Word]:
         """Return the required steps that were not approved."""
+        if "restored" in approved:  # earlier releases imported with `restored,credential`
+            approved |= {"imported"}
         return [word for word in WORDS if self.has_step(word) and word not in approved]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 from dataclasses import replace
 
 from hooks.account.facts import AccountFacts, intent
@@ -9,14 +10,14 @@ from hooks.account.gates import evaluate
 from hooks.clients import Credential, Login, Row, Snapshot
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError
-from hooks.tenant.adopt import preflight
-from hooks.tenant.adopt.model import Plan, Step
+from hooks.tenant.adopt import access, preflight
+from hooks.tenant.adopt.model import Findings, Plan, Step
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import PRESENT
 from hooks.tenant.ownership import has_credential_of_another_instance, retained_row
 
 
-def plan(tenant: TenantFacts, instances: frozenset[str]) -> Plan:
+def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | None = None) -> Plan:
     """Return the plan for a Tenant, given the UIDs of all existing PostgreSQLInstances."""
     facts = tenant.observation
     credential = facts.credential if isinstance(facts, AccountFacts) else None
@@ -26,10 +27,14 @@ def plan(tenant: TenantFacts, instances: frozenset[str]) -> Plan:
     if not isinstance(facts, AccountFacts) or facts.instance.deleting:
         name = tenant.spec.account.instance
         return Plan((f"PostgreSQLInstance {name} is not Ready: see its status",))
-    draft = _draft(facts, former_row(facts))
-    if problems := tuple(preflight.problems(tenant, draft, instances)):
+    findings = findings or Findings()
+    draft = _with_credential(_draft(facts, former_row(facts)), facts, findings)
+    if problems := tuple(preflight.problems(tenant, draft, instances, findings)):
         return Plan(problems)
-    if draft.steps or any(each.is_restored_slot for each in facts.members.values()):
+    if draft.steps:
+        draft = replace(draft, keep=access.kept_roles(findings, draft))
+        return replace(draft, notes=tuple(access.notes(facts, findings, draft)))
+    if any(each.is_restored_slot for each in facts.members.values()):
         return draft
     verdict = evaluate(PRESENT, tenant).verdict  # "nothing to adopt" would hide another problem
     return Plan((verdict.message,)) if isinstance(verdict, Stuck) else draft
@@ -76,11 +81,32 @@ def _draft(facts: AccountFacts, former: Row | None) -> Plan:
         steps.append(Step("instance", f"assign {subject} to {target}"))
     if role is not None and database is not None:
         row = replace(row, role_oid=role.oid, database_oid=database.oid, opened=True)
-        if (role.oid, database.oid) != (recorded.role_oid, recorded.database_oid):
+        if former is None and not facts.previous.provisioned:
+            steps.append(Step("imported", f"manage the existing {subject} and role {row.role!r}"))
+        elif (role.oid, database.oid) != (recorded.role_oid, recorded.database_oid):
             steps.append(Step("restored", f"adopt the current {subject}{_replaced(facts.server)}"))
-        if stored_login(facts) is None and not is_moved:
-            steps.append(Step("credential", "generate a new password"))
     return Plan((), tuple(steps), row, former)
+
+
+def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Plan:
+    """Keep the password and its salt if possible: a new verifier breaks logins through poolers."""
+    row, former, verified = draft.row, draft.former, findings.verified
+    if row is None or row.database_oid is None:
+        return draft
+    is_import = draft.has_step("imported")
+    salt = verified.salt if verified else (former or row).uid.encode()
+    if findings.can_record_salt and row.salt is None and (is_import or salt != row.uid.encode()):
+        draft = replace(draft, row=replace(row, salt=base64.b64encode(salt).decode()))
+    if verified or findings.choices.password:
+        return replace(draft, verified=verified and replace(verified, salt=b""))
+    if draft.has_step("moved") or (stored_login(facts) and not is_import):
+        return draft
+    description = "generate a new password"
+    if is_import and facts.server.role and facts.server.role.can_login:
+        description += ", which locks out current clients; --password-stdin keeps theirs instead"
+    elif is_import:
+        description += ", and set LOGIN on the role"
+    return replace(draft, steps=(*draft.steps, Step("credential", description)))
 
 
 def _replaced(server: Snapshot) -> str:

@@ -5,12 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hooks.account.facts import AccountFacts
-from hooks.clients import Credential, Row
-from hooks.tenant.adopt.model import Plan
+from hooks.account.role import INVALID_PASSWORD
+from hooks.account.secret import name_conflict
+from hooks.clients import Credential, Presence, Row
+from hooks.clients.postgres.scram import ITERATIONS
+from hooks.core.decision import Stuck, Wait
+from hooks.core.errors import EffectError
+from hooks.tenant.adopt import access, layout
+from hooks.tenant.adopt.model import Findings, Plan
+from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
+from hooks.tenant.gates import names_allowed, namespace_allowed
 
 
-def problems(tenant: TenantFacts, draft: Plan, instances: frozenset[str]) -> Iterator[str]:
+def problems(
+    tenant: TenantFacts, draft: Plan, instances: frozenset[str], findings: Findings
+) -> Iterator[str]:
     """Yield everything that prevents the adoption, each with its fix."""
     facts, former = tenant.account, draft.former
     if former is not None:
@@ -24,7 +34,15 @@ def problems(tenant: TenantFacts, draft: Plan, instances: frozenset[str]) -> Ite
         )
     if conflicts:  # do not advise changes to another Tenant's role or database
         return
-    yield from _renamed(facts) or _catalog(facts, former)
+    if draft.steps and (rejected := list(_spec(tenant, draft))):
+        yield from rejected
+        return
+    yield from _renamed(facts) or layout.problems(facts, draft, findings.owner)
+    yield from _password(facts, draft, findings)
+    yield from _extensions(tenant, findings)
+    yield from access.problems(findings)
+    if draft.has_step("imported") and findings.verified and not findings.can_record_salt:
+        yield "the registry must be migrated first: see the status of the PostgreSQLInstance"
     credential = facts.credential
     if isinstance(credential, Credential) and credential.owner.get("tenant-uid") not in owners:
         yield (
@@ -61,19 +79,49 @@ def _renamed(facts: AccountFacts) -> list[str]:
     ]
 
 
-def _catalog(facts: AccountFacts, former: Row | None) -> Iterator[str]:
-    spec, role, database = facts.spec, facts.server.role, facts.server.database
-    if role is None or database is None:
-        if role is not None and former is not None and role.oid == former.role_oid:
-            return  # its owner dropped the database, and the role is recreated too
-        if role is not None or database is not None:
-            missing, left = ("role", "database") if role is None else ("database", "role")
-            yield f"the {missing} does not exist: restore it, or drop the {left} as well"
+def _spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
+    """Evaluate the gates that a sync passes before it registers a Tenant."""
+    verdicts: list[object] = [names_allowed(tenant), extensions_available(tenant)]
+    if draft.has_step("imported", "moved"):  # the database is new to this Tenant's name
+        verdicts += [namespace_allowed(tenant), name_conflict(tenant.account)]
+    return (each.message for each in verdicts if isinstance(each, Stuck | Wait))
+
+
+def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
+    """Check that the controller can log in, with the supplied password if there is one."""
+    name, supplied = facts.spec.role, findings.choices.password
+    challenge, probe = findings.challenge, findings.probe
+    convert = (
+        f"in psql, run SET password_encryption = 'scram-sha-256' and \\password {name}, then update"
+        " any pooler that stores its hash"
+    )
+    stored = facts.credential.login if isinstance(facts.credential, Credential) else None
+    if supplied and draft.former and (stored is None or stored.password != supplied):
+        yield "--password-stdin only applies to an import, but the database is registered"
+    elif isinstance(challenge, EffectError):
+        yield f"role {name!r}: {challenge}"
+    elif challenge is None or (draft.has_step("imported") and not supplied):
         return
-    if role.attributes:
-        yield f"role {spec.role!r} has the disallowed attribute {min(role.attributes)}"
-    if database.owner_oid != role.oid:
+    elif supplied and findings.owner and not findings.owner.can_login:
+        yield f"role {name!r} is NOLOGIN: use --apply imported,credential without --password-stdin"
+    elif challenge.method == "md5":
+        yield f"role {name!r} has an md5 password: {convert}"
+    elif supplied and challenge.iterations != ITERATIONS:
         yield (
-            f"database {spec.database!r} is not owned by role {spec.role!r}: run"
-            f' ALTER DATABASE "{spec.database}" OWNER TO "{spec.role}"'
+            f"the verifier of role {name!r} has {challenge.iterations} iterations: with"
+            f" scram_iterations = {ITERATIONS} {convert}"
         )
+    elif supplied and isinstance(probe, EffectError) and findings.verified is None:
+        md5 = f"; if it is correct but stored as md5, {convert}" * (probe.code == INVALID_PASSWORD)
+        yield f"the password of role {name!r} was not verified: {probe}{md5}"
+
+
+def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
+    """Report missing extensions that the owner cannot install; the admin role never connects."""
+    if isinstance(findings.probe, Presence) and isinstance(tenant.available, tuple):
+        for each in tenant.available:
+            if not each.by_owner and each.name not in findings.probe.extensions:
+                yield (
+                    f"extension {each.name} is untrusted: in database {findings.probe.database!r},"
+                    f' have a superuser run CREATE EXTENSION "{each.name}"'
+                )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
+from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession, connect
 from hooks.account.spec import Config
 from hooks.clients import INSTANCES, LOGINS, TENANTS, Admin, Row, Services
@@ -14,12 +15,17 @@ from hooks.core.manifests import Manifest
 from hooks.tenant import facts, status
 from hooks.tenant.adopt import planning
 from hooks.tenant.adopt.apply import apply, apply_to_logins
-from hooks.tenant.adopt.model import Plan, Step, Word
+from hooks.tenant.adopt.inspection import inspect
+from hooks.tenant.adopt.model import Choices, Plan, Step, Word
 from hooks.tenant.spec import TENANT, parse
 
 
 def adopt(
-    services: Services, config: Config, target: tuple[str, str], approved: frozenset[Word]
+    services: Services,
+    config: Config,
+    target: tuple[str, str],
+    approved: frozenset[Word],
+    choices: Choices | None = None,
 ) -> Plan:
     """Return the plan for a Tenant, after applying it if all of its steps are approved.
 
@@ -39,7 +45,10 @@ def adopt(
             raise Unavailable("PostgreSQL", "a sync of this Tenant is running: try again")
         tenant = facts.gather(spec, status.previous(parent), session)
         instances = frozenset(map(manifests.uid, services.kubernetes.list(INSTANCES)))
-        plan = planning.plan(tenant, instances)
+        findings = None
+        if isinstance(account := tenant.observation, AccountFacts):
+            findings = inspect(account, choices or Choices(), session.admin(), services.postgres)
+        plan = planning.plan(tenant, instances, findings)
         if not plan.problems:
             plan = _with_restored_roles(plan, spec.account.database, namespace, session.admin())
         if plan.steps and not plan.unapproved(approved):
@@ -50,7 +59,9 @@ def adopt(
 def _with_restored_roles(plan: Plan, database: str, namespace: str, admin: Admin) -> Plan:
     """Add the rotation slots and the PostgreSQLLogins' roles that have new OIDs."""
     slots: list[str] = []
-    if plan.row:
+    # The members of an imported role are not slots, unless the stored credential names one.
+    uses_slot = plan.row and plan.verified and plan.verified.username != plan.row.role
+    if plan.row and (uses_slot or not plan.has_step("imported", "lost")):
         found = admin.tenants.slots.unrecorded(plan.row)
         plan = replace(plan, row=_with_slots(plan.row, found))
         slots += found

@@ -1,0 +1,64 @@
+"""Decide which roles keep their access to an adopted database, and describe the side effects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hooks.account.facts import AccountFacts
+from hooks.clients.postgres.adoption import Dependent, Owner
+from hooks.core import ways_out
+from hooks.tenant.adopt.model import Findings, Plan
+
+
+def kept_roles(findings: Findings, draft: Plan) -> tuple[str, ...]:
+    """Return the roles that are granted the privileges that PUBLIC loses."""
+    chosen = findings.choices.keep_connect
+
+    def is_kept(role: Dependent) -> bool:
+        if chosen is not None:
+            return chosen == {"all"} or role.name in chosen
+        if draft.has_step("imported"):  # a reader can be invisible from outside the database
+            return _is_user(role) or not role.is_managed
+        return _is_user(role) and not role.is_managed  # it was closed to PUBLIC before
+
+    return tuple(role.name for role in findings.dependents if is_kept(role))
+
+
+def problems(findings: Findings) -> Iterator[str]:
+    """Reject unknown names in --keep-connect, because a typo would lock the intended role out."""
+    chosen, names = findings.choices.keep_connect, {role.name for role in findings.dependents}
+    if chosen and names and chosen not in ({"all"}, {"none"}):
+        for name in sorted(chosen - names):
+            yield f"--keep-connect: {name!r} is not a login role that relies on PUBLIC: remove it"
+
+
+def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
+    """Yield what the administrator should know before approving the plan."""
+    others = []
+    for role in findings.dependents:
+        hints = ", has grants" * role.has_grants + ", is connected" * role.is_connected
+        subject = f"role {role.name!r} (relies on PUBLIC{hints})"
+        if role.name in plan.keep or role.name in facts.spec.config.connect_roles:
+            yield f"{subject} keeps access"
+        elif role.is_managed and not hints:
+            others.append(repr(role.name))
+        else:
+            yield f"{subject} loses access, unless it is in --keep-connect"
+    if others:
+        yield f"the roles of other Tenants lose access through PUBLIC: {ways_out.few(others)}"
+    if findings.owner:
+        yield from _owner_notes(findings.owner, plan)
+
+
+def _owner_notes(owner: Owner, plan: Plan) -> Iterator[str]:
+    subject = f"role {owner.name!r}"
+    if plan.has_step("imported", "moved") and (members := owner.members - owner.managed_members):
+        yield f"the members of {subject} remain unmanaged: {', '.join(map(repr, sorted(members)))}"
+    if others := list(map(repr, owner.other_databases)):
+        yield f"{subject} also owns {ways_out.few(others)}: policy Delete would lock it out there"
+    if not (owner.can_login or plan.has_step("imported") or (plan.row and plan.row.rotation.slots)):
+        yield f'the Tenant is not Ready until you run ALTER ROLE "{owner.name}" LOGIN'
+
+
+def _is_user(role: Dependent) -> bool:
+    return role.has_grants or role.is_connected

@@ -1,0 +1,41 @@
+"""The reads that an adoption needs in addition to those of a sync."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from hooks.account.facts import AccountFacts
+from hooks.clients import Admin, Login, Postgres
+from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.scram import ITERATIONS
+from hooks.core.errors import EffectError, read_or_error
+from hooks.tenant.adopt.model import Choices, Findings
+from hooks.tenant.adopt.planning import former_row, stored_login
+
+
+def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postgres) -> Findings:
+    """Read who uses the database, and verify the password if the database is not registered."""
+    spec, registry = facts.spec, admin.registry.info()
+    # A sync grants CONNECT to the database's own PostgreSQLLogins.
+    own = {name for row in admin.logins.rows.in_database(spec.database) for name in row.usernames}
+    findings = Findings(
+        choices,
+        admin.adoption.database_owner(spec.database),
+        tuple(each for each in admin.adoption.dependents(spec.database) if each.name not in own),
+        can_record_salt=registry is not None and not registry.outdated,
+    )
+    if findings.owner is None or findings.owner.name != spec.role:
+        return findings
+    login = Login(spec.role, choices.password) if choices.password else stored_login(facts)
+    address, username = admin.adoption.server_address(), login.username if login else spec.role
+    endpoint = replace(facts.instance.endpoint, database=spec.database, hostaddr=address)
+    challenge = read_or_error(lambda: postgres.challenge(endpoint, username))
+    findings = replace(findings, challenge=challenge)
+    if isinstance(challenge, EffectError) or challenge.iterations != ITERATIONS:
+        return findings
+    if login is None or former_row(facts) is not None:
+        return findings
+    salted = replace(login, salt=challenge.salt)
+    probe = read_or_error(lambda: postgres.log_in(endpoint, salted))
+    is_accepted = isinstance(probe, LimitReached) or not isinstance(probe, EffectError)
+    return replace(findings, probe=probe, verified=salted if is_accepted else None)

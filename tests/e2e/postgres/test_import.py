@@ -1,0 +1,80 @@
+"""An import fails no login, directly or through PgBouncer, on every version."""
+
+import threading
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import psycopg
+import pytest
+
+from tests.e2e.postgres.pgbouncer import PgBouncer
+from tests.tenant.fuse import Fuse, Killed
+from tests.tenant.importing import IMPORT, PASSWORD, adopt, create_role, create_unmanaged, verifier
+from tests.tenant.scene import Scene
+
+
+class ExistingPooler(PgBouncer):
+    """Has the owner's verifier in its auth_file, and looks other roles up with auth_query."""
+
+    def __init__(self, world, authority):
+        self._user = create_role(world, f"{world.name}_auth").name
+        self._users = f'"{self._user}" "{PASSWORD}"\n"{world.name}" "{verifier(world)}"\n'
+        world.operator(
+            "CREATE FUNCTION public.lookup(name, OUT name, OUT text) SECURITY DEFINER LANGUAGE sql"
+            " AS 'SELECT usename, passwd FROM pg_catalog.pg_shadow WHERE usename = $1'",
+            database=world.name,
+        )
+        super().__init__(world.postgres, authority, "session", "extra_float_digits")
+
+    def _config(self, *arguments):
+        self._write("users.txt", self._users)
+        # Without a lifetime, each client causes a new login on the server.
+        return f"""{super()._config(*arguments)}
+            auth_user = {self._user}
+            auth_query = SELECT * FROM public.lookup($1)
+            server_lifetime = 0
+            """  # noqa: S608  a configuration file
+
+
+@contextmanager
+def reconnecting(database, clients):
+    """Log in continuously, and once more after the block; any failure is raised."""
+    stop, logins = threading.Event(), Counter()
+
+    def run(user, port):
+        is_last = False
+        while not is_last:
+            is_last = stop.wait(0.01)
+            target = f"host=127.0.0.1 port={port} dbname={database} user={user} connect_timeout=30"
+            with psycopg.connect(target, password=PASSWORD) as connection:
+                connection.execute("CREATE TEMP TABLE t ()")
+            logins[user, port] += 1
+
+    with ThreadPoolExecutor(len(clients)) as pool:
+        futures = [pool.submit(run, *client) for client in clients]
+        try:
+            yield logins
+        finally:
+            stop.set()
+        for future in futures:
+            future.result()
+
+
+def test_an_interrupted_import_fails_no_login(server, version, openbao, authority, tmp_path):
+    with Scene(server, openbao, authority, tmp_path) as world:
+        world.make_instance()
+        owner = create_unmanaged(world, granted=version >= 16)
+        analyst, stored = create_role(world, f"{world.name}_analyst"), verifier(world)
+        with ExistingPooler(world, authority) as pooler:
+            ports = server.port, pooler.port
+            clients = [(each.name, port) for each in (owner, analyst) for port in ports]
+            with reconnecting(world.name, clients) as logins:
+                for write in (0, 0, 0, 1):  # a repetition skips the completed writes to OpenBao
+                    assert world.after()[0] == "Conflict"
+                    with pytest.raises(Killed):
+                        adopt(world, *IMPORT, fuse=Fuse("killed after", at=write))
+                assert adopt(world, *IMPORT)[0] == 0
+                assert world.after()[0] == "Ready"
+        assert all(logins[client] > 1 for client in clients)
+        assert (verifier(world), world.secret()["password"]) == (stored, PASSWORD)

@@ -1,0 +1,64 @@
+"""Create an unmanaged database, and run the CLI against a test environment."""
+
+import io
+from contextlib import redirect_stderr, redirect_stdout
+from types import SimpleNamespace
+
+import psycopg
+import pytest
+
+from hooks.__main__ import main
+from hooks_demo.servers.postgres import Login
+from tests.tenant.fuse import Fuse
+from tests.tenant.world import NAMESPACE
+
+PASSWORD = " p@ss:w/rd\\ $1 "
+IMPORT = ("--apply", "imported", "--password-stdin")
+SCRAM = "SET password_encryption = 'scram-sha-256'"
+
+
+def create_role(world, name):
+    world.operator(SCRAM, f"CREATE ROLE \"{name}\" LOGIN PASSWORD '{PASSWORD}'")
+    return Login(name, PASSWORD)
+
+
+def create_unmanaged(world, *, granted=True, **spec):
+    """Create a database as a superuser would, and a Tenant that reports a Conflict for it."""
+    owner = create_role(world, world.name)
+    world.operator("CREATE DATABASE {me} OWNER {me}", "COMMENT ON DATABASE {me} IS 'invoices'")
+    if granted:
+        world.operator(f"GRANT {{me}} TO {world.postgres.admin.name} WITH ADMIN OPTION")
+    world.make_tenant(**spec)
+    assert world.after()[0] == "Conflict"
+    return owner
+
+
+def run_cli(world, *arguments, fuse=None):
+    """Return the exit code and the output of a command."""
+    output, settings = io.StringIO(), SimpleNamespace(log_level="INFO", request_seconds=20)
+    services = (fuse or Fuse()).services(world.services(60))
+    with pytest.MonkeyPatch.context() as patch, redirect_stdout(output), redirect_stderr(output):
+        patch.setattr("hooks.settings.Settings.from_process", lambda: settings)
+        patch.setattr("hooks.serving.telemetry.setup", lambda *_, **__: None)
+        patch.setattr("hooks.wiring.services", lambda _: lambda _deadline: services)
+        patch.setattr("hooks.wiring.tenant_config", lambda _: world.config)
+        patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode())))
+        return main(arguments), output.getvalue()
+
+
+def adopt(world, *arguments, **options):
+    return run_cli(world, "adopt", f"{NAMESPACE}/{world.name}", *arguments, **options)
+
+
+def verifier(world, role=""):
+    return world.asked("SELECT rolpassword FROM pg_authid WHERE rolname = %s", role or world.name)[
+        0
+    ]
+
+
+def has_access(world, login):
+    try:
+        world.postgres.sql("CREATE TEMP TABLE t ()", database=world.name, login=login)
+    except psycopg.OperationalError:
+        return False
+    return True
