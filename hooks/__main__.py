@@ -60,8 +60,13 @@ COMMANDS = {
     ),
     "adopt": Command(
         "adopt",
-        "adopt an existing database for a Tenant, or replace a lost database or password",
+        "import or adopt a database for a Tenant, or replace a lost database or password",
         "hooks adopt team-a/orders --apply=restored",
+    ),
+    "list": Command(
+        "list_databases",
+        "list all databases on an Instance's server, with their Tenants, sizes and connections",
+        "hooks list shared",
     ),
     "manifests": Command(
         "manifests",
@@ -105,7 +110,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _where_they_are_set(given: Sequence[str]) -> Iterator[str]:
     """Yield how to run an administrative command in the controller's Pod."""
-    if given[0] in ("adopt", "onboard"):
+    if given[0] in ("adopt", "list", "onboard"):
         program = ways_out.PROGRAM.format("database-hooks")
         yield f"the controller's Pod has these settings: run {program} {shlex.join(given)}"
 

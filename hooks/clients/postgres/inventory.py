@@ -1,0 +1,64 @@
+"""List all databases of a server, whether or not they are managed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+import psycopg
+from psycopg import sql
+
+from hooks.clients.postgres.errors import translating
+from hooks.clients.postgres.table import Table
+
+_DATABASES = sql.SQL("""
+    SELECT d.oid::int8, d.datname AS name, r.rolname AS owner,
+        pg_stat_get_db_numbackends(d.oid) AS connections,
+        nullif(r.rolconnlimit, -1) AS role_limit,
+        CASE WHEN d.datconnlimit >= 0 THEN d.datconnlimit END AS database_limit
+    FROM pg_database d JOIN pg_roles r ON r.oid = d.datdba
+    WHERE d.datname NOT IN ('template0', 'template1') ORDER BY d.datname
+""")
+
+_SIZES = """
+    SELECT oid, pg_database_size(oid) FROM unnest(%s::int8[]::oid[]) oid
+    WHERE has_database_privilege(oid, 'CONNECT') OR pg_has_role('pg_read_all_stats', 'USAGE')
+"""
+
+_BATCH = 20
+"""Sizes per statement. The server visits every file, and each statement has a timeout."""
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """A database, its connections, and the connection limits of its owner and of itself."""
+
+    oid: int
+    name: str
+    owner: str
+    connections: int
+    role_limit: int | None
+    database_limit: int | None
+
+
+class Inventory:
+    """Reads the shared catalogs and statistics, without connecting to any other database."""
+
+    def __init__(self, table: Table) -> None:
+        self._table = table
+
+    @translating("cannot list the databases")
+    def usage(self) -> list[Usage]:
+        """Read all databases except the built-in templates, ordered by name."""
+        return self._table.found(Usage, _DATABASES, ())
+
+    @translating("cannot read the sizes of the databases")
+    def sizes(self, oids: Sequence[int]) -> dict[int, int]:
+        """Return bytes by OID, omitting sizes that are forbidden or take too long to read."""
+        found: dict[int, int] = {}
+        for start in range(0, len(oids), _BATCH):
+            # UndefinedObject: a database was dropped during the statement.
+            with suppress(psycopg.errors.QueryCanceled, psycopg.errors.UndefinedObject):
+                found.update(self._table.read(_SIZES, [list(oids[start : start + _BATCH])]))
+        return found

@@ -1,0 +1,84 @@
+"""`hooks list`: show all databases on the server of a PostgreSQLInstance."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Sequence
+
+from hooks import wiring
+from hooks.clients import INSTANCES
+from hooks.commands import NOT_DONE, complain
+from hooks.core import manifests
+from hooks.core.deadline import Deadline
+from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
+from hooks.instance.inventory import list_databases
+from hooks.serving import telemetry
+from hooks.settings import Settings
+
+_TIMEOUT_SECONDS = 300
+_UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the Instance and the output format."""
+    parser.add_argument(
+        "instance", nargs="?", metavar="INSTANCE", help="optional if there is only one"
+    )
+    parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Print the databases."""
+    settings = Settings.from_process()
+    telemetry.setup(settings.log_level, stream=sys.stderr)
+    services, instance = wiring.services(settings)(Deadline(_TIMEOUT_SECONDS)), arguments.instance
+    namespace = wiring.tenant_config(settings).controller_namespace
+    try:
+        if not instance:
+            names = sorted(map(manifests.name, services.kubernetes.list(INSTANCES)))
+            if len(names) != 1:
+                return complain(f"specify a PostgreSQLInstance: found {', '.join(names) or 'none'}")
+            instance = names[0]
+        databases = list_databases(services, namespace, instance)
+    except EffectError as error:
+        return complain(str(error), code=NOT_DONE)
+    document = {"instance": instance, "databases": databases}
+    output = json.dumps(document, indent=2) if arguments.output == "json" else render(databases)
+    sys.stdout.write(f"{output}\n")
+    return 0
+
+
+def render(databases: Sequence[Manifest]) -> str:
+    """Return the table of databases, followed by a table of the credentials that rotate."""
+    usage = [("DATABASE", "OWNER", "TENANT", "STATE", "SIZE", "CONNECTIONS", "LIMIT")]
+    rotating = [["CREDENTIAL", "AGE", "NEXT ROTATION", "DELAYED BY"]]
+    for each in databases:
+        limits = {each["roleConnectionLimit"], each["databaseConnectionLimit"]} - {None}
+        names = each["database"], each["owner"], each["tenant"] or "-", each["state"]
+        limit = str(min(limits, default="-"))
+        usage.append((*names, _size(each["sizeBytes"]), str(each["connections"]), limit))
+        accounts = {f"pgtenant {each['tenant']}": each["rotation"]}
+        accounts |= {f"pglogin {login['name']}": login["rotation"] for login in each["logins"]}
+        rotating += (
+            [name, *(found.get(key, "-") for key in ("credentialAge", "nextRotation", "delayedBy"))]
+            for name, found in accounts.items()
+            if found
+        )
+    return _table(usage) + (f"\n\n{_table(rotating)}" if rotating[1:] else "")
+
+
+def _size(size: int | None) -> str:
+    if size is None:
+        return "unknown"
+    power = max(size.bit_length() - 1, 0) // 10
+    return f"{size / 1024**power:.1f}{_UNITS[power]}"
+
+
+def _table(rows: Sequence[Sequence[str]]) -> str:
+    # A name can contain line breaks and terminal escape sequences.
+    cells = [[cell if cell.isprintable() else repr(cell) for cell in row] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
+    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in cells)

@@ -1,0 +1,90 @@
+"""The databases on an Instance's server, joined with their Tenants and PostgreSQLLogins."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import ExitStack
+
+from hooks.account import rotation_status
+from hooks.clients import LOGINS, TENANTS, Row, Services
+from hooks.clients.instances import InstanceSession
+from hooks.clients.kubernetes.values import Resource
+from hooks.clients.postgres.inventory import Usage
+from hooks.core import manifests
+from hooks.core.errors import Misconfigured
+from hooks.core.manifests import Manifest
+from hooks.core.options import PREFIX
+
+
+def list_databases(services: Services, controller_namespace: str, instance: str) -> list[Manifest]:
+    """Return the entries of `hooks list -o json`. The Instance does not have to be Ready."""
+    with ExitStack() as stack:
+        session = InstanceSession(services, controller_namespace, stack, proved=False)
+        if session.instance(instance) is None:
+            raise Misconfigured("Kubernetes", f"PostgreSQLInstance {instance} does not exist")
+        admin = session.admin()
+        databases = admin.inventory.usage()
+        tenants, logins = admin.tenants.rows.all_rows(), admin.logins.rows.all_rows()
+        sizes = admin.inventory.sizes([each.oid for each in databases])
+    rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
+    rows = {row.database: row for row in tenants}
+    logins_in = defaultdict(list)
+    for login in logins:
+        logins_in[login.database].append(
+            {"name": _name(login), "role": login.role, "rotation": rotations[login.uid]}
+        )
+
+    def entry(database: Usage) -> Manifest:
+        row = rows.get(database.name)
+        return {
+            "database": database.name,
+            "owner": database.owner,
+            "tenant": row and _name(row),
+            "instance": row and row.instance_name,
+            "state": _state(database, row),
+            "sizeBytes": sizes.get(database.oid),
+            "connections": database.connections,
+            "roleConnectionLimit": database.role_limit,
+            "databaseConnectionLimit": database.database_limit,
+            "rotation": rotations[row.uid] if row else {},
+            "logins": logins_in[database.name],
+        }
+
+    return list(map(entry, databases))
+
+
+def _name(row: Row) -> str:
+    return f"{row.namespace}/{row.name}"
+
+
+def _state(database: Usage, row: Row | None) -> str:
+    if row is None:
+        return "not managed"
+    if row.state == "unmanaged":
+        return "retained"
+    return "managed" if row.database_oid == database.oid else "unverified"
+
+
+def _rotations(services: Services, kind: Resource, rows: Sequence[Row]) -> dict[str, Manifest]:
+    """Return each row's rotation summary by UID; statuses are read only where rotation is used."""
+    api, uids = services.kubernetes, {row.uid for row in rows}
+    namespaces = {row.namespace for row in rows if row.rotation.since}
+    for each in api.list(kind) if rows else ():
+        is_requested = any(
+            key.startswith(f"{PREFIX}rotate-") for key in manifests.annotations(each)
+        )
+        if is_requested and manifests.uid(each) in uids:
+            namespaces.add(manifests.namespace(each))
+    parents = {
+        manifests.uid(each): each
+        for namespace in namespaces
+        for each in api.labelled(kind, namespace, "").values()
+    }
+    found: dict[str, Manifest] = {}
+    for row in rows:
+        summary = rotation_status.summary(row.rotation, parents.get(row.uid, {}), services.now)
+        if row.state == "unmanaged":  # a retained credential is not rotated
+            summary.pop("nextRotation", None)
+        found[row.uid] = summary
+    return found
