@@ -19,6 +19,7 @@ from bench import (
     crowd,
     documents,
     idle,
+    inventory,
     logins,
     memory,
     provisioning,
@@ -44,6 +45,7 @@ class Scale:
     large: int = 3
     attacked: int = 40
     tables: int = 10_000
+    databases: int = 1_000
 
 
 QUICK = Scale(
@@ -55,6 +57,7 @@ QUICK = Scale(
     large=2,
     attacked=10,
     tables=500,
+    databases=30,
 )
 
 
@@ -108,6 +111,8 @@ def _measure(directory: Path, scale: Scale) -> list[Figure]:  # noqa: PLR0915  a
             found += logins.measure(few, ten[-1], scale.idle, scale.tables)
         with _told("round trips"):
             found += round_trips.measure(few, 2000)
+        with _told("hooks list"):
+            found += inventory.measure(many, scale.databases)
     return found + documents.measure()
 
 

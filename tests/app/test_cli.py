@@ -74,11 +74,11 @@ def test_what_is_typed_outside_of_the_pod_is_told_how_to_get_there(
         (["team-a/"], "team-a/ names no Tenant: remove the / for all Tenants of the namespace"),
         (
             ["team-a", "--apply=all"],
-            "--apply takes retained, moved, restored, instance, credential, lost",
+            "--apply takes retained, moved, restored, instance, credential, lost, imported",
         ),
         (
             ["team-a", "--apply=lost, credential"],
-            "a new credential is made for one Tenant at a time: name it",
+            "an import or a new password applies to one Tenant: use NAMESPACE/NAME",
         ),
     ],
 )

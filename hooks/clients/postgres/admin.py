@@ -11,9 +11,11 @@ from typing import Generic, TypeVar
 from psycopg import sql
 
 from hooks.clients.postgres import locks
+from hooks.clients.postgres.adoption import Adoption
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.databases import DATABASES, Databases
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Meaning, translating
+from hooks.clients.postgres.inventory import Inventory
 from hooks.clients.postgres.limits import Limits
 from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.registry import Registry
@@ -142,6 +144,8 @@ class Admin:
         self.databases = Databases(tenants, sorted(keepers))
         self.memberships = Memberships(logins)
         self.limits = Limits(tenants)
+        self.adoption = Adoption(tenants, self.databases)
+        self.inventory = Inventory(tenants)
         self.blockers = locks.Blockers(connection)
         self._connection = connection
         self._schema = schema

@@ -11,8 +11,9 @@ from pathlib import Path
 import psycopg
 from psycopg import sql
 
-from hooks.clients.postgres import addresses, certificate, extensions
+from hooks.clients.postgres import addresses, certificate, challenge, extensions
 from hooks.clients.postgres.admin import Admin
+from hooks.clients.postgres.challenge import Challenge
 from hooks.clients.postgres.connection import Connection, closing_on_error
 from hooks.clients.postgres.errors import NOT_AUTHORIZED, SYSTEM, UNKNOWN_SETTING, translating
 from hooks.clients.postgres.idle import IdleSessions
@@ -80,6 +81,10 @@ class Postgres:
             Unavailable: the server does not respond.
         """
         return certificate.read(endpoint, self._deadline, ca_file=self._servers.ca_file)
+
+    def challenge(self, endpoint: Endpoint, role: str) -> Challenge:
+        """Return how the server asks for a role's password, without logging in."""
+        return challenge.read(endpoint, role, self._deadline, ca_file=self._servers.ca_file)
 
     @contextmanager
     def administer(
