@@ -21,8 +21,8 @@ SHUT_OUT = {
         " in pg_hba.conf, or sslMode to verify-full"
     ),
     "verify-full": (
-        "PostgreSQL: cannot log in: the server does not check this role by the password that it"
-        " has: see pg_hba.conf (28000)"
+        "PostgreSQL: cannot log in: the server uses external authentication for this"
+        " role: see pg_hba.conf (28000)"
     ),
 }
 

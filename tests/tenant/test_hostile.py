@@ -131,8 +131,8 @@ def test_what_keeps_an_extension_out_is_named(world: Scene) -> None:
     assert world.after() == (
         "ProvisioningFailed",
         (
-            "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: an object"
-            " in the database has the name of one that it makes (42710)"
+            "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
+            " its objects already exists in the database (42710)"
         ),
     )
     world.owner("DROP TYPE public.gtrgm")

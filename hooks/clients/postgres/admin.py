@@ -35,7 +35,7 @@ from hooks.core.errors import Unavailable
 R_co = TypeVar("R_co", bound=Rows, covariant=True)
 
 _NOT_MIGRATED: Mapping[str, Meaning] = {
-    "42P01": (Unavailable, "its PostgreSQLInstance has yet to bring the registry up to date")
+    "42P01": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet")
 }
 
 _NAMES = ("database", "role", "namespace", "name", "secret_name")
@@ -98,7 +98,7 @@ class Accounts(Generic[R_co]):
         self._table = table
         self._keeper_names = keepers
 
-    @translating("cannot read what the server holds of the tenant", _NOT_MIGRATED)
+    @translating("cannot read the registry and the catalog", _NOT_MIGRATED)
     def snapshot(self, uid: str, *, intent: Row | None = None) -> Snapshot:
         """Read an account's row, role and database in one consistent statement.
 
@@ -181,7 +181,7 @@ class Admin:
                 fix = advice
             raise LimitReached(SYSTEM, f"{reached.detail}: {fix}", code=reached.code) from reached
 
-    @translating("cannot look at the server")
+    @translating("cannot read the server state")
     def server(self) -> ServerInfo:
         """Read the server's version and state, and the admin role's attributes."""
         rows = self._connection.rows(

@@ -94,7 +94,7 @@ class Connection(psycopg.Connection[TupleRow]):
             EffectError: the subclass depends on the stage that failed.
         """
         if not login.username or not login.password:
-            raise Refused(SYSTEM, "cannot log in: the user name or the password is empty")
+            raise Refused(SYSTEM, "cannot log in: the username or password is empty")
         target = conninfo(
             endpoint,
             login,
@@ -206,9 +206,7 @@ class Connection(psycopg.Connection[TupleRow]):
         found = poll(self.pgconn.socket, events, self.deadline.left() - spare)
         if not found:
             self.close()
-            raise Unavailable(
-                SYSTEM, "no answer in time; what was asked may still be done by the server"
-            )
+            raise Unavailable(SYSTEM, "timed out; the server may still complete the statement")
         # Report errors and hang-ups as readiness, so that libpq detects them.
         readable = Ready.R if found & ~select.POLLOUT else Ready.NONE
         writable = Ready.W if found & ~select.POLLIN else Ready.NONE
@@ -220,7 +218,7 @@ class Connection(psycopg.Connection[TupleRow]):
 
     def _read_session_info(self) -> tuple[Presence, bool]:
         """Read the session info. A pooler reports another pid, or drops the startup options."""
-        with translating("cannot look at the database"):
+        with translating("cannot read the session info"):
             rows = self.rows(
                 "SELECT pg_backend_pid(), current_setting('search_path'), current_user::text,"
                 " current_database()::text, ARRAY(SELECT extname::text FROM pg_extension),"
@@ -239,7 +237,7 @@ def _explain(
     if failure.code:
         return of_login(failure.code, failure.raised_by)
     if failure.timed_out:
-        return Unavailable(SYSTEM, "no answer in time while logging in")
+        return Unavailable(SYSTEM, "timed out while logging in")
     if failure.method_refused or failure.no_channel_binding:
         refused = (
             NotByPassword(SYSTEM, NO_SCRAM),

@@ -138,7 +138,7 @@ class Databases:
                 statement = f"ALTER DATABASE {{database}} SET {{setting}} = {value:d}"
                 self._on_database(statement, name, setting=sql.Identifier(setting))
 
-    @translating("cannot take the rights on the database away from PUBLIC")
+    @translating("cannot revoke PUBLIC's privileges on the database")
     def secure_database(self, uid: str, name: str) -> None:
         """Revoke PUBLIC's privileges, and record the database's OID in the row."""
 
@@ -153,7 +153,7 @@ class Databases:
                     role=sql.Identifier(keeper),
                 )
             if _NO_EFFECT & set(self._connection.warnings):
-                raise Denied(SYSTEM, "the admin role does not inherit the rights of the owner")
+                raise Denied(SYSTEM, "the admin role does not inherit the owner's privileges")
             for (is_new,) in self._table.read(_UNOPENED, [uid]):
                 changes = "ALTER DATABASE {database} ALLOW_CONNECTIONS true"
                 if is_new:

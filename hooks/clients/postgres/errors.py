@@ -31,8 +31,8 @@ UNKNOWN_SETTING = "42704"
 
 Meaning = tuple[type[EffectError], str]
 
-LOST = "the connection was lost; its outcome is not known yet"
-NOT_A_TEXT = "cannot log in: the user name or the password holds a character that PostgreSQL lacks"
+LOST = "the connection was lost; the outcome is unknown"
+NOT_A_TEXT = "cannot log in: the username or password contains an invalid character"
 NO_SCRAM = (
     "cannot log in: the server does not ask for a SCRAM password: set scram-sha-256 in pg_hba.conf"
 )
@@ -40,10 +40,7 @@ NO_CHANNEL_BINDING = (
     "cannot log in: SCRAM does not work with the signature of the server's certificate, such as"
     " Ed25519: have it signed by a CA with an RSA or ECDSA key"
 )
-UNCHECKED = (
-    "cannot log in: the server does not check this role by the password that it has: see"
-    " pg_hba.conf"
-)
+UNCHECKED = "cannot log in: the server uses external authentication for this role: see pg_hba.conf"
 POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
 
 _CLASSES: Mapping[str, Meaning] = {
@@ -53,44 +50,43 @@ _CLASSES: Mapping[str, Meaning] = {
 
 _STATEMENTS: Mapping[str, Meaning] = {
     "22P02": (Misconfigured, "a value is not of the expected form"),
-    "23505": (Taken, "somebody else has the name"),
+    "23505": (Taken, "the name is already in use"),
     "25006": (Unavailable, "the server is read-only; it may be a standby"),
     "2BP01": (Blocked, "other objects, maybe in another database, still depend on it"),
     "3D000": (Blocked, "the database does not exist"),
     "3F000": (Blocked, "the schema does not exist"),
     "40001": (Blocked, "it collided with another transaction"),
     "40P01": (Blocked, "it collided with another transaction"),
-    "42501": (Denied, "the role lacks the right to do so"),
-    "42703": (Unavailable, "its PostgreSQLInstance has yet to bring the registry up to date"),
+    "42501": (Denied, "permission denied"),
+    "42703": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
     "42704": (Blocked, "an object that it needs does not exist"),
-    "42710": (Taken, "somebody else has the name"),
+    "42710": (Taken, "the name is already in use"),
     "42939": (Blocked, "the name is reserved"),
-    "42P01": (Blocked, "the ownership registry is not there"),
-    "42P04": (Taken, "somebody else has the name"),
+    "42P01": (Blocked, "the ownership registry does not exist"),
+    "42P04": (Taken, "the name is already in use"),
     "53100": (Blocked, "the server's disk is full"),
     "53300": (Unavailable, "the server has no free connection"),
     "55006": (Blocked, "it is in use"),
     "55P03": (Blocked, "another session holds a lock"),
-    "57014": (Blocked, "the server's time limit was reached"),
+    "57014": (Blocked, "the statement timed out"),
     "XX000": (Blocked, "it collided with another change, or the server has an internal problem"),
 }
 
-_NAME_CLASH: Meaning = (Blocked, "an object in the database has the name of one that it makes")
+_NAME_CLASH: Meaning = (Blocked, "one of its objects already exists in the database")
 
 EXTENSIONS: Mapping[str, Meaning] = {
-    "0A000": (Blocked, "the server does not have it, or not in a usable form"),
+    "0A000": (Blocked, "it is not available on the server"),
     "3F000": (Blocked, "schema public does not exist in the database"),
     "42501": (Denied, "it is not a trusted extension, or requires one that is not"),
     "42710": _NAME_CLASH,
     "42723": _NAME_CLASH,
     "42P07": _NAME_CLASH,
-    "58P01": (Blocked, "the server does not have it, or not in a usable form"),
-    "P0001": (Misconfigured, "its own script refuses it: it may belong in another database"),
+    "58P01": (Blocked, "it is not available on the server"),
+    "P0001": (Misconfigured, "its install script failed: it may belong in another database"),
 }
 
 _AT_COMMIT = (
-    "the provider refused it in the end, as Neon does, which takes no hashed passwords: use another"
-    " server"
+    "the provider rejected the commit, as Neon does for hashed passwords: use another server"
 )
 
 PRELOAD = (
@@ -99,7 +95,7 @@ PRELOAD = (
 )
 
 _FORBIDDEN = (
-    "a rule of the server for names and passwords refuses it: credcheck takes hashed passwords"
+    "the server's credential policy rejects it: credcheck accepts hashed passwords"
     " only with credcheck.encrypted_password_allowed = on"
 )
 
@@ -109,14 +105,14 @@ PASSWORDS: Mapping[str, Meaning] = {
 }
 
 DROPS: Mapping[str, Meaning] = {
-    "42501": (Denied, "the admin role does not have the rights of its owner"),
+    "42501": (Denied, "the admin role lacks the privileges of its owner"),
     "42809": (Blocked, "it is marked as a template"),
 }
 
 _LOGINS: Mapping[str, Meaning] = {
     "08P01": (Misconfigured, POOLER),
-    "28000": (Refused, "the server does not let this role in: see pg_hba.conf, or it has NOLOGIN"),
-    "28P01": (Refused, "the user name or password is wrong, or the password has expired"),
+    "28000": (Refused, "the server rejects this role: see pg_hba.conf, or it has NOLOGIN"),
+    "28P01": (Refused, "the username or password is wrong, or the password has expired"),
     "3D000": (Misconfigured, "the database does not exist"),
     "42501": (Denied, "the role may not connect to the database"),
     UNKNOWN_SETTING: (

@@ -58,7 +58,7 @@ def create(connection: Connection, extension: str) -> None:
         raise type(error)(SYSTEM, detail, code=error.code) from error
 
 
-@translating("cannot look whose service it is")
+@translating("cannot detect the provider")
 def _steps(connection: Connection) -> list[str]:
     """Return the steps that a managed service requires; none on other servers."""
     found: dict[str, bool] = dict(connection.rows(_MISSING, [list(_PROVIDERS)]))

@@ -168,7 +168,7 @@ class Roles:
             administered=True,
         )
 
-    @translating("cannot read who made the tenants' roles")
+    @translating("cannot read the admin role's memberships")
     def hand_over(self, instance_uid: str) -> str:
         """Return the statement that grants the admin role ADMIN OPTION on all registered roles.
 
@@ -197,7 +197,7 @@ class Roles:
         alter = "ALTER ROLE %I PASSWORD %L"
         self.change(name, lambda: self.with_verifier(alter, name, verifier))
 
-    @translating("cannot let the role log in")
+    @translating("cannot set LOGIN")
     def open(self, uid: str, role: str, *, extensions: frozenset[str] = frozenset()) -> None:
         """Set LOGIN, and record that and the installed extensions, in one transaction."""
 
@@ -214,7 +214,7 @@ class Roles:
 
         self._table.retry(role, alter)
 
-    @translating("cannot forbid the role to log in")
+    @translating("cannot set NOLOGIN")
     def forbid_login(self, name: str) -> None:
         """Set NOLOGIN and terminate the role's sessions, if the role exists."""
         for slot, _ in self._table.read(_SLOTS, [name]):
@@ -226,7 +226,7 @@ class Roles:
             )
             self._end_sessions(oid)
 
-    @translating("cannot forbid the logins of other namespaces")
+    @translating("cannot disable the logins of other namespaces")
     def forbid_logins_elsewhere(self, database: str, namespace: str) -> None:
         """Disable the PostgreSQLLogins that other namespaces have in a database."""
         if self._table.has_logins():
@@ -263,7 +263,7 @@ class Roles:
         except psycopg.errors.DependentObjectsStillExist as error:
             raise self._depended_on(name, oid) from error
 
-    @translating("cannot read where the role has rights")
+    @translating("cannot read the role's dependencies")
     def rights_in(self, oid: int) -> frozenset[int]:
         """Return the OIDs of the databases in which the role has objects or privileges."""
         return frozenset(
@@ -282,7 +282,7 @@ class Roles:
         found = ", ".join(repr(database) for (database,) in self._connection.rows(_INSIDE, [oid]))
         return Blocked(
             SYSTEM,
-            f"cannot drop the role: it owns objects or has rights in {found or 'the server'}:"
+            f"cannot drop the role: it has objects or privileges in {found or 'the server'}:"
             f" if they are to stay, {keep} there first; then have one run"
             f' DROP OWNED BY "{name}" there',
             code="2BP01",

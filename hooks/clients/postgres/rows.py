@@ -190,7 +190,7 @@ class LoginRows(Rows):
         OR database_name = %(database)s AND namespace = %(namespace)s AND name = %(name)s
     """
 
-    @translating("cannot record the login's rights in the ownership registry")
+    @translating("cannot record the access level in the ownership registry")
     def record_access(self, uid: str, access: LoginAccess | None, *, database: int | None) -> None:
         """Record the applied access level and its database; `access` is None during a change."""
         self._table.write(

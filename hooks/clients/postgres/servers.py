@@ -110,7 +110,7 @@ class Postgres:
         """Verify a password by logging in; optionally read the role's privileges too."""
         with closing(self._open(endpoint, login, require_auth=_SCRAM)) as connection:
             if not connection.pgconn.used_password:
-                raise Refused(SYSTEM, "the server lets the role in without a password")
+                raise Refused(SYSTEM, "the server accepts the role without a password")
             presence = connection.presence
             if not privileges:
                 return presence

@@ -155,7 +155,7 @@ class Slots:
                 shown = f"<its value for {row.role}>" if value else ""  # the value can be a secret
                 raise Denied(SYSTEM, f"have a superuser run {statement}{shown}") from error
 
-    @translating("cannot let the role log in", PASSWORDS)
+    @translating("cannot set LOGIN", PASSWORDS)
     def enable(self, row: Row, credentials: Login) -> None:
         """Set the password and LOGIN."""
         name, verifier = credentials.username, scram.verifier(credentials)

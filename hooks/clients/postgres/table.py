@@ -46,7 +46,7 @@ def from_json(kind: Callable[..., T], found: Mapping[str, Any]) -> T:
 
 def row_changed() -> Taken:
     """Return the error for a write that matched no row."""
-    return Taken(SYSTEM, "the tenant's row in the registry is gone or in another state")
+    return Taken(SYSTEM, "the tenant's row in the registry was deleted or changed")
 
 
 def composed(

@@ -21,12 +21,12 @@ PASSWORD = "correct horse"
 
 WRONG = Refused(
     "PostgreSQL",
-    "cannot log in: the user name or password is wrong, or the password has expired",
+    "cannot log in: the username or password is wrong, or the password has expired",
     code="28P01",
 )
 NOT_LET_IN = Refused(
     "PostgreSQL",
-    "cannot log in: the server does not let this role in: see pg_hba.conf, or it has NOLOGIN",
+    "cannot log in: the server rejects this role: see pg_hba.conf, or it has NOLOGIN",
     code="28000",
 )
 NOT_SCRAM = NotByPassword(
@@ -125,7 +125,7 @@ def test_a_wrong_password_is_refused(world: World) -> None:
 
 def test_an_empty_password_is_refused_without_asking(world: World) -> None:
     assert log_in(world, replace(world.login, password="")) == Refused(
-        "PostgreSQL", "cannot log in: the user name or the password is empty"
+        "PostgreSQL", "cannot log in: the username or password is empty"
     )
 
 
@@ -189,7 +189,7 @@ def test_the_admins_password_goes_in_clear_to_a_server_with_its_name_only(
 def test_a_password_that_no_server_can_have_is_refused(world: World, password: str) -> None:
     assert log_in(world, replace(world.login, password=password)) == Refused(
         "PostgreSQL",
-        "cannot log in: the user name or the password holds a character that PostgreSQL lacks",
+        "cannot log in: the username or password contains an invalid character",
     )
 
 

@@ -28,7 +28,7 @@ from tests.clients.postgres.conftest import (
 )
 
 NAME_TAKEN = Taken(
-    "PostgreSQL", "cannot create the database: somebody else has the name", code="42P04"
+    "PostgreSQL", "cannot create the database: the name is already in use", code="42P04"
 )
 
 
@@ -130,7 +130,7 @@ def test_a_revoke_that_does_nothing_is_an_error(world: World, admin: Admin, row:
         f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE', login=world.server.admin
     )
     assert ended(lambda: admin.databases.secure_database(row.uid, row.database)) == Denied(
-        "PostgreSQL", "the admin role does not inherit the rights of the owner"
+        "PostgreSQL", "the admin role does not inherit the owner's privileges"
     )
     admin.tenants.roles.administer_role(row.role)
     admin.databases.secure_database(row.uid, row.database)
@@ -319,7 +319,7 @@ def test_an_untrusted_or_unknown_extension_is_named(world: World, admin: Admin, 
     )
     assert ended(lambda: make(inside(world, row), tenant(row), "nonesuch")) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: the server does not have it, or not in a usable form",
+        "cannot install extension nonesuch: it is not available on the server",
         code="0A000",
     )
 

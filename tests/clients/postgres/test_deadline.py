@@ -14,10 +14,8 @@ from tests.builders import Clock
 from tests.clients.postgres.conftest import World, ended, known, tenant, with_role
 from tests.clients.postgres.relay import Relay
 
-SILENT = Unavailable("PostgreSQL", "no answer in time while logging in")
-STATEMENT = Unavailable(
-    "PostgreSQL", "no answer in time; what was asked may still be done by the server"
-)
+SILENT = Unavailable("PostgreSQL", "timed out while logging in")
+STATEMENT = Unavailable("PostgreSQL", "timed out; the server may still complete the statement")
 AT_WORK = OutOfTime("PostgreSQL", "the server is still working on it")
 NOT_ASKED = OutOfTime(
     "PostgreSQL", "not contacted: this sync ran out of time; the next sync tries again"

@@ -419,7 +419,7 @@ def test_a_registry_that_has_no_logins_yet_serves_tenants_and_gets_the_table(
     row = provide(admin, planned(f"shop_{secrets.token_hex(4)}"))
     admin.tenants.roles.forbid_login(row.role)
     late = known(ended(lambda: team.logins.snapshot(row.uid)))
-    assert "its PostgreSQLInstance has yet to bring the registry up to date" in str(late)
+    assert "its PostgreSQLInstance has not migrated the registry yet" in str(late)
     admin.registry.migrate()
     assert (known(admin.registry.info()).outdated, team.logins.snapshot(row.uid).row) == (
         False,

@@ -16,7 +16,7 @@ from tests.tables import rows
 
 FRESH = RegistryInfo(min_code=1, sweep_age=None, writable=True)
 
-LOST = Taken("PostgreSQL", "the tenant's row in the registry is gone or in another state")
+LOST = Taken("PostgreSQL", "the tenant's row in the registry was deleted or changed")
 
 
 def rivals(admin: Admin, wanted: Row) -> tuple[Row, ...]:
@@ -89,8 +89,7 @@ def test_a_registry_that_may_only_be_read_is_not_writable(world: World, admin: A
         assert session.tenants.rows.row(row.uid) == row
         assert ended(lambda: session.tenants.rows.delete_row(row.uid)) == Denied(
             "PostgreSQL",
-            "cannot remove the tenant from the ownership registry:"
-            " the role lacks the right to do so",
+            "cannot remove the tenant from the ownership registry: permission denied",
             code="42501",
         )
 
@@ -165,7 +164,7 @@ def test_what_has_a_row_in_any_state_is_taken(
     changed = replace(row, **rival)  # type: ignore[arg-type]  # mypy does not know the keys
     assert ended(lambda: admin.tenants.rows.insert_row(changed)) == Taken(
         "PostgreSQL",
-        "cannot record the tenant in the ownership registry: somebody else has the name",
+        "cannot record the tenant in the ownership registry: the name is already in use",
         code="23505",
     )
     assert admin.tenants.rows.row(row.uid) == row

@@ -25,7 +25,7 @@ from tests.clients.postgres.conftest import (
     with_role,
 )
 
-NAME_TAKEN = Taken("PostgreSQL", "cannot create the role: somebody else has the name", code="42710")
+NAME_TAKEN = Taken("PostgreSQL", "cannot create the role: the name is already in use", code="42710")
 
 
 def role_oid(world: World, name: str) -> int | None:
@@ -102,7 +102,7 @@ def test_a_strangers_role_is_taken_and_unchanged(world: World, admin: Admin, row
 def test_a_role_is_not_made_for_a_row_that_does_not_want_it(
     world: World, admin: Admin, row: Row
 ) -> None:
-    lost = Taken("PostgreSQL", "the tenant's row in the registry is gone or in another state")
+    lost = Taken("PostgreSQL", "the tenant's row in the registry was deleted or changed")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
     admin.tenants.rows.insert_row(replace(row, state="deleting"))
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
@@ -289,8 +289,8 @@ def test_a_rule_of_the_server_that_refuses_a_password_is_told_as_such(
         world.sql("ALTER ROLE {} RESET session_preload_libraries", world.login.username)
     assert refused == Misconfigured(
         "PostgreSQL",
-        "cannot set the role's password: a rule of the server for names and passwords refuses it:"
-        " credcheck takes hashed passwords only with credcheck.encrypted_password_allowed = on",
+        "cannot set the role's password: the server's credential policy rejects it: credcheck"
+        " accepts hashed passwords only with credcheck.encrypted_password_allowed = on",
         code="22023",
     )
 
@@ -312,8 +312,8 @@ def test_a_provider_that_takes_no_hashed_passwords_is_asked_once_and_told(
     )
     assert ended(lambda: with_role(admin, row)) == Misconfigured(
         "PostgreSQL",
-        "cannot create the role: the provider refused it in the end, as Neon does, which takes no"
-        " hashed passwords: use another server",
+        "cannot create the role: the provider rejected the commit, as Neon does for hashed"
+        " passwords: use another server",
         code="XX000",
     )
     assert (

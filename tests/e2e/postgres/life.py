@@ -15,7 +15,7 @@ from tests.clients.postgres.conftest import World, ended, inside, known, planned
 
 NOT_LET_IN = Refused(
     "PostgreSQL",
-    "cannot log in: the server does not let this role in: see pg_hba.conf, or it has NOLOGIN",
+    "cannot log in: the server rejects this role: see pg_hba.conf, or it has NOLOGIN",
     code="28000",
 )
 NO_CONNECT = Denied(

@@ -19,7 +19,7 @@ V16 = 16
 
 MAY_NOT_DROP = Denied(
     "PostgreSQL",
-    "cannot drop the database: the admin role does not have the rights of its owner",
+    "cannot drop the database: the admin role lacks the privileges of its owner",
     code="42501",
 )
 
@@ -78,7 +78,7 @@ def test_before_16_an_admin_that_does_not_inherit_is_told_apart(world: World, ro
         assert known(admin.tenants.roles.role(row.role)).administered is False
         admin.databases.create_database(row.database, owner=row.role)
         assert ended(lambda: admin.databases.secure_database(row.uid, row.database)) == Denied(
-            "PostgreSQL", "the admin role does not inherit the rights of the owner"
+            "PostgreSQL", "the admin role does not inherit the owner's privileges"
         )
         oid = known(admin.databases.database(row.database)).oid
         assert ended(lambda: admin.databases.drop_database(row.database, oid=oid)) == MAY_NOT_DROP
@@ -155,7 +155,7 @@ def test_an_extension_that_the_server_lacks_is_told_by_either_code(
     make_extension = world.bind().create_extension
     assert ended(lambda: make_extension(inside(world, row), tenant(row), "nonesuch")) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: the server does not have it, or not in a usable form",
+        "cannot install extension nonesuch: it is not available on the server",
         code="0A000" if world.version >= V15 else "58P01",
     )
 
