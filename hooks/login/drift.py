@@ -80,7 +80,8 @@ def has_no_access(found: Privileges) -> bool:
     return not can_connect or not any(
         group.is_visible and (group.is_owned or _usable(group.grants))
         for group in tables
-        if (group.scope == "object") == exist and (group.is_expected or found.direct(group))
+        if (group.scope == "object") == exist
+        and (group.is_expected or group.column or found.direct(group))
     )
 
 
