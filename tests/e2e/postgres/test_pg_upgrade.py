@@ -47,7 +47,9 @@ def create_tenants(house, server):
         if case != "new":  # as earlier releases held their roles
             house.operator(f"REVOKE ADMIN OPTION FOR {{me}} FROM {server.admin.name}")
         if case == "swept":
-            house.operator("UPDATE tenant_registry.meta SET swept_at = NULL")
+            house.operator(
+                "UPDATE tenant_registry.tenant SET updated_at = now() - interval '1 day'"
+            )
             house.sync_instance()
         elif case == "synced":
             house.sync()
@@ -77,6 +79,7 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
             if case == "missed":
                 assert "lacks ADMIN OPTION" in house.after()[1]
                 follow(house, house.ready()["message"])
-            assert (house.after()[0], house.secret()["password"]) == ("Ready", "after-the-upgrade")
+            assert house.after()[0] == "Ready", (case, house.says())
+            assert house.secret()["password"] == "after-the-upgrade"
             house.delete()
             assert (house.settle(), house.left()) == ({}, set()), case
