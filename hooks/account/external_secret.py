@@ -7,20 +7,18 @@ from copy import deepcopy
 from urllib.parse import quote
 
 from hooks.account.facts import FORCE_SYNC
+from hooks.account.options import AccountOptions
+from hooks.account.secret_options import MANAGED_BY, Entries
+from hooks.account.secret_template import PASSWORD, expand, literal
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credential, Endpoint, Login
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
+from hooks.core.options import PREFIX
 
 API_VERSION = "external-secrets.io/v1"
 KIND = "ExternalSecret"
 KINDS = frozenset({(API_VERSION, KIND)})
-
-MANAGED_BY = "app.kubernetes.io/managed-by"
-
-# URL parsers disagree on what + means.
-_URL_ENCODED = '{{ .password | urlquery | replace "+" "%20" }}'
-_PGPASS_ESCAPED = r"""{{ .password | replace "\\" "\\\\" | replace ":" "\\:" }}"""
 
 
 def render(
@@ -40,9 +38,18 @@ def render(
     observed = before if isinstance(before, dict) else {}
     # A name can be longer than a label value.
     labels = {MANAGED_BY: "database-hooks", identity.kind.label: identity.name[:63].rstrip("-.")}
-    data = _values(spec, endpoint, "{{ .username }}", _URL_ENCODED, _PGPASS_ESCAPED)
+    data = _values(spec, endpoint, "{{ .username }}", PASSWORD["url"], PASSWORD["pgpass"])
     ca = config.authorities()
-    data |= {"password": "{{ .password }}"} | ({"ca.crt": ca} if ca else {})
+    data |= {"password": PASSWORD["raw"]} | ({"ca.crt": ca} if ca else {})
+    custom = {
+        part: _last_valid(f"secret_{part}", spec, observed)
+        for part in ("labels", "annotations", "keys")
+    }
+    data |= {key: expand(text, data) for key, text in custom["keys"].values.items()}
+    metadata = {"labels": {**custom["labels"].values, **labels}}
+    if annotations := custom["annotations"].values:
+        metadata["annotations"] = {key: literal(text) for key, text in annotations.items()}
+    applied = {f"{PREFIX}secret-{part}": each.text for part, each in custom.items() if each.values}
     return {
         "apiVersion": API_VERSION,
         "kind": KIND,
@@ -50,7 +57,7 @@ def render(
             "name": spec.external_secret_name,
             "namespace": identity.namespace,
             "labels": labels,
-            "annotations": {FORCE_SYNC: credential.stamp},
+            "annotations": {FORCE_SYNC: credential.stamp, **applied},
         },
         "spec": {
             "refreshPolicy": "Periodic",
@@ -64,13 +71,19 @@ def render(
                     "engineVersion": "v2",
                     "mergePolicy": "Replace",
                     "type": "Opaque",
-                    "metadata": {"labels": labels},
+                    "metadata": metadata,
                     "data": data,
                 },
             },
             **_source(spec, observed, rotating=rotating),
         },
     }
+
+
+def _last_valid(option: str, spec: AccountSpec, observed: Manifest) -> Entries:
+    """Return an option; while it is invalid, from the copy on the observed ExternalSecret."""
+    options = AccountOptions.of(observed) if option in spec.options.invalid else spec.options
+    return getattr(options, option) or Entries()
 
 
 def following_role(child: Manifest, credential: Credential, *, is_accepted: bool) -> Manifest:

@@ -5,6 +5,13 @@ from __future__ import annotations
 import hashlib
 from dataclasses import dataclass
 
+from hooks.account.secret_options import (
+    MAX_TEXT,
+    Entries,
+    parse_annotations,
+    parse_keys,
+    parse_labels,
+)
 from hooks.core import durations
 from hooks.core.options import Options, option
 
@@ -32,3 +39,6 @@ class AccountOptions(Options):
 
     rotate_every: int | None = option(_interval)
     rotate_now: str | None = option(_token_digest)
+    secret_labels: Entries | None = option(parse_labels, limit=MAX_TEXT)
+    secret_annotations: Entries | None = option(parse_annotations, limit=MAX_TEXT)
+    secret_keys: Entries | None = option(parse_keys, limit=MAX_TEXT)

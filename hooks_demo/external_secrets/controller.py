@@ -97,6 +97,7 @@ class Projector:
         self._store = store
         self._now = now
         self._queue = _queue()
+        self._applied: dict[str, Manifest] = {}  # by UID; in place of managedFields
         self._thread: threading.Thread | None = None
         self._unsubscribe: Callable[[], None] = lambda: None
 
@@ -170,7 +171,9 @@ class Projector:
         """
         start = self._now()
         try:
-            wanted = projected(es, secret, self._values(es))
+            wanted = projected(
+                es, secret, self._values(es), self._applied.get(manifests.uid(es), {})
+            )
             self._drop_former_targets(es)
             if secret is None:
                 self._cluster.create(wanted)
@@ -180,6 +183,8 @@ class Projector:
             self._cluster.record_event(es, "UpdateFailed", str(error))
             self._report(es, _condition("False", "SecretSyncedError", error.message), {})
             raise
+        template = es["spec"].get("target", {}).get("template") or {}
+        self._applied[manifests.uid(es)] = template.get("metadata") or {}
         synced = {
             "refreshTime": _text(start),
             "syncedResourceVersion": synced_version(es),

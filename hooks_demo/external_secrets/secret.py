@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 OWNER_LABEL = "reconcile.external-secrets.io/created-by"
 MANAGED_LABEL = "reconcile.external-secrets.io/managed"
 HASH_ANNOTATION = "reconcile.external-secrets.io/data-hash"
-_PLACEHOLDER = re.compile(r"{{-?\s*(.*?)\s*-?}}")
 _STRING = re.compile(r'"(?:[^"\\]|\\.)*"')
+_PLACEHOLDER = re.compile(r"{{-?\s*((?:" + _STRING.pattern + r'|[^"])*?)\s*-?}}')
 _STEP = re.compile(rf"\s*\|\s*(\w+)((?:\s+{_STRING.pattern})*)")
 _PIPELINE = re.compile(rf"\.(?P<key>[A-Za-z_]\w*)(?P<steps>(?:{_STEP.pattern})*)")
 _FUNCTIONS: Mapping[str, Callable[..., str]] = {
@@ -75,13 +75,16 @@ def is_valid(secret: Manifest | None) -> bool:
     return manifests.annotations(secret).get(HASH_ANNOTATION) == digest(secret.get("data") or {})
 
 
-def projected(es: Manifest, secret: Manifest | None, values: Mapping[str, str]) -> Manifest:
+def projected(
+    es: Manifest, secret: Manifest | None, values: Mapping[str, str], applied: Manifest
+) -> Manifest:
     """Return the Secret as it should be; what it held before, and who wrote that, is dropped.
 
     Args:
         es: the ExternalSecret.
         secret: the one that exists.
         values: what was read, by secretKey.
+        applied: the template metadata of the previous sync, which is replaced.
 
     Raises:
         Refused: it belongs to somebody else, is immutable, or the template makes no sense.
@@ -98,7 +101,10 @@ def projected(es: Manifest, secret: Manifest | None, values: Mapping[str, str]) 
     }
     if target.get("immutable"):
         wanted["immutable"] = True
-    _describe(wanted, es, es["metadata"] if template is None else template.get("metadata") or {})
+    for part in ("labels", "annotations"):
+        for key in applied.get(part) or ():
+            wanted["metadata"].get(part, {}).pop(key, None)
+    _describe(wanted, es, es["metadata"] if template is None else _metadata(template, values))
     unchanged = {key: (secret or {}).get(key) for key in ("data", "type")}
     if (secret or {}).get("immutable") and unchanged != {key: wanted[key] for key in unchanged}:
         raise Refused("could not update secret, target is immutable", "secret", retry=False)
@@ -160,12 +166,22 @@ def _rendered(template: Manifest, values: Mapping[str, str]) -> dict[str, str]:
     return rendered if template.get("mergePolicy") != "Merge" else {**values, **rendered}
 
 
+def _metadata(template: Manifest, values: Mapping[str, str]) -> Manifest:
+    given = template.get("metadata") or {}
+    return {
+        part: {key: _text(text, values) for key, text in (given.get(part) or {}).items()}
+        for part in ("labels", "annotations")
+    }
+
+
 def _text(text: str, values: Mapping[str, str]) -> str:
     return _PLACEHOLDER.sub(lambda match: _value(match[1], values), text)
 
 
 def _value(pipeline: str, values: Mapping[str, str]) -> str:
     """Evaluate what stands between the braces: a value, and the functions that it goes through."""
+    if _STRING.fullmatch(pipeline):
+        return str(json.loads(pipeline))
     refused = Refused("could not update secret", f"error applying template: {pipeline}")
     parts = _PIPELINE.fullmatch(pipeline)
     if parts is None or parts["key"] not in values:

@@ -1,0 +1,64 @@
+"""Custom Secrets on a real API server, and on the real External Secrets if one is given."""
+
+import json
+
+import psycopg
+from psycopg.conninfo import conninfo_to_dict
+
+from hooks.core import manifests
+from hooks.core.options import PREFIX
+from hooks_demo.servers.openbao import MOUNT
+from tests.app.running import until
+from tests.docs.test_examples import examples
+from tests.e2e.apiserver.others import BASE_PATH
+from tests.e2e.apiserver.tenants import provided
+from tests.login.test_custom_secret import PAGE, random_texts
+
+PASSWORD = "".join(map(chr, range(ord(" "), ord("~") + 1))) + "{{ .username }}$(host)"
+DOUBLED_QUOTES = PASSWORD.replace('"', '""')
+
+
+def example_with(texts):
+    """Return the documented annotations, with these texts as further entries."""
+    annotations = examples(PAGE)[0]["metadata"]["annotations"]
+    keys = {key: text.replace("$(", "$$(") + "{$(username)}" for key, text in texts.items()}
+    keys |= {"json": '{"p": $(password:json)}', "libpq": "password=$(password:libpq) port=1"}
+    for part, entries in (("annotations", texts), ("keys", keys)):
+        lines = (
+            f"\n{key}: {json.dumps(text, ensure_ascii=False)}" for key, text in entries.items()
+        )
+        annotations[f"{PREFIX}secret-{part}"] += "".join(lines)
+    return annotations
+
+
+def test_entries_are_escaped_never_evaluated_and_removed(shared):
+    name, made = manifests.name(provided(shared)), shared.installation
+    target = f"shared-{name}-postgresql"
+    standard = shared.secret("team-a", target).keys()
+    texts = {f"text{n}": text for n, text in enumerate(["{{ . }}", "{", *random_texts(40)])}
+    annotations = example_with(texts)
+    kv = made.openbao.client(made.openbao.root_token).secrets.kv.v2
+    kv.create_or_update_secret(
+        f"{BASE_PATH}/team-a/{name}", {"username": name, "password": PASSWORD}, mount_point=MOUNT
+    )
+    annotate = ("annotate", "pgtenant", name, "-n", "team-a")
+
+    shared.administrator.kubectl(*annotate, *map("=".join, annotations.items()))
+    until(lambda: "connection" in shared.secret("team-a", target))
+    shared.becomes_ready("pgtenant", name, "team-a")
+    secret, found = shared.secret("team-a", target), shared.get("secret", target, "team-a")
+    assert {key: secret[key] for key in texts} == {k: f"{v}{{{name}}}" for k, v in texts.items()}
+    assert texts.items() <= manifests.annotations(found).items()
+    assert found["metadata"]["labels"]["app.kubernetes.io/part-of"] == "shop"
+    assert json.loads(secret["json"]) == {"p": PASSWORD}
+    assert conninfo_to_dict(secret["libpq"]) == {"password": PASSWORD, "port": "1"}
+    assert secret["ConnectionStrings__Default"].endswith(f'="{DOUBLED_QUOTES}";SSL Mode=VerifyFull')
+    for key in ("connection", "GF_DATABASE_URL"):
+        with psycopg.connect(secret[key], sslrootcert=str(made.postgres.ca_file)) as connection:
+            assert connection.execute("SELECT current_user").fetchone() == (name,)
+
+    shared.administrator.kubectl(*annotate, *(f"{key}-" for key in annotations))
+    until(lambda: shared.secret("team-a", target).keys() == standard)
+    found = shared.get("secret", target, "team-a")
+    assert "app.kubernetes.io/part-of" not in found["metadata"]["labels"]
+    assert not texts.keys() & manifests.annotations(found).keys()

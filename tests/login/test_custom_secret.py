@@ -1,0 +1,101 @@
+"""Labels, annotations and extra keys on the Secrets of both kinds."""
+
+import json
+import random
+
+import pytest
+
+from hooks.account.options import AccountOptions
+from hooks.core.options import PREFIX
+from metalocal.cluster.kinds import SECRET
+from tests.docs.pages import ROOT, rows, section
+from tests.rotation.account import Account
+from tests.tenant.world import NAMESPACE
+
+PAGE = ROOT / "docs" / "secrets.md"
+FRAGMENTS = [*"{}$()\"'\\`-:#&*![]\n\t é😀", "{{", "}}", "{{ .password }}", "$(host)", "a: ", "\\U"]
+
+
+def random_texts(number):
+    rng = random.Random(1)  # noqa: S311
+    return ["".join(rng.choices(FRAGMENTS, k=rng.randrange(10))) for _ in range(number)]
+
+
+def parse(part, text):
+    return AccountOptions.of({"metadata": {"annotations": {f"{PREFIX}secret-{part}": text}}})
+
+
+@pytest.mark.parametrize(
+    ("part", "text", "fix"),
+    [
+        ("keys", "password: x", "rename password"),
+        ("keys", "ca.crt: x", "rename ca.crt"),
+        ("keys", "'{{ .password }}': x", "name entry 1"),
+        ("keys", "..data: x", "name entry 1"),
+        ("keys", "a: $(next-password)", "use only the placeholders"),
+        ("keys", "a: $(host", "use only the placeholders"),
+        ("keys", "a: x:$(password)@y", "how to escape"),
+        ("keys", "a: " + "$(uri)" * 65, "at most 64"),
+        ("keys", "a: " + "x" * 4094, "4096 characters"),
+        ("keys", "a: x\na: y", "repeats a name"),
+        ("keys", "a=b", "name: value"),
+        ("keys", "a: {{ .password }}", "quote values"),
+        ("keys", "a: &x y\nb: *x", "quote values"),
+        ("keys", "a: " + "[" * 4000, "quote values"),
+        ("keys", r'a: "\UFFFFFFFF"', "quote values"),
+        ("keys", r'a: "\ud800"', "unprintable"),
+        ("labels", "a: '{{ .password }}'", "give a a value"),
+        ("labels", "app.kubernetes.io/managed-by: x", "reserved"),
+        ("labels", f"{PREFIX}tenant: x", "reserved"),
+        ("annotations", "reconcile.external-secrets.io/data-hash: x", "reserved"),
+        ("annotations", "'{{ .password }}/a': x", "name entry 1"),
+    ],
+    ids=lambda value: value[:24],
+)
+def test_an_invalid_value_is_reported_with_its_fix(part, text, fix):
+    (problem,) = parse(part, text).problems
+    assert fix in problem
+
+
+@pytest.mark.parametrize("text", ["\ufeffa: true\r\nb: 010\r\n", '{"a": true, "b": "010"}'])
+def test_values_stay_text(text):
+    assert parse("labels", text).secret_labels.values == {"a": "true", "b": "010"}
+
+
+def test_any_text_is_either_accepted_or_reported():
+    for text in random_texts(1000):
+        for options in (parse("keys", text), parse("keys", f"a: {text}")):
+            assert (options.secret_keys is None) == bool(options.problems)
+
+
+def test_passwords_are_escaped_as_documented(house):
+    table = [row for row in rows(section(PAGE, "Extra keys")) if "$(password:" in row[0]]
+    house.put(username=house.name, password="a b'c\"d:e\\f")
+    Account(house).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
+    assert house.secret()["all"] == " ".join(row[2] for row in table) != ""
+
+
+def test_a_mistake_keeps_the_last_valid_entries_and_they_follow_rotation(house):
+    house.hired()
+    account, before = Account(house, "reader"), house.secret_of("reader").keys()
+    staged = '{{ index . "next-password" }}'
+
+    def metadata():
+        found = house.get(SECRET, "reader-login", NAMESPACE)["metadata"]
+        return found["labels"].get("a"), found["annotations"].get("a")
+
+    account.annotate(
+        secret_keys=f"user: $(username){staged}\npass: $(password)",
+        secret_labels="a: b",
+        secret_annotations=f"a: '{staged}'",
+    )
+    account.annotate(secret_keys="[", secret_labels=None, secret_lables="", secret_annotations="x")
+    rotated, secret = account.start(), house.secret_of("reader")
+    assert (secret["user"], secret["pass"]) == (f"{account.role}_a{staged}", rotated.password)
+    assert metadata() == ("b", staged)
+    reason, message = account.condition("Ready")
+    assert reason == "Ready"
+    assert "secret-keys is invalid" in message
+
+    account.annotate(secret_keys=None, secret_lables=None, secret_annotations="")
+    assert (house.secret_of("reader").keys(), metadata()) == (before, (None, None))
