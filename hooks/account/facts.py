@@ -26,6 +26,7 @@ from hooks.clients import (
     Snapshot,
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
+from hooks.clients.postgres.errors import LimitReached
 from hooks.core import manifests, report
 from hooks.core.errors import EffectError, Refused, Unavailable, read_or_error
 from hooks.core.manifests import Manifest
@@ -70,6 +71,14 @@ class Instance:
             options=InstanceOptions.of(manifest),
         )
 
+    @property
+    def client_endpoint(self) -> Endpoint | None:
+        """The endpoint for applications, if a valid annotation specifies one."""
+        if self.options.client_endpoint is None:
+            return None
+        host, port = self.options.client_endpoint
+        return replace(self.endpoint, host=host, hostaddr="::", port=port)
+
 
 @dataclass(frozen=True, slots=True)
 class Previous:
@@ -98,6 +107,7 @@ class AccountFacts:
     Attributes:
         now: the time of the observation, for grace periods.
         probe: the result of logging in with the credential; None if that was not attempted.
+        client_probe: the same through the client endpoint, once the server accepts the password.
         store: the store for the ExternalSecret, read once the role can log in.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
@@ -115,6 +125,7 @@ class AccountFacts:
     live: bool | EffectError | None = None
     store: str | EffectError | None = None
     members: Mapping[str, Member] = field(default_factory=dict)
+    client_probe: Presence | EffectError | None = None
 
     @property
     def row(self) -> Row:
@@ -219,7 +230,7 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Observe, after the last action, what was created and which names were taken meanwhile."""
     wanted = intent(facts.spec, facts.instance)
     server = session.accounts().snapshot(wanted.uid, intent=wanted)
-    return _observe_secret(replace(facts, server=server, probe=None), session)
+    return _observe_secret(replace(facts, server=server, probe=None, client_probe=None), session)
 
 
 def _observe_secret(facts: AccountFacts, session: AccountSession) -> AccountFacts:
@@ -248,7 +259,10 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
         if read != facts.credential:
             facts = _reject_stale(replace(facts, credential=read))
             probe = _probe(facts, session)
-    return replace(facts, probe=probe)
+    client_probe = (
+        _client_probe(facts, session) if isinstance(probe, Presence | LimitReached) else None
+    )
+    return replace(facts, probe=probe, client_probe=client_probe)
 
 
 def _reject_stale(facts: AccountFacts) -> AccountFacts:
@@ -304,6 +318,14 @@ def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectErr
     return read_or_error(
         lambda: session.kind.probe(session.services.postgres, endpoint, credentials)
     )
+
+
+def _client_probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectError | None:
+    client, credentials = facts.instance.client_endpoint, current_credentials(facts)
+    if client is None or credentials is None:
+        return None
+    endpoint = replace(client, database=facts.row.database)
+    return read_or_error(lambda: session.services.postgres.log_in_as_client(endpoint, credentials))
 
 
 def current_credentials(facts: AccountFacts) -> Login | None:

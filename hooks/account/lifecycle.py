@@ -10,7 +10,16 @@ from functools import partial
 from typing import Generic, TypeVar
 
 from hooks import standing
-from hooks.account import external_secret, limits, role, rotation, rotation_status, secret, status
+from hooks.account import (
+    client_endpoint,
+    external_secret,
+    limits,
+    role,
+    rotation,
+    rotation_status,
+    secret,
+    status,
+)
 from hooks.account.deletion import Removal
 from hooks.account.facts import Provision
 from hooks.account.gates import F, evaluate
@@ -203,7 +212,7 @@ def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:
     return (
         external_secret.render(
             facts.spec,
-            facts.instance.endpoint,
+            client_endpoint.for_secret(facts),
             credential,
             store,
             before,

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 
+from hooks.account import client_endpoint
 from hooks.account.credential import generate
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import PROVISIONING_FAILED
@@ -347,6 +348,10 @@ class PublishCredential:
         if row.role not in (role, self.role):
             problem = f"sessions lose role {row.role!r} after DISCARD ALL"
             raise Misconfigured("PostgreSQL", f"{problem}: upgrade to the latest minor version")
+        client = client_endpoint.for_secret(facts)
+        if client == facts.instance.client_endpoint:
+            endpoint = replace(client, database=row.database)
+            session.services.postgres.log_in_as_client(endpoint, credentials)
 
 
 @dataclass(frozen=True, slots=True)

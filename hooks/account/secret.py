@@ -9,6 +9,7 @@ from __future__ import annotations
 import hmac
 from dataclasses import replace
 
+from hooks.account import client_endpoint
 from hooks.account.external_secret import expected_values
 from hooks.account.facts import AccountFacts, Provision, secret_credentials
 from hooks.account.reasons import (
@@ -111,7 +112,7 @@ def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None
     held = secret_credentials(secret)
     if held is None or (stored is not None and not _is_same(held, stored)):
         return f"{name} does not hold the current credential: waiting for a refresh"
-    expected = expected_values(facts.spec, facts.instance.endpoint, held)
+    expected = expected_values(facts.spec, client_endpoint.for_secret(facts), held)
     if any(secret.data.get(key) != value.encode() for key, value in expected.items()):
         return f"{name} does not hold the current endpoint: waiting for a refresh"
     return None
@@ -139,7 +140,8 @@ def can_log_in(facts: AccountFacts) -> Verdict[Provision]:
     """The values in the Secret log in to the database as the role."""
     probe = facts.probe
     if isinstance(probe, LimitReached):
-        return Met()  # the password was accepted, and applications use all connections
+        # The password was accepted, and applications use all connections.
+        return client_endpoint.check(facts)
     if isinstance(probe, EffectError):
         return Wait.on(probe, reason=PROVISIONING_FAILED)
     if probe is None:
@@ -150,7 +152,7 @@ def can_log_in(facts: AccountFacts) -> Verdict[Provision]:
             "a session with the Secret's values has another role or database: check the owner's"
             " ALTER ROLE and ALTER DATABASE settings",
         )
-    return Met()
+    return client_endpoint.check(facts)
 
 
 def is_serving(facts: AccountFacts) -> bool:

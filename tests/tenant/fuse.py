@@ -40,6 +40,7 @@ READS = frozenset(
         "certificate",
         "administer",
         "log_in",
+        "log_in_as_client",
         "default_role",
         "members",
         "unrecorded",

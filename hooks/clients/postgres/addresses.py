@@ -27,7 +27,7 @@ def connect(endpoint: Endpoint, deadline: Deadline, opened: Open) -> Connection:
         EffectError: all addresses failed, or only a standby accepted and another one refused.
     """
     spare = deadline.left() - deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
-    addresses = _resolve(endpoint)
+    addresses = resolve(endpoint)
     if len(addresses) == 1:
         return opened(addresses[0], deadline.left() - spare)
     standbys: list[Endpoint] = []
@@ -48,7 +48,7 @@ def connect(endpoint: Endpoint, deadline: Deadline, opened: Open) -> Connection:
     return opened(standbys[0], deadline.left() - spare)
 
 
-def _resolve(endpoint: Endpoint) -> list[Endpoint]:
+def resolve(endpoint: Endpoint) -> list[Endpoint]:
     """Return one endpoint for each current address."""
     if not endpoint.follows_host:
         return [endpoint]

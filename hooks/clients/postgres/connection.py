@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Self
 
 import psycopg
-from psycopg import sql
+from psycopg import pq, sql
 from psycopg.abc import RV, PQGen, QueryNoTemplate
 from psycopg.rows import TupleRow
 from psycopg.waiting import Ready, Wait
@@ -32,7 +32,7 @@ from hooks.clients.postgres.errors import (
     translating,
 )
 from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, handshake, poll
-from hooks.clients.postgres.session_settings import SEARCH_PATH
+from hooks.clients.postgres.session_settings import SEARCH_PATH, startup_options
 from hooks.clients.postgres.values import Available, Endpoint, Login, Presence
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Remedy, Unavailable
@@ -100,13 +100,21 @@ class Connection(psycopg.Connection[TupleRow]):
             login,
             ca_file=ca_file,
             require_auth=require_auth,
-            server_version=server_version,
+            options=startup_options(server_version, login.role),
         )
         spare = deadline.left() - seconds
         try:
             pgconn = handshake(target, left=lambda: deadline.left() - spare)
         except HandshakeFailed as failure:
-            raise _explain(failure, endpoint, deadline, ca_file) from None
+            raise explain(failure, endpoint, deadline, ca_file) from None
+        connection = cls.wrap(pgconn, deadline)
+        with closing_on_error(connection):
+            connection.presence, connection.standby = cls._read_session_info(connection)
+            return connection
+
+    @classmethod
+    def wrap(cls, pgconn: pq.abc.PGconn, deadline: Deadline) -> Self:
+        """Take over an authenticated libpq connection, without reading its session info."""
         connection = cls(pgconn)
         connection.deadline = deadline
         connection.cap = CALL_SECONDS
@@ -115,9 +123,7 @@ class Connection(psycopg.Connection[TupleRow]):
         connection.autocommit = True
         connection.prepare_threshold = None
         connection.add_notice_handler(connection._record_warning)
-        with closing_on_error(connection):
-            connection.presence, connection.standby = connection._read_session_info()
-            return connection
+        return connection
 
     def rows(self, query: QueryNoTemplate, values: Values = ()) -> list[TupleRow]:
         """Run one statement and return its rows; raise OutOfTime if the deadline is too close."""
@@ -230,7 +236,7 @@ class Connection(psycopg.Connection[TupleRow]):
         return Presence(role, database, frozenset(extensions)), standby
 
 
-def _explain(
+def explain(
     failure: HandshakeFailed, endpoint: Endpoint, deadline: Deadline, ca_file: Path | None
 ) -> EffectError:
     """Translate a failed handshake; without a SQLSTATE, test TLS separately."""

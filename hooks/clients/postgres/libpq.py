@@ -24,7 +24,6 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.clients.postgres import scram
 from hooks.clients.postgres.errors import NOT_A_TEXT, SYSTEM
-from hooks.clients.postgres.session_settings import startup_options
 from hooks.clients.postgres.values import Endpoint, Login
 from hooks.core.errors import Misconfigured, Refused
 
@@ -71,7 +70,7 @@ def conninfo(
     *,
     ca_file: Path | None,
     require_auth: str,
-    server_version: int,
+    options: str,
 ) -> bytes:
     """Return the connection string, with a value for every parameter that a variable could set."""
     if endpoint.verified and ca_file is None:
@@ -95,7 +94,7 @@ def conninfo(
         "target_session_attrs": "any",
         "application_name": "database-hooks",
         "client_encoding": "UTF8",
-        "options": startup_options(server_version, login.role),
+        "options": options,
         "keepalives": "1",
         "keepalives_idle": "30",
         "keepalives_interval": "10",

@@ -11,7 +11,7 @@ from pathlib import Path
 import psycopg
 from psycopg import sql
 
-from hooks.clients.postgres import addresses, certificate, challenge, extensions
+from hooks.clients.postgres import addresses, certificate, challenge, extensions, pooler
 from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.challenge import Challenge
 from hooks.clients.postgres.connection import Connection, closing_on_error
@@ -116,6 +116,10 @@ class Postgres:
                 return presence
             found = read_or_error(lambda: catalog.read(connection, presence.role))
             return replace(presence, privileges=found)
+
+    def log_in_as_client(self, endpoint: Endpoint, login: Login) -> Presence:
+        """Verify that applications can use an endpoint, which may be a pooler's."""
+        return pooler.log_in(endpoint, login, self._deadline, self._servers.ca_file)
 
     @translating("cannot reset the session")
     def default_role(self, endpoint: Endpoint, login: Login) -> str:

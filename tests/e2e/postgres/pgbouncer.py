@@ -19,6 +19,14 @@ class NotInstalled(Exception):
     """There is no pgbouncer."""
 
 
+def find_program() -> str:
+    """Return the pgbouncer on PATH, or else Debian's."""
+    program = shutil.which("pgbouncer") or shutil.which("pgbouncer", path=_PLACES)
+    if program is None:
+        raise NotInstalled("pgbouncer is not installed; run make e2e-postgres as root")
+    return program
+
+
 class PgBouncer:
     """A running pooler, which lets the admin of the server in; `with` stops it."""
 
@@ -33,9 +41,7 @@ class PgBouncer:
             mode: When it takes a connection back: session or transaction.
             ignored: Startup parameters that it drops, where others are an error.
         """
-        program = shutil.which("pgbouncer", path=_PLACES)
-        if program is None:
-            raise NotInstalled("pgbouncer is not installed; run make e2e-postgres as root")
+        program = find_program()
         self.port = free_port()
         self._account = unprivileged_account()
         self._home = Path(tempfile.mkdtemp(prefix="pgbouncer-"))
