@@ -1,80 +1,143 @@
-"""The strings in a Tenant's Secret connect as docs/connect.md says, each driver by its own rules.
+"""Run each line of docs/connect.md with its driver; skip a driver whose toolchain is missing."""
 
-Each driver has a program in `drivers`, which is made in a directory of its own. One whose tools
-are not there is skipped.
-"""
-
-from __future__ import annotations
-
+import os
+import re
+import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
 
-from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.openbao import OpenBaoServer
-from hooks_demo.servers.postgres import PostgresServer
-from tests.docs.pages import ROOT
+from hooks_demo.servers.postgres import PACKAGE
+from hooks_demo.servers.programs import programs
+from tests.docs.pages import ROOT, commands, rows, section
 from tests.docs.test_examples import examples
-from tests.tenant.scene import Scene
+from tests.login.house import House
+from tests.tenant.world import INSTANCES
 
+PAGE = ROOT / "docs" / "connect.md"
+TABLE = {name: cells for name, *cells in rows(section(PAGE, "Drivers"))}
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
 JDBC = "org.postgresql:postgresql:42.7.8"
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy"
 
-MAKE = {
+BUILD = {
     "java": f"mvn -B -q {COPY} -Dartifact={JDBC} -DoutputDirectory=. -Dmdep.stripVersion",
     "node": "npm ci --ignore-scripts --no-audit --no-fund",
     "go": "go build -o connect",
     "python": f"{sys.executable} -m pip install --target=. --require-hashes -r requirements.txt",
 }
 CONNECT = {
-    "java": "java -cp postgresql.jar Connect.java",
-    "node": "node connect.mjs",
-    "go": "./connect",
-    "python": f"{sys.executable} connect.py",
+    "psql": ("python", "xargs -0 psql -Atc 'SELECT current_user'"),
+    "psycopg": ("python", f"{sys.executable} connect_psycopg.py"),
+    "asyncpg": ("python", f"{sys.executable} connect.py"),
+    "SQLAlchemy with asyncpg": ("python", f"{sys.executable} connect_sqlalchemy.py"),
+    "pgx": ("go", "./connect"),
+    "pgjdbc": ("java", "java -cp postgresql.jar Connect.java"),
+    "node-postgres": ("node", "node connect.mjs"),
+    "postgres.js 3": ("node", "node postgres-js.mjs"),
 }
 
 
 @pytest.fixture(scope="module")
-def world(
-    postgres: PostgresServer,
-    openbao: OpenBaoServer,
-    authority: Authority,
-    tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[Scene]:
-    """A Tenant with a password of all characters that one may have."""
-    with Scene(postgres, openbao, authority, tmp_path_factory.mktemp("drivers")) as made:
+def world(postgres, openbao, authority, tmp_path_factory):
+    with House(postgres, openbao, authority, tmp_path_factory.mktemp("drivers")) as made:
         made.make_instance()
-        made.born()
-        made.put(username=made.name, password=PRINTABLE)
-        made.settle()
         yield made
 
 
-@pytest.mark.parametrize("driver", MAKE)
-def test_a_string_of_the_secret_connects(
-    world: Scene, authority: Authority, tmp_path: Path, driver: str
-) -> None:
-    make, connect = MAKE[driver].split(), CONNECT[driver].split()
-    for program in (make[0], connect[0]):
-        if program != "./connect" and shutil.which(program) is None:
-            pytest.skip(f"{program} is not installed")
-    directory = tmp_path / driver
-    shutil.copytree(Path(__file__).parent / "drivers" / driver, directory)
-    subprocess.run(make, cwd=directory, check=True, capture_output=True)
-    login = world.secret()["jdbc-uri" if driver == "java" else "uri"]
-    (container,) = examples(ROOT / "docs" / "connect.md")[0]["spec"]["containers"]
-    string = container["env"][1]["value"].replace("/etc/database/ca.crt", str(authority.ca_file))
-    said = subprocess.run(
-        connect,
+@pytest.fixture(scope="module")
+def secrets(world):
+    """A Secret for each SSL mode, with a password of all allowed characters."""
+    world.begin()
+    world.born()
+    world.put(username=world.name, password=PRINTABLE)
+    (keys,) = examples(PAGE)[1]["metadata"]["annotations"].values()
+    world.annotate(secret_keys=keys)
+    found = {}
+    for mode in ("disable", "require", "verify-full"):
+        instance = world.get(INSTANCES, "shared")
+        instance["spec"]["endpoint"]["sslMode"] = mode
+        world.cluster.replace(instance)
+        world.sync_instance()
+        world.settle()
+        found[mode] = world.secret()
+        assert (found[mode]["sslmode"], found[mode]["password"]) == (mode, PRINTABLE)
+    return found
+
+
+@pytest.fixture(scope="module")
+def build(tmp_path_factory):
+    @cache
+    def built(language):
+        words, directory = BUILD[language].split(), tmp_path_factory.mktemp("build") / language
+        if shutil.which(words[0]) is None:
+            pytest.skip(f"{words[0]} is not installed")
+        shutil.copytree(Path(__file__).parent / "drivers" / language, directory)
+        subprocess.run(words, cwd=directory, check=True, capture_output=True)
+        return directory
+
+    return built
+
+
+def run(words, directory, stdin="", **variables):
+    path = os.pathsep.join([str(programs(PACKAGE)), *os.get_exec_path()])
+    env = {"PATH": path, "HOME": str(directory), **variables}
+    return subprocess.run(
+        words,
         cwd=directory,
-        input=string.replace("$(LOGIN)", login),
+        env=env,
+        input=stdin,
         capture_output=True,
         text=True,
         check=False,
+        timeout=120,
     )
-    assert (said.stdout.strip(), said.stderr) == (world.name, "")
+
+
+@pytest.mark.parametrize("mode", ["verify-full", "require", "disable"])
+@pytest.mark.parametrize("driver", TABLE)
+def test_the_documented_settings_are_necessary_and_sufficient(
+    secrets, build, authority, driver, mode
+):
+    (key,), verified, required = (re.findall("`(.+?)`", cell) for cell in TABLE[driver])
+    methods = {"verify-full": verified, "require": required, "disable": []}[mode]
+    language, command = CONNECT[driver]
+    secret, ca = secrets[mode], str(authority.ca_file)
+    example = examples(PAGE)[0]["spec"]["containers"][0]["env"][1]["value"]
+    strings = {
+        "sslrootcert": example.replace("/etc/database/ca.crt", ca).replace("$(LOGIN)", secret[key]),
+        "uselibpqcompat": f"{secret[key]}&uselibpqcompat=true",
+    }
+    for method in ("", *methods):
+        variables = {method: ca} if method.isupper() else {}
+        ended = run(
+            shlex.split(command), build(language), strings.get(method, secret[key]), **variables
+        )
+        expected = secret["username"] if method or not methods else ""
+        assert ended.stdout.strip() == expected, (method, ended.stderr)
+
+
+def test_data_is_copied_to_another_tenant_with_password_files(world, authority, tmp_path):
+    for mount in ("database", "target"):
+        world.begin()
+        world.born(extensions=["pgcrypto"])
+        world.put(username=world.name, password=PRINTABLE)
+        world.settle()
+        world.hired(f"{mount}-reader")
+        (tmp_path / mount).mkdir()
+        for key, value in (world.secret() | {"ca.crt": authority.ca_file.read_text()}).items():
+            (tmp_path / mount / key).write_text(value)
+        if mount == "database":
+            world.owner("CREATE TABLE orders AS SELECT 7")
+    script = "\n".join(
+        commands("Password file", PAGE) + commands("Copy data to another Tenant", PAGE)
+    )
+    ended = run(["sh", "-ec", script.replace("/etc/", f"{tmp_path}/")], tmp_path)
+    assert (ended.returncode, ended.stderr) == (0, "")
+    query = "SELECT orders.*, tableowner FROM orders, pg_tables WHERE tablename = 'orders'"
+    copied = world.postgres.sql(query, database=world.name, login=world.login_of("target-reader"))
+    assert copied == [(7, world.name)]
