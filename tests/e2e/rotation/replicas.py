@@ -1,0 +1,78 @@
+"""Two controller processes behind one address, as a Service presents them."""
+
+import random
+import select
+import socket
+import socketserver
+import ssl
+import sys
+import threading
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPSConnection
+
+from metalocal.processes import Process, free_port
+from tests.e2e.apiserver import pod
+from tests.e2e.apiserver.installation import NAMESPACE
+
+
+class Replica:
+    def __init__(self, arguments, environment, log, ca_file):
+        self.port, self.log, self._ca_file = free_port(), log, str(ca_file)
+        self._argv = [sys.executable, "-m", "hooks", *arguments]
+        self._environment = {**environment, "LISTEN_ADDRESS": f"127.0.0.1:{self.port}"}
+        self.start()
+
+    def start(self):
+        self.process = Process(self._argv, log=self.log, env=self._environment)
+        self.process.wait_until(self._is_ready, despite=(OSError,))
+
+    def _is_ready(self):
+        tls = ssl.create_default_context(cafile=self._ca_file)
+        with closing(HTTPSConnection("127.0.0.1", self.port, timeout=5, context=tls)) as connection:
+            connection.request("GET", "/readyz")
+            with connection.getresponse() as response:
+                return response.status == 200
+
+
+class _Service(socketserver.ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, port, replicas):
+        super().__init__(("127.0.0.1", port), None)
+        self._ports = [each.port for each in replicas]
+
+    def finish_request(self, request, _address):
+        for port in random.sample(self._ports, len(self._ports)):
+            with (
+                suppress(ConnectionRefusedError),
+                socket.create_connection(("127.0.0.1", port)) as backend,
+            ):
+                _relay({request: backend, backend: request})
+                return
+
+
+def _relay(peers):
+    with suppress(OSError):
+        while True:
+            for source in select.select(list(peers), [], [])[0]:
+                if not (data := source.recv(65536)):
+                    return
+                peers[source].sendall(data)
+
+
+@contextmanager
+def running(made, directory, **settings):
+    deployment = made.administrator.get("deployment", NAMESPACE, "-n", NAMESPACE)
+    arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
+    with pod.running(deployment, directory, made) as first:  # creates the volumes and the token
+        environment = {**first.environment, **settings}
+    logs = [directory / f"replica-{number}.log" for number in range(2)]
+    replicas = [Replica(arguments, environment, log, made.ca_file) for log in logs]
+    with _Service(int(made.address.rpartition(":")[2]), replicas) as service:
+        threading.Thread(target=service.serve_forever, daemon=True).start()
+        try:
+            yield replicas
+        finally:
+            service.shutdown()
+            for replica in replicas:
+                replica.process.kill()

@@ -1,0 +1,158 @@
+"""Rotate behind PgBouncer while clients reconnect and migrate, and replicas are killed.
+
+It takes several minutes, so CI does not run it. It needs EXTERNAL_SECRETS_BIN; see
+tests/e2e/apiserver/others.py.
+"""
+
+import base64
+import random
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import psycopg
+import pytest
+
+from hooks.core import manifests
+from hooks.core.options import PREFIX
+from hooks_demo.servers.postgres import Login
+from metalocal.cluster.kinds import SECRET
+from metalocal.remote.cluster import KubeCluster
+from tests.app.running import until
+from tests.e2e.apiserver import others
+from tests.e2e.apiserver.operation import Operation
+from tests.e2e.apiserver.tenants import provided
+from tests.e2e.apiserver.test_login import login
+from tests.e2e.postgres.pooler_recipe import Pooler, prepare_server
+from tests.e2e.rotation import replicas
+from tests.e2e.tools.programs import given
+
+ROTATIONS = 20
+RELOAD_SECONDS = 2
+
+pytestmark = pytest.mark.skipif(
+    not given("EXTERNAL_SECRETS_BIN"), reason="EXTERNAL_SECRETS_BIN is not set"
+)
+
+
+class Client:
+    """An application that reconnects for each statement, and reloads its Secret with a delay."""
+
+    def __init__(self, cluster, parent, ca_file):
+        self._cluster, self._ca_file = cluster, str(ca_file)
+        self._name = parent["status"]["credential"]["secretRef"]["name"]
+        self.history, self.failures, self.successes = [], [], 0
+        self.reload()
+
+    def reload(self):
+        data = self._cluster.get(SECRET, "team-a", self._name)["data"]
+        self.secret = {key: base64.b64decode(text).decode() for key, text in data.items()}
+        self._loaded = time.monotonic()
+        current = Login(self.secret["username"], self.secret["password"])
+        if [current] != self.history[-1:]:
+            self.history.append(current)
+
+    def run(self, statement):
+        if time.monotonic() - self._loaded > RELOAD_SECONDS:
+            self.reload()
+        try:
+            with psycopg.connect(self.secret["uri"], sslrootcert=self._ca_file) as connection:
+                connection.execute(statement)
+            self.successes += 1
+        except psycopg.Error as error:
+            self.failures.append(str(error))
+
+
+@contextmanager
+def repeating(*steps):
+    """Repeat each step in its own thread; yield a function that returns whether one has failed."""
+    stop = threading.Event()
+
+    def repeat(step):
+        while not stop.wait(0.1):
+            step()
+
+    with ThreadPoolExecutor(len(steps)) as threads:
+        futures = [threads.submit(repeat, step) for step in steps]
+        try:
+            yield lambda: any(each.done() for each in futures)
+        finally:
+            stop.set()
+        for each in futures:
+            each.result()
+
+
+@pytest.fixture
+def system(installation, authority, tmp_path):
+    made, keepers = installation, ",".join(prepare_server(installation.postgres))
+    with (
+        Pooler(made.postgres, authority, server_idle_timeout=1) as pooler,
+        replicas.running(made, tmp_path, CONNECT_KEEPERS=keepers) as running,
+        others.metacontroller(made, tmp_path),
+        others.external_secrets(made, tmp_path),
+        KubeCluster(made.control_plane.kubeconfig, others.now) as cluster,
+    ):
+        made.administrator.apply(*made.sample("postgresqlinstance-minimal"))
+        endpoint = f"{PREFIX}client-endpoint={pooler.address}"
+        made.administrator.kubectl("annotate", "pginstance", "shared", endpoint)
+        yield Operation(made, None), cluster, pooler, running
+
+
+def restart_one(running):
+    """Kill a random replica at a random time, start it again, and return it."""
+    rng = random.SystemRandom()
+    threading.Event().wait(rng.uniform(0, 3))
+    replica = rng.choice(running)
+    replica.process.kill()
+    replica.start()
+    return replica
+
+
+def assert_retired(client, postgres, pooler):
+    name = client.secret["database"]
+    assert client.secret["port"] == str(pooler.port)
+    for retired in client.history[:-2]:
+        with pytest.raises(psycopg.OperationalError, match="authentication failed"):
+            postgres.sql("SELECT", database=name, login=retired)
+        with pytest.raises(psycopg.OperationalError, match="FATAL"):
+            pooler.connect(retired, name)
+
+
+def test_no_login_fails(system, postgres):
+    operation, cluster, pooler, running = system
+    tenant = provided(operation)
+    name = manifests.name(tenant)
+    operation.administrator.apply(login(tenant))
+    read_only = operation.becomes_ready("pglogin", f"{name}-reader", "team-a")
+    clients = owner, reader = [
+        Client(cluster, each, postgres.ca_file) for each in (tenant, read_only)
+    ]
+    owner.run("CREATE TABLE t0 AS SELECT 0")
+    kills = []
+
+    def migrate():
+        n = owner.successes
+        owner.run(f"CREATE TABLE t{n} AS SELECT {n}; ALTER TABLE t{n - 1} ADD COLUMN added int")
+
+    both = ("annotate", "--overwrite", "-n", "team-a", f"pgtenant/{name}", f"pglogin/{name}-reader")
+    with repeating(
+        migrate,
+        lambda: reader.run(f"TABLE t{owner.successes - 1}"),
+        lambda: kills.append(restart_one(running)),
+    ) as has_failed:
+        operation.administrator.kubectl(*both, f"{PREFIX}rotate-every=5s")
+        until(
+            lambda: has_failed() or all(len(each.history) > ROTATIONS for each in clients),
+            seconds=600,
+        )
+    operation.administrator.kubectl(*both, f"{PREFIX}rotate-every=30d")
+    totals = [(len(each.history) - 1, each.successes, len(each.failures)) for each in clients]
+    print(f"kills: {len(kills)}; rotations, logins, failures: {totals}")  # noqa: T201
+
+    reader.run(";".join(f"TABLE t{n}" for n in range(owner.successes)))
+    assert (owner.failures, reader.failures) == ([], [])
+    owners = "SELECT tableowner, count(*) FROM pg_tables WHERE schemaname = 'public' GROUP BY 1"
+    assert postgres.sql(owners, database=name) == [(name, owner.successes)]
+    for client in clients:
+        assert_retired(client, postgres, pooler)
