@@ -39,7 +39,9 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     """Evaluate the address in the Secret, given that its credentials log in to the server."""
     instance, probe, endpoint = facts.instance, facts.client_probe, for_secret(facts)
     is_in_use = endpoint == instance.client_endpoint
-    if not _is_requested(facts) or (is_in_use and isinstance(probe, Presence | LimitReached)):
+    # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
+    is_busy = isinstance(probe, LimitReached) or isinstance(facts.probe, LimitReached)
+    if not _is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, Presence))):
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     reason = DEPENDENCY_UNAVAILABLE

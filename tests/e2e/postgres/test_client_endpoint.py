@@ -185,3 +185,13 @@ def test_clients_of_the_pooler_survive_a_revocation_until_they_are_killed(house,
         with pytest.raises(psycopg.OperationalError):
             current_user(client)
     assert works(pooler, house, current)
+
+
+def test_a_role_at_its_connection_limit_stays_ready(house, pooler):
+    point_to(house, pooler.address)
+    pooler.console(f"KILL {house.name}", f"RESUME {house.name}")
+    with house.session(house.login()):
+        house.operator("ALTER ROLE {me} CONNECTION LIMIT 1")
+        house.sync()  # PgBouncer remembers the server's refusal, and rejects the next client
+        house.sync()
+    assert house.reason() == "Ready"
