@@ -133,6 +133,8 @@ def judged(
     gates: Sequence[Gate[F, A]], decision: Decision[A], found: Manifest, now: datetime
 ) -> Standing:
     """Return the diagnosis for a decision."""
+    if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
+        decision = replace(decision, verdict=replace(decision.verdict, grace=0))
     ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
     return trying_again(Standing(ready, passed(gates, decision), remedy=decision.remedy), decision)
 

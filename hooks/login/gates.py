@@ -47,7 +47,7 @@ def instance_ready(facts: LoginFacts) -> Verdict[Provision]:
 def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     """The Tenant has its database, and the owner can log in to it."""
     tenant = f"PostgreSQLTenant {facts.spec.tenant}"
-    if facts.row is not None and facts.row.database != facts.owner.database:
+    if facts.row and facts.tenant_row and facts.row.database != facts.owner.database:
         return RECREATE.conflict(
             f"the role was created for database {facts.row.database!r}, but {tenant} now has"
             f" database {facts.owner.database!r}:"

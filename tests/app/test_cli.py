@@ -137,7 +137,7 @@ def test_a_name_may_come_after_an_option_as_for_kubectl(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert main(["why", "pgsomething", "-n", "team-a", "orders"]) == 2
-    assert capsys.readouterr().err.startswith("hooks: there is no kind pgsomething")
+    assert capsys.readouterr().err.startswith("hooks: unknown kind pgsomething")
 
 
 def test_an_unknown_option_shows_those_of_the_command(capsys: pytest.CaptureFixture[str]) -> None:

@@ -79,5 +79,5 @@ def test_a_secret_that_is_missing_is_not_made(
     cluster.delete(SECRET, NAMESPACE, TOKEN)
     assert starts() == 2
     assert (
-        f"there is no Secret {TOKEN} in namespace {NAMESPACE}: apply the" in capsys.readouterr().err
+        f"Secret {TOKEN} not found in namespace {NAMESPACE}: apply the" in capsys.readouterr().err
     )

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from hooks.__main__ import main
+from hooks.account.gates import APPLY_SECONDS
 from hooks.clients import Services
 from hooks.clients.postgres import PostgresServers
 from hooks.commands import why
@@ -202,15 +203,15 @@ def test_a_mistake_is_told_with_its_gate_its_cause_and_the_next_command(
 def test_a_hyphen_in_the_name_is_told_with_the_field_to_set(world: World) -> None:
     world.make_tenant("monthly-reports")
     shown = world.why(world.settle("monthly-reports"))
-    assert "it defaults to metadata.name: set spec.database" in shown
+    assert "set database: monthly_reports and loginRole: monthly_reports" in shown
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
 
 
 def test_looking_changes_nothing(world: World) -> None:
     world.make_tenant("fresh")
-    effects = list(world.effects)
+    before = list(world.effects), world.tenant("fresh")
     assert "-> Registered" in world.why(world.tenant("fresh"))
-    assert (world.effects, "status" in world.tenant("fresh")) == (effects, False)
+    assert (world.effects, world.tenant("fresh")) == before
 
 
 def test_in_the_pod_of_the_program_every_gate_of_a_ready_tenant_is_passed(world: World) -> None:
@@ -227,6 +228,8 @@ def test_a_laptop_is_told_by_the_conditions_and_how_to_see_the_gates(
     world: World, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     world.make_tenant("far", instanceRef="nowhere")
+    world.settle("far")
+    world.wait(APPLY_SECONDS)
     world.settle("far")
     # What KUBECONFIG says, for a process that has begun already.
     place = "kubernetes.config.kube_config.KUBE_CONFIG_DEFAULT_LOCATION"

@@ -56,7 +56,7 @@ def admin(server: PostgresServer) -> Iterator[Admin]:
     endpoint, login = endpoint_of(server), server.admin
     servers = PostgresServers(ca_file=server.ca_file).bind(Deadline(60))
     with servers.administer(endpoint, Login(login.name, login.password)) as session:
-        session.create_registry()
+        session.registry.create()
         yield session
     server.sql("DROP SCHEMA tenant_registry CASCADE")
     for name in ("orders", "orders_2025"):

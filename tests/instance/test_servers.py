@@ -148,9 +148,9 @@ def test_one_statement_hands_the_roles_of_all_tenants_over_to_another_admin(
     assert (reason, world.town.ready(names[0])["message"]) == (
         "Ready",
         (
-            f"the admin role may not act as role '{names[0]}': PostgreSQL: cannot give the admin"
-            " role its rights on the tenant's role: another role made it, and its"
-            " PostgreSQLInstance says how all of those are handed over (42501)"
+            f"the admin role may not act as role '{names[0]}': PostgreSQL: the admin role lacks"
+            " ADMIN OPTION on the role: see its PostgreSQLInstance, or have a superuser run"
+            f' GRANT "{names[0]}" TO <admin role> WITH ADMIN OPTION (42501)'
         ),
     )
     type_in(world, message, new, None if superuser else former)
@@ -258,7 +258,6 @@ def test_who_does_not_get_the_lock_writes_nothing_and_asks_again(world: Instance
     assert (world.says(), world.effects) == (READY, [(CreateRegistry(), "ok")])
     add_row(world, "gone")
     swept(world, "1 hour")
-    world.edit(sslMode="require")
     before = world.get()["status"]
     with locked(world):
         assert world.call().status == before
@@ -287,7 +286,8 @@ def test_a_generation_is_observed_by_the_condition_once_it_is_judged(
 
     ready.edit(sslMode="require")
     # Time enough to look at the Instance, and none to log in to its server.
-    assert (ready.says(seconds=2), observed()) == (READY, (2, 1))
+    pending = ("Reconciling", "the edited spec is not reconciled yet")
+    assert (ready.says(seconds=2), observed()) == (pending, (2, 1))
     assert (ready.says(), observed()) == (READY, (2, 2))
 
 
@@ -481,8 +481,7 @@ STAYING = (
     f" {ADOPT}"
 )
 LEAVING = (
-    "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. Their status"
-    " says what they wait for"
+    "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. See their status"
 )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import psycopg
 import pytest
 
+from hooks.account.gates import APPLY_SECONDS
 from hooks.core import manifests
 from hooks.tenant.adopt import adopt
 from hooks_demo.external_secrets import EXTERNAL_SECRET
@@ -65,6 +66,8 @@ def test_another_access_is_given_to_the_same_login(house: House) -> None:
 
 def test_without_a_tenant_it_waits_and_then_goes_on(house: House) -> None:
     house.make_login("early", tenantRef="missing")
+    assert house.told("early")[0] == "Reconciling"
+    house.wait(APPLY_SECONDS)
     reason, message = house.told("early")
     assert reason == "TenantNotReady"
     assert message.startswith(

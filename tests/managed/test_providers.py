@@ -12,7 +12,7 @@ from tests.tenant.scene import Scene
 from tests.tenant.world import INSTANCES
 
 IAM = (
-    "; on Amazon RDS it is so when a Tenant's role was given rds_iam, since the admin role is a"
+    "; on Amazon RDS this happens when a Tenant's role has rds_iam, because the admin role is a"
     " member of it: run REVOKE rds_iam FROM <Tenant's role>"
 )
 SHUT_OUT = {

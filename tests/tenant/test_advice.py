@@ -348,7 +348,7 @@ TO_READY = [
         edits(loginRole="{}"),
     ),
     Case(
-        "it defaults to metadata.name: set spec.database",
+        "from metadata.name, cannot be used",
         creates("a-{}"),
         edits(database="{}", loginRole="{}"),
     ),

@@ -46,7 +46,7 @@ def test_calls_at_once_make_one_tenant(world: Scene) -> None:
     assert credential is not None
     assert (world.reason(), world.left(), credential.version) == ("Ready", ALIVE, 1)
     world.edit(extensions=EXTENSIONS)
-    assert at_once(world) == {"Ready"}
+    assert at_once(world) - {"Reconciling"} == {"Ready"}  # only the lock holder applies the edit
     assert world.extensions() == set(EXTENSIONS)
 
 
@@ -78,6 +78,9 @@ def test_a_call_that_finds_the_lock_taken_answers_what_was(world: Scene) -> None
     (listed,) = world.sync().children
     world.edit(extensions=EXTENSIONS)
     before = world.holdings()
+    with locked(world):
+        world.sync()
+    assert world.says() == ("Reconciling", "the edited spec is not reconciled yet")
     for _ in ("sync", "finalize"):
         parent = world.tenant()
         with locked(world):

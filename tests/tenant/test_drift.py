@@ -125,7 +125,7 @@ def test_the_external_secret_stays_as_it_is_in_trouble(
             "ALTER ROLE {me} LOGIN",
             (
                 "ProvisioningFailed",
-                "role 'NAME' is set to NOLOGIN: run ALTER ROLE ... LOGIN if unwanted",
+                "role 'NAME' is set to NOLOGIN: as the admin role, run ALTER ROLE \"NAME\" LOGIN",
             ),
         ),
         (
@@ -134,8 +134,8 @@ def test_the_external_secret_stays_as_it_is_in_trouble(
             (
                 "ProvisioningFailed",
                 (
-                    "database 'NAME' has IS_TEMPLATE true, so others may copy it: undo it with"
-                    " ALTER DATABASE if unwanted"
+                    "database 'NAME' has IS_TEMPLATE true, so others may copy it: run"
+                    ' ALTER DATABASE "NAME" IS_TEMPLATE false'
                 ),
             ),
         ),

@@ -146,8 +146,8 @@ def test_an_extension_that_needs_an_administrator_waits_for_one(world: Scene) ->
         "ProvisioningFailed",
         (
             "extension dblink needs a superuser, and the controller does not act as one in a"
-            " database that its owner can log in to: remove it from spec.extensions, or have an"
-            " administrator run CREATE EXTENSION \"dblink\" in 'NAME'"
+            " database that its owner can log in to: remove it from spec.extensions, or have a"
+            " superuser run CREATE EXTENSION \"dblink\" CASCADE in 'NAME'"
         ),
     )
     world.operator("CREATE EXTENSION dblink", database=world.name)

@@ -164,7 +164,7 @@ def test_a_registry_that_was_restored_meanwhile_is_read(
 
     def held() -> Row | None:
         with servers.bind(Deadline()).administer(world.endpoint, world.login, proved=True) as one:
-            return one.holdings(row.uid).row
+            return one.tenants.snapshot(row.uid).row
 
     assert held() is None
     world.sql("DROP SCHEMA {} CASCADE", world.schema)

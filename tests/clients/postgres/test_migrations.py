@@ -98,7 +98,7 @@ def test_many_at_once_and_once_more_change_it_once(
 def test_a_migration_that_fails_at_its_last_statement_changes_nothing(
     world: World, admin: Admin
 ) -> None:
-    world.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (schema_version < 2)", world.schema)
+    world.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (false) NOT VALID", world.schema)
     before = contents(world)
     assert isinstance(ended(admin.registry.migrate), Blocked)
     assert contents(world) == before
