@@ -20,7 +20,7 @@ from hooks.clients import EXTERNAL_SECRETS, INSTANCES, Resource
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from hooks_demo.world import BASE_PATH, NAMESPACE
 
 OK, NOT_FOUND = 200, 404
@@ -103,7 +103,7 @@ class Bare:
         answer.raise_for_status()
         return json.loads(answer.content) if answer.content else {}
 
-    def stored(self, tenant: str) -> Login | None:
+    def stored(self, tenant: str) -> Credentials | None:
         """Read a credential; three calls to say that there is none, two if it is reserved."""
         found = self.kv("GET", f"{MOUNT}/data/{BASE_PATH}/{tenant}")
         if found is None:
@@ -111,13 +111,15 @@ class Bare:
                 self.mounts()
             return None
         data = found["data"]["data"]
-        return Login(data["username"], data["password"])
+        return Credentials(data["username"], data["password"])
 
     def mounts(self) -> None:
         """Ask what is mounted, as the hooks do before each write."""
         self.kv("GET", f"sys/internal/ui/mounts/{MOUNT}")
 
-    def connect(self, login: Login, database: str = "postgres") -> psycopg.Connection[TupleRow]:
+    def connect(
+        self, login: Credentials, database: str = "postgres"
+    ) -> psycopg.Connection[TupleRow]:
         """Log in to PostgreSQL over TLS."""
         parameters: dict[str, Any] = self._postgres.parameters(login, database=database)
         return psycopg.connect(**parameters, autocommit=True)

@@ -24,7 +24,7 @@ from bench.watch import Watch
 from hooks.core import contract
 from hooks.core.contract import Response
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from hooks_demo.world import BASE_PATH
 
 CALLS = 4
@@ -162,7 +162,7 @@ class _Script:
 
     def _writes(self, before_kv: Callable[[], None]) -> tuple[Callable[[], object], ...]:
         path = f"{BASE_PATH}/bare/{self._name}"
-        login = Login(self._name, secrets.token_urlsafe(24))
+        login = Credentials(self._name, secrets.token_urlsafe(24))
 
         def reserve() -> None:
             before_kv()
@@ -193,7 +193,7 @@ class _Script:
         look(self.admin, self._uid, self._name)
         self.bare.stored(f"bare/{self._name}")
 
-    def _create_role(self, login: Login) -> None:
+    def _create_role(self, login: Credentials) -> None:
         name, execute = self._name, self.admin.execute
         verifier = self.admin.pgconn.encrypt_password(
             login.password.encode(), name.encode(), b"scram-sha-256"

@@ -13,7 +13,7 @@ from typing import Any
 
 from hooks import __version__
 from hooks.commands import complain
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.settings import SettingsError
 
 
@@ -111,7 +111,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _where_they_are_set(given: Sequence[str]) -> Iterator[str]:
     """Yield how to run an administrative command in the controller's Pod."""
     if given[0] in ("adopt", "list", "onboard"):
-        program = ways_out.PROGRAM.format("database-hooks")
+        program = messages.PROGRAM.format("database-hooks")
         yield f"the controller's Pod has these settings: run {program} {shlex.join(given)}"
 
 

@@ -107,7 +107,7 @@ def services(settings: Settings) -> Callable[[Deadline], Services]:
     servers = postgres.PostgresServers(
         ca_file=settings.postgres_ca_file,
         schema=settings.registry_schema,
-        keepers=frozenset(settings.connect_keepers),
+        keep_connect=frozenset(settings.connect_keepers),
     )
     bao = openbao.OpenBao(
         # Without Tenants it has no address, and nobody asks it.

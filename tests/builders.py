@@ -12,15 +12,15 @@ from hooks.account.facts import AccountFacts, Instance, Previous
 from hooks.account.spec import Config
 from hooks.clients import (
     Available,
-    Credential,
+    Credentials,
     Database,
     Endpoint,
-    Login,
-    Presence,
     Role,
     Row,
     Secret,
+    SessionInfo,
     Snapshot,
+    StoredCredential,
 )
 from hooks.core.manifests import Manifest
 from hooks.tenant.facts import TenantFacts
@@ -197,7 +197,7 @@ OWNER = {
     "instance-uid": "instance-1",
 }
 
-CREDENTIAL = Credential(version=1, owner=OWNER, login=Login("orders", PASSWORD))
+CREDENTIAL = StoredCredential(version=1, owner=OWNER, credentials=Credentials("orders", PASSWORD))
 
 _TLS = "sslmode=verify-full"
 
@@ -266,7 +266,7 @@ ACCOUNT = AccountFacts(
     credential=CREDENTIAL,
     external_secret=external_secret(),
     secret=SECRET,
-    probe=Presence(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
+    probe=SessionInfo(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
 )
 READY = TenantFacts(spec(), ACCOUNT.previous, instance=SEEN_INSTANCE, observation=ACCOUNT)
 """A Ready Tenant."""

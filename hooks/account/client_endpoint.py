@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE
-from hooks.clients import Endpoint, Presence
+from hooks.clients import Endpoint, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Met, Verdict, Wait
@@ -26,7 +26,7 @@ def for_secret(facts: AccountFacts) -> Endpoint:
     """Return the endpoint that the Secret should have."""
     instance = facts.instance
     wanted = instance.client_endpoint or instance.endpoint
-    if not _is_requested(facts) or isinstance(facts.client_probe, Presence):
+    if not _is_requested(facts) or isinstance(facts.client_probe, SessionInfo):
         return wanted
     address = _published_address(facts)
     if address is None:
@@ -41,7 +41,7 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     is_in_use = endpoint == instance.client_endpoint
     # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
     is_busy = isinstance(probe, LimitReached) or isinstance(facts.probe, LimitReached)
-    if not _is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, Presence))):
+    if not _is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, SessionInfo))):
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     reason = DEPENDENCY_UNAVAILABLE

@@ -10,7 +10,7 @@ from hooks.account.facts import AccountFacts, Provision, current_credentials
 from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE
 from hooks.account.secret import is_serving
 from hooks.account.session import AccountSession
-from hooks.clients import Credential, Login
+from hooks.clients import Credentials, StoredCredential
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Misconfigured, Taken
 
@@ -39,10 +39,10 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
     return Act(take, DEPENDENCY_UNAVAILABLE, "taking over the credential")
 
 
-def _content(facts: AccountFacts, credential: Credential) -> Verdict[Provision]:
+def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provision]:
     row = facts.row
     accepted = (row.role,) if row.role_oid is None else row.usernames
-    if credential.login is not None and credential.login.username in accepted:
+    if credential.credentials is not None and credential.credentials.username in accepted:
         return Met()
     if row.role_oid is None:  # no password is in use yet
         store = StoreCredential(row.kv_path, row.role, credential.version)
@@ -71,7 +71,7 @@ def foreign_credential(facts: AccountFacts) -> Stuck:
     )
 
 
-def is_unused(facts: AccountFacts, credential: Credential) -> bool:
+def is_unused(facts: AccountFacts, credential: StoredCredential) -> bool:
     """Return whether the credential is of a deleted object of this name that never had a role.
 
     The registry of the same Instance has no row for that object, so no server knows the password.
@@ -125,19 +125,19 @@ class StoreCredential:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         store = session.services.credentials
         written = store.store(self.path, generate(self.username), after=self.after)
-        owner = facts.credential.owner if isinstance(facts.credential, Credential) else {}
+        owner = facts.credential.owner if isinstance(facts.credential, StoredCredential) else {}
         return replace(facts, credential=replace(written, owner=owner))
 
 
-def generate(username: str) -> Login:
+def generate(username: str) -> Credentials:
     """Return credentials with a new password."""
     letters = (secrets.choice(PASSWORD_ALPHABET) for _ in range(PASSWORD_LENGTH))
-    return Login(username, "".join(letters))
+    return Credentials(username, "".join(letters))
 
 
-def stored_credentials(facts: AccountFacts) -> Login:
+def stored_credentials(facts: AccountFacts) -> Credentials:
     """Return the credentials from OpenBao, the only source of passwords that are set on a role."""
-    found = current_credentials(facts) if isinstance(facts.credential, Credential) else None
+    found = current_credentials(facts) if isinstance(facts.credential, StoredCredential) else None
     if found is None:
         raise Taken("OpenBao", "the credential no longer exists")
     return found

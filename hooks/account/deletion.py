@@ -20,8 +20,8 @@ from hooks.account.reasons import (
 from hooks.account.role import not_administered
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING, Fix, Identity, Recovery
-from hooks.clients import EXTERNAL_SECRETS, Credential, Role, Row, RowState, Snapshot
-from hooks.core import manifests, ways_out
+from hooks.clients import EXTERNAL_SECRETS, Role, Row, RowState, Snapshot, StoredCredential
+from hooks.core import manifests, messages
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy, read_or_error
@@ -50,7 +50,7 @@ class DeletionFacts:
     recovery: Recovery
     kv_path: str
     instance_name: str | None
-    credential: Credential | EffectError | None = None
+    credential: StoredCredential | EffectError | None = None
     instance: Instance | EffectError | None = None
     server: Snapshot | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
@@ -162,7 +162,7 @@ def recorded(facts: DeletionFacts, *, instance_replaced: Fix, message: str) -> V
             f"the {facts.identity.kind.asset} belongs to a previous PostgreSQLInstance"
             f" {instance.name} (another UID), and was not dropped:"
         )
-    if isinstance(facts.credential, Credential) and not facts.identity.owns(facts.credential):
+    if isinstance(facts.credential, StoredCredential) and not facts.identity.owns(facts.credential):
         foreign = f"the credential at {facts.kv_path} has another owner: nothing was deleted"
         return Stuck(CONFLICT, foreign)
     if row.state == "deleting":
@@ -196,7 +196,7 @@ def external_secret_deleted(facts: DeletionFacts) -> Verdict[Removal]:
     finalizers = manifests.metadata(child).get("finalizers")
     if manifests.deleting(child) and finalizers:
         message += (
-            f"; it has the finalizer {ways_out.few(map(str, finalizers))}: check that External"
+            f"; it has the finalizer {messages.few(map(str, finalizers))}: check that External"
             " Secrets is running, or remove that finalizer if it was uninstalled"
         )
     return Wait(RECONCILING, message, recheck=2.0, overdue=PROVISIONING_FAILED)

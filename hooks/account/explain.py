@@ -5,7 +5,7 @@ from __future__ import annotations
 from hooks.core import manifests
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
-from hooks.standing import kubectl
+from hooks.diagnosis import kubectl
 
 
 def commands(found: Manifest, remedy: Remedy, *, short: str, child: str, adopt: str) -> list[str]:

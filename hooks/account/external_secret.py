@@ -11,7 +11,7 @@ from hooks.account.options import AccountOptions
 from hooks.account.secret_options import MANAGED_BY, Entries
 from hooks.account.secret_template import PASSWORD, expand, literal
 from hooks.account.spec import AccountSpec
-from hooks.clients import Credential, Endpoint, Login
+from hooks.clients import Credentials, Endpoint, StoredCredential
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX
@@ -24,7 +24,7 @@ KINDS = frozenset({(API_VERSION, KIND)})
 def render(
     spec: AccountSpec,
     endpoint: Endpoint,
-    credential: Credential,
+    credential: StoredCredential,
     store: str,
     before: object = None,
     *,
@@ -86,7 +86,7 @@ def _last_valid(option: str, spec: AccountSpec, observed: Manifest) -> Entries:
     return getattr(options, option) or Entries()
 
 
-def following_role(child: Manifest, credential: Credential, *, is_accepted: bool) -> Manifest:
+def following_role(child: Manifest, credential: StoredCredential, *, is_accepted: bool) -> Manifest:
     """Return an existing ExternalSecret, changed only to project the password that the role has.
 
     Until the role accepts a new version of the credential, the previous version is pinned.
@@ -104,7 +104,9 @@ def following_role(child: Manifest, credential: Credential, *, is_accepted: bool
     return child
 
 
-def expected_values(spec: AccountSpec, endpoint: Endpoint, credentials: Login) -> dict[str, str]:
+def expected_values(
+    spec: AccountSpec, endpoint: Endpoint, credentials: Credentials
+) -> dict[str, str]:
     """Return the connection details that the template yields for these credentials."""
     encoded = quote(credentials.password, safe="")
     escaped = credentials.password.replace("\\", "\\\\").replace(":", "\\:")

@@ -16,14 +16,14 @@ from hooks.account.session import AccountSession
 from hooks.account.spec import AccountSpec, Identity
 from hooks.clients import (
     EXTERNAL_SECRETS,
-    Credential,
+    Credentials,
     Endpoint,
-    Login,
     Member,
-    Presence,
     Row,
     Secret,
+    SessionInfo,
     Snapshot,
+    StoredCredential,
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
 from hooks.clients.postgres.errors import LimitReached
@@ -118,14 +118,14 @@ class AccountFacts:
     now: float
     instance: Instance
     server: Snapshot
-    credential: Credential | EffectError | None = None
+    credential: StoredCredential | EffectError | None = None
     external_secret: Manifest | EffectError | None = None
     secret: Secret | EffectError | None = None
-    probe: Presence | EffectError | None = None
+    probe: SessionInfo | EffectError | None = None
     live: bool | EffectError | None = None
     store: str | EffectError | None = None
     members: Mapping[str, Member] = field(default_factory=dict)
-    client_probe: Presence | EffectError | None = None
+    client_probe: SessionInfo | EffectError | None = None
 
     @property
     def row(self) -> Row:
@@ -146,12 +146,15 @@ class AccountFacts:
         )
 
     @property
-    def verified_credential(self) -> Credential | None:
+    def verified_credential(self) -> StoredCredential | None:
         """The credential, if both it and the role that it names are verified as this object's."""
         found = self.credential
-        if not (self.has_verified_role and self.spec.identity.owns(found) and found.login):
+        if not (self.has_verified_role and self.spec.identity.owns(found) and found.credentials):
             return None
-        is_recorded = (self.spec.kv_path, found.login.username) == (self.row.kv_path, self.username)
+        is_recorded = (self.spec.kv_path, found.credentials.username) == (
+            self.row.kv_path,
+            self.username,
+        )
         is_foreign = self.username in self.members and not self.members[self.username].is_recorded
         return found if is_recorded and not is_foreign else None
 
@@ -253,14 +256,14 @@ def _observe_secret(facts: AccountFacts, session: AccountSession) -> AccountFact
 def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Log in with the credential, and add the result to the facts."""
     probe, path = _probe(facts, session), facts.spec.kv_path
-    if isinstance(probe, Refused) and isinstance(facts.credential, Credential):
+    if isinstance(probe, Refused) and isinstance(facts.credential, StoredCredential):
         # The stored password is set on the role next, so it must be confirmed as the current one.
         read = read_or_error(lambda: session.services.credentials.read(path, confirmed=True))
         if read != facts.credential:
             facts = _reject_stale(replace(facts, credential=read))
             probe = _probe(facts, session)
     client_probe = (
-        _client_probe(facts, session) if isinstance(probe, Presence | LimitReached) else None
+        _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else None
     )
     return replace(facts, probe=probe, client_probe=client_probe)
 
@@ -302,7 +305,7 @@ def _is_live(who: Identity, session: AccountSession) -> bool:
     return found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
 
 
-def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectError | None:
+def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
     row, role, database = facts.server.row, facts.server.role, facts.server.database
     if row is None or role is None or database is None or database.oid != row.connects_to:
         return None
@@ -320,7 +323,7 @@ def _probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectErr
     )
 
 
-def _client_probe(facts: AccountFacts, session: AccountSession) -> Presence | EffectError | None:
+def _client_probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
     client, credentials = facts.instance.client_endpoint, current_credentials(facts)
     if client is None or credentials is None:
         return None
@@ -328,20 +331,20 @@ def _client_probe(facts: AccountFacts, session: AccountSession) -> Presence | Ef
     return read_or_error(lambda: session.services.postgres.log_in_as_client(endpoint, credentials))
 
 
-def current_credentials(facts: AccountFacts) -> Login | None:
+def current_credentials(facts: AccountFacts) -> Credentials | None:
     """Return the username and password from OpenBao, or from the Secret while that is down."""
     found = None
-    if isinstance(facts.credential, Credential):
-        found = facts.credential.login
+    if isinstance(facts.credential, StoredCredential):
+        found = facts.credential.credentials
     elif isinstance(facts.credential, EffectError) and isinstance(facts.secret, Secret):
         found = secret_credentials(facts.secret)
     return found and facts.row.credentials(found)
 
 
-def secret_credentials(secret: Secret) -> Login | None:
+def secret_credentials(secret: Secret) -> Credentials | None:
     """Return the username and password of a projected Secret, if both are valid text."""
     try:
-        found = Login(secret.data["username"].decode(), secret.data["password"].decode())
+        found = Credentials(secret.data["username"].decode(), secret.data["password"].decode())
     except (KeyError, UnicodeDecodeError):
         return None
     return found if found.username and found.password else None

@@ -9,7 +9,7 @@ from datetime import datetime
 from functools import partial
 from typing import Generic, TypeVar
 
-from hooks import standing
+from hooks import diagnosis
 from hooks.account import (
     client_endpoint,
     external_secret,
@@ -27,7 +27,7 @@ from hooks.account.reasons import INVALID_SPEC
 from hooks.account.rotation_status import ROTATED
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING
-from hooks.clients import Credential, Presence, Services
+from hooks.clients import Services, SessionInfo, StoredCredential
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core import contract, manifests, report
 from hooks.core.conditions import (
@@ -43,7 +43,7 @@ from hooks.core.decision import Act, Decision, Gate, Met, Stuck, decide
 from hooks.core.errors import EffectError, OutOfTime, Taken, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
-from hooks.standing import Standing
+from hooks.diagnosis import Diagnosis
 
 D = TypeVar("D")
 
@@ -128,7 +128,7 @@ class Provisioner(Generic[F]):
         self, request: Request, result: ReconcileResult[F, Provision], services: Services
     ) -> Response:
         parent, facts, now = request.parent, result.facts, services.now
-        last = decision = result.decision.told(services.credentials.named)
+        last = decision = result.decision.reworded(services.credentials.named)
         if last.gate in _ROTATION_GATES:  # they never affect Ready
             decision = evaluate(self.gates, facts)
         others: dict[str, Condition | None] = {each.type: each for each in self.conditions(facts)}
@@ -146,14 +146,14 @@ class Provisioner(Generic[F]):
             recheck = min(recheck, rotation_status.recheck(facts.account, last.verdict))
         return Response(reported, children, recheck)
 
-    def explain(self, facts: F, found: Manifest, services: Services) -> Standing:
+    def explain(self, facts: F, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose an object without changing anything."""
-        decision = evaluate(self.gates, facts).told(services.credentials.named)
-        diagnosis = standing.judged(self.gates, decision, found, services.now)
+        decision = evaluate(self.gates, facts).reworded(services.credentials.named)
+        result = diagnosis.of_decision(self.gates, decision, found, services.now)
         if facts.row is None:
-            return diagnosis
+            return result
         details = rotation_status.summary(facts.row.rotation, found, services.now)
-        return replace(diagnosis, details=details)
+        return replace(result, details=details)
 
     def _decide(self, facts: F) -> Decision[Provision]:
         """Prefer a revocation, then the gates, then urgent actions, then a rotation."""
@@ -188,7 +188,7 @@ def _kept_children(result: ReconcileResult[F, Provision], request: Request) -> t
     facts = result.facts.account
     credential, accepted = (
         facts.verified_credential,
-        isinstance(facts.probe, Presence | LimitReached),
+        isinstance(facts.probe, SessionInfo | LimitReached),
     )
     if credential is None or not (accepted or role.is_password_rejected(facts)):
         return children
@@ -205,7 +205,7 @@ def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:
     credential, store, before = facts.credential, facts.store, facts.external_secret
     if (
         secret.name_conflict(facts)
-        or not isinstance(credential, Credential)
+        or not isinstance(credential, StoredCredential)
         or not isinstance(store, str)
     ):
         return None
@@ -250,7 +250,7 @@ class Finalizer(Generic[D]):
         )
         if result.busy and manifests.condition(parent, READY):
             return _busy(request, now)
-        decision = result.decision.told(session.services.credentials.named)
+        decision = result.decision.reworded(session.services.credentials.named)
         reported = status.deleting(decision, parent, now)
         if isinstance(decision.verdict, Met):
             return Response(reported, finalized=True)
@@ -258,10 +258,10 @@ class Finalizer(Generic[D]):
         children = contract.unchanged_children(request) if keep else ()
         return Response(reported, children, report.recheck(decision, reported, now))
 
-    def explain(self, facts: D, found: Manifest, services: Services) -> Standing:
+    def explain(self, facts: D, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a deletion without changing anything."""
-        decision = self.evaluate(facts).told(services.credentials.named)
-        return standing.judged(self.gates, decision, found, services.now)
+        decision = self.evaluate(facts).reworded(services.credentials.named)
+        return diagnosis.of_decision(self.gates, decision, found, services.now)
 
 
 def _busy(request: Request, now: datetime) -> Response:

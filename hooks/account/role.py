@@ -12,7 +12,7 @@ from hooks.account.policy import ALLOWABLE
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused
 
@@ -102,7 +102,7 @@ def describe_memberships(memberships: frozenset[Membership], member: str) -> tup
         for each in shown
     }
     statements = "; ".join(sorted({each.revoke(member) for each in shown}))
-    return f"is a member of {ways_out.few(names)}", _run(statements, by_admin=bool(revocable))
+    return f"is a member of {messages.few(names)}", _run(statements, by_admin=bool(revocable))
 
 
 def _run(statement: str, *, by_admin: bool = True) -> str:

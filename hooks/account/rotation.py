@@ -18,7 +18,7 @@ from hooks.account.credential import generate
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.session import AccountSession
-from hooks.clients import Credential, Login, Member, Rotation
+from hooks.clients import Credentials, Member, Rotation, StoredCredential
 from hooks.clients.postgres.errors import NOT_AUTHORIZED
 from hooks.clients.postgres.slots import MAX_SETTINGS
 from hooks.core import manifests
@@ -55,7 +55,7 @@ def is_due(facts: AccountFacts) -> bool:
 def is_revocation_pending(facts: AccountFacts) -> bool:
     """Return whether rotate-now has a new token, or a restore brought back a revoked password."""
     token, state, stored = facts.spec.options.rotate_now, facts.row.rotation, facts.credential
-    restored = isinstance(stored, Credential) and stored.precedes(state.revoked_before)
+    restored = isinstance(stored, StoredCredential) and stored.precedes(state.revoked_before)
     return restored or (token is not None and token not in state.tokens)
 
 
@@ -92,8 +92,8 @@ def _act(action: Provision, message: str) -> Act[Provision]:
     return Act(action, PROVISIONING_FAILED, message)
 
 
-def _stored(facts: AccountFacts) -> Credential:
-    assert isinstance(facts.credential, Credential)  # noqa: S101  guaranteed by the first gate
+def _stored(facts: AccountFacts) -> StoredCredential:
+    assert isinstance(facts.credential, StoredCredential)  # noqa: S101  guaranteed by the first gate
     return facts.credential
 
 
@@ -233,12 +233,12 @@ GATES: tuple[Gate[AccountFacts, Provision], ...] = (
 )
 
 
-def _confirmed(facts: AccountFacts, session: AccountSession) -> Login:
+def _confirmed(facts: AccountFacts, session: AccountSession) -> Credentials:
     """Return the published credentials, once the active OpenBao node confirms their version."""
     found = session.services.credentials.read(facts.row.kv_path, confirmed=True)
-    if found is None or found.login is None or found != facts.credential:
+    if found is None or found.credentials is None or found != facts.credential:
         raise Taken("OpenBao", "the credential changed during this sync")
-    return found.login
+    return found.credentials
 
 
 @dataclass(frozen=True, slots=True)
@@ -335,7 +335,7 @@ class PublishCredential:
         self._try(facts, session, row.credentials(stored.staged))
         session.services.credentials.store(row.kv_path, stored.staged, after=stored.version)
 
-    def _try(self, facts: AccountFacts, session: AccountSession, credentials: Login) -> None:
+    def _try(self, facts: AccountFacts, session: AccountSession, credentials: Credentials) -> None:
         row = facts.row
         endpoint = replace(facts.instance.endpoint, database=row.database)
         try:

@@ -18,7 +18,7 @@ from hooks.account.reasons import (
     DEPENDENCY_UNAVAILABLE,
     PROVISIONING_FAILED,
 )
-from hooks.clients import Credential, Login, Presence, Secret
+from hooks.clients import Credentials, Secret, SessionInfo, StoredCredential
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core import manifests
 from hooks.core.conditions import RECONCILING
@@ -108,7 +108,9 @@ def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None
         return f"{name} does not exist: External Secrets has not written it"
     if secret.controller_uid != manifests.uid(external):
         return f"{name} is not controlled by ExternalSecret {facts.spec.external_secret_name}"
-    stored = facts.credential.login if isinstance(facts.credential, Credential) else None
+    stored = (
+        facts.credential.credentials if isinstance(facts.credential, StoredCredential) else None
+    )
     held = secret_credentials(secret)
     if held is None or (stored is not None and not _is_same(held, stored)):
         return f"{name} does not hold the current credential: waiting for a refresh"
@@ -118,7 +120,7 @@ def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None
     return None
 
 
-def _is_same(one: Login, other: Login) -> bool:
+def _is_same(one: Credentials, other: Credentials) -> bool:
     same_password = hmac.compare_digest(one.password.encode(), other.password.encode())
     return same_password and one.username == other.username
 
@@ -163,7 +165,7 @@ def is_serving(facts: AccountFacts) -> bool:
         and isinstance(facts.secret, Secret)
         and manifests.controller_uid(external) == facts.spec.identity.uid
         and not (_sync_fault(facts, external) or _secret_fault(facts, external, facts.secret))
-        and isinstance(facts.probe, Presence | LimitReached)
+        and isinstance(facts.probe, SessionInfo | LimitReached)
     )
 
 

@@ -11,7 +11,16 @@ from pydantic.alias_generators import to_camel
 
 from hooks.account.options import AccountOptions
 from hooks.account.reasons import CONFLICT
-from hooks.clients import Admin, Credential, Endpoint, Login, Postgres, Presence, Resource, Row
+from hooks.clients import (
+    Admin,
+    Credentials,
+    Endpoint,
+    Postgres,
+    Resource,
+    Row,
+    SessionInfo,
+    StoredCredential,
+)
 from hooks.clients.postgres.admin import Accounts
 from hooks.clients.postgres.rows import Rows
 from hooks.core import manifests
@@ -71,8 +80,8 @@ class AccountKind:
     asset: str
     label: str
     accounts: Callable[[Admin], Accounts[Rows]]
-    probe: Callable[[Postgres, Endpoint, Login], Presence] = lambda postgres, endpoint, stored: (
-        postgres.log_in(endpoint, stored)
+    probe: Callable[[Postgres, Endpoint, Credentials], SessionInfo] = (
+        lambda postgres, endpoint, stored: postgres.log_in(endpoint, stored)
     )
 
 
@@ -100,9 +109,12 @@ class Identity:
             "instance-uid": instance_uid,
         }
 
-    def owns(self, credential: object) -> TypeGuard[Credential]:
+    def owns(self, credential: object) -> TypeGuard[StoredCredential]:
         """Return whether a credential was read and carries this object's UID."""
-        return isinstance(credential, Credential) and credential.owner.get("tenant-uid") == self.uid
+        return (
+            isinstance(credential, StoredCredential)
+            and credential.owner.get("tenant-uid") == self.uid
+        )
 
     def has_name_of(self, row: Row) -> bool:
         """Return whether a row is of this object, or of a deleted one with the same name."""

@@ -1,9 +1,7 @@
-"""The only code that talks to anything: one package for each system, with the values it returns.
+"""The clients of external systems: one package per system, with the values that it returns.
 
-Every call may raise EffectError and nothing else; each has a time-out taken from the request's
-deadline. `None` always means "looked, not there".
-
-A method that changes something is one write: it is atomic, safe to repeat and safe to race.
+Calls raise only EffectError, and take their timeout from the request's deadline. `None` always
+means that a read succeeded and found nothing. Writes are idempotent and safe to run concurrently.
 """
 
 from __future__ import annotations
@@ -21,25 +19,25 @@ from hooks.clients.kubernetes.values import (
     Resource,
     Secret,
 )
-from hooks.clients.openbao.store import Credential, CredentialStore
+from hooks.clients.openbao.store import CredentialStore, StoredCredential
 from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.privileges.model import LoginAccess, Privileges
 from hooks.clients.postgres.servers import Postgres
 from hooks.clients.postgres.values import (
     Available,
     CertificateNames,
+    Credentials,
     Database,
     Endpoint,
-    Login,
     Member,
     Membership,
-    Presence,
     RegistryInfo,
     Role,
     Rotation,
     Row,
     RowState,
     ServerInfo,
+    SessionInfo,
     Snapshot,
     SslMode,
 )
@@ -53,18 +51,16 @@ __all__ = [
     "Admin",
     "Available",
     "CertificateNames",
-    "Credential",
     "CredentialStore",
+    "Credentials",
     "Database",
     "Druid",
     "Endpoint",
     "Kubernetes",
-    "Login",
     "LoginAccess",
     "Member",
     "Membership",
     "Postgres",
-    "Presence",
     "Privileges",
     "RegistryInfo",
     "Resource",
@@ -75,14 +71,16 @@ __all__ = [
     "Secret",
     "ServerInfo",
     "Services",
+    "SessionInfo",
     "Snapshot",
     "SslMode",
+    "StoredCredential",
 ]
 
 
 @dataclass(frozen=True, slots=True)
 class Services:
-    """The outside world of one request."""
+    """The clients, deadline and time of one request."""
 
     kubernetes: Kubernetes
     postgres: Postgres

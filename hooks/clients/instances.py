@@ -1,7 +1,4 @@
-"""Reach the server of a PostgreSQLInstance: where it is, and who administers it.
-
-Shared by the Instance, which proves that this works, and the Tenant, which relies on it.
-"""
+"""Connect to the server of a PostgreSQLInstance as its admin role."""
 
 from __future__ import annotations
 
@@ -12,7 +9,7 @@ from hooks.clients import Services
 from hooks.clients.kubernetes.api import Kubernetes
 from hooks.clients.kubernetes.values import INSTANCES
 from hooks.clients.postgres.admin import Admin
-from hooks.clients.postgres.values import Endpoint, Login
+from hooks.clients.postgres.values import Credentials, Endpoint
 from hooks.core import manifests
 from hooks.core.errors import Refused, Remedy, Unavailable
 from hooks.core.manifests import Manifest
@@ -20,45 +17,47 @@ from hooks.core.manifests import Manifest
 
 @dataclass(slots=True)
 class InstanceSession:
-    """How one call reaches an Instance and its server.
+    """One request's connection to an Instance and its server.
 
     The admin session is opened when it is first used. It holds the object's lock until the stack
     closes it.
 
     Attributes:
         namespace: where the admin Secrets are.
-        proved: the Instance has proved the admin's login, so an idle session will do.
+        verified_before: the Instance verified the admin credentials, so an idle session suffices.
         manifest: the Instance that was read last.
     """
 
     services: Services
     namespace: str
     stack: ExitStack
-    proved: bool = True
+    verified_before: bool = True
     manifest: Manifest | None = field(default=None, repr=False)
     _ahead: bool = False
-    _login: Login | None = field(default=None, repr=False)
+    _credentials: Credentials | None = field(default=None, repr=False)
     _endpoint: Endpoint | None = None
     _admin: Admin | None = None
 
     def instance(self, name: str) -> Manifest | None:
-        """Read the Instance, live at each look but one that follows `instance_ahead`."""
+        """Read the Instance from the API server, unless `instance_ahead` just did."""
         if not self._ahead:
             self.manifest = self.services.kubernetes.get(INSTANCES, name)
         self._ahead = False
         return self.manifest
 
     def instance_ahead(self, name: str) -> Manifest | None:
-        """Read the Instance to take the lock on its server; the first look uses what was read."""
+        """Read the Instance before taking the lock; the first observation reuses the result."""
         manifest = self.instance(name)
         self._ahead = True
         return manifest
 
-    def admin_login(self) -> Login:
-        """Return the admin's login; read once a call."""
-        if self._login is None:
-            self._login = admin_login(self.services.kubernetes, self.namespace, self._read())
-        return self._login
+    def admin_credentials(self) -> Credentials:
+        """Return the admin credentials, which are read once per request."""
+        if self._credentials is None:
+            self._credentials = admin_credentials(
+                self.services.kubernetes, self.namespace, self._read()
+            )
+        return self._credentials
 
     def admin(self) -> Admin:
         """Return the admin session.
@@ -69,7 +68,7 @@ class InstanceSession:
         endpoint = endpoint_of(self._read())
         if self._admin is None:
             session = self.services.postgres.administer(
-                endpoint, self.admin_login(), proved=self.proved
+                endpoint, self.admin_credentials(), verified_before=self.verified_before
             )
             self._admin, self._endpoint = self.stack.enter_context(session), endpoint
         elif self._endpoint != endpoint:
@@ -94,7 +93,7 @@ def endpoint_of(instance: Manifest) -> Endpoint:
     )
 
 
-def admin_login(kubernetes: Kubernetes, namespace: str, instance: Manifest) -> Login:
+def admin_credentials(kubernetes: Kubernetes, namespace: str, instance: Manifest) -> Credentials:
     """Read the admin Secret that an Instance names.
 
     Args:
@@ -129,7 +128,7 @@ def admin_login(kubernetes: Kubernetes, namespace: str, instance: Manifest) -> L
             )
         values.append(value)
     username, password = values
-    return Login(username, password)
+    return Credentials(username, password)
 
 
 def _text(value: bytes) -> str:
@@ -141,9 +140,9 @@ def _text(value: bytes) -> str:
 
 
 def condition_is_current(instance: Manifest) -> bool:
-    """Say whether Ready is of the generation that is there now.
+    """Return whether Ready is for the current generation.
 
-    status.observedGeneration says nothing: Metacontroller writes it at every sync.
+    status.observedGeneration cannot tell: Metacontroller writes it at every sync.
     """
     ready = manifests.condition(instance, "Ready")
     return bool(ready.get("observedGeneration") == manifests.generation(instance))

@@ -20,18 +20,18 @@ from hooks import wiring
 from hooks.clients import Kubernetes
 from hooks.clients.kubernetes import connect, connect_as_user
 from hooks.commands import NOT_DONE, complain
-from hooks.core import manifests, ways_out
+from hooks.core import manifests, messages
 from hooks.core.conditions import READY, Condition
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import NOT_CALLED, Diagnosis, Kind, kubectl
 from hooks.ingestion.explain import KIND as INGESTION
 from hooks.initsql.explain import KIND as CLUSTER
 from hooks.instance.explain import KIND as INSTANCE
 from hooks.login.explain import KIND as LOGIN
 from hooks.serving import telemetry
 from hooks.settings import Settings, SettingsError
-from hooks.standing import NOT_CALLED, Kind, Standing, kubectl
 from hooks.tenant.explain import KIND as TENANT
 
 KINDS = (INSTANCE, TENANT, LOGIN, INGESTION, CLUSTER)
@@ -52,7 +52,7 @@ NOT_ALLOWED = (
 )
 
 
-def text(kind: Kind, found: Manifest, why: Standing, controller_namespace: str) -> str:
+def text(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str) -> str:
     """Write it for a terminal of 80 columns."""
     ready, before = why.ready, kind.ready(found)
     known = before.get("status") == ready.status
@@ -90,7 +90,7 @@ def text(kind: Kind, found: Manifest, why: Standing, controller_namespace: str) 
     return "\n".join(lines) + "\n"
 
 
-def _details(why: Standing) -> list[str]:
+def _details(why: Diagnosis) -> list[str]:
     lines = [""] if why.details else []
     for key, value in why.details.items():
         label = telemetry.snake_case(key[0].upper() + key[1:]).replace("_", " ").capitalize()
@@ -99,7 +99,7 @@ def _details(why: Standing) -> list[str]:
 
 
 def _commands(
-    kind: Kind, found: Manifest, why: Standing, controller_namespace: str
+    kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str
 ) -> tuple[str, ...]:
     """Return what to type next, and the page to read."""
     if why.ready.status == "True":
@@ -108,7 +108,7 @@ def _commands(
     return (*steps, *_sync_now(kind, found, why), _page(kind, why))
 
 
-def _sync_now(kind: Kind, found: Manifest, why: Standing) -> Iterator[str]:
+def _sync_now(kind: Kind, found: Manifest, why: Diagnosis) -> Iterator[str]:
     """Yield the command that has the next sync come at once, if there is something to do in it."""
     if why.said:
         here = kubectl(found) if kind.namespaced else "kubectl"
@@ -148,7 +148,7 @@ def _wrapped(start: str, words: str) -> list[str]:
     ) or [start.rstrip()]
 
 
-def _page(kind: Kind, why: Standing) -> str:
+def _page(kind: Kind, why: Diagnosis) -> str:
     """Return where this reason is written about, in the repository."""
     called = why.ready.reason != NOT_CALLED or kind is CLUSTER
     return kind.page(why.ready.reason) if called else NOTHING_HAPPENS
@@ -207,7 +207,7 @@ def _named(word: str, target: str, namespace: str) -> tuple[Kind, str, str]:
 
 def _looked_at(
     kind: Kind, namespace: str, name: str, context: str
-) -> tuple[Manifest, Standing, str]:
+) -> tuple[Manifest, Diagnosis, str]:
     """Return the object, how it stands, and the namespace of the program.
 
     Raises:
@@ -232,7 +232,7 @@ def _looked_at(
     return found, why, settings.controller_namespace
 
 
-def _document(kind: Kind, found: Manifest, why: Standing, controller_namespace: str) -> Manifest:
+def _document(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str) -> Manifest:
     """Return for programs what `text` writes for people."""
     return {
         "kind": kind.name,
@@ -247,17 +247,17 @@ def _document(kind: Kind, found: Manifest, why: Standing, controller_namespace: 
     }
 
 
-def from_outside(kind: Kind, found: Manifest, kubernetes: Kubernetes) -> Standing:
+def from_outside(kind: Kind, found: Manifest, kubernetes: Kubernetes) -> Diagnosis:
     """Look as far as Kubernetes tells: nobody's laptop reaches the servers."""
     if kind.from_outside is not None:
         look, now = kind.from_outside, datetime.now(UTC)  # noqa: TID251  nobody hands it to a command
         return _with_rights(kind, found, lambda: look(found, kubernetes, now))
-    program = ways_out.PROGRAM.format(HOME)
+    program = messages.PROGRAM.format(HOME)
     more = f"To see the result of each check, run:\n  {program} why {kind.short} {_place(found)}"
     return replace(kind.by_status(found), more=more)
 
 
-def _with_rights(kind: Kind, found: Manifest, seen: Callable[[], Standing]) -> Standing:
+def _with_rights(kind: Kind, found: Manifest, seen: Callable[[], Diagnosis]) -> Diagnosis:
     """Look, or tell what the last call said if it is forbidden to look."""
     try:
         return seen()

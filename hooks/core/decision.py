@@ -88,25 +88,25 @@ class Gate(Generic[F_contra, A]):
 
     Attributes:
         name: an adjective or participle, like a condition type.
-        judge: a pure function from facts to a verdict.
+        check: a pure function from facts to a verdict.
         phase: the phase that is reached when it is met, if any.
         reasons: the failures that it can report.
     """
 
     name: str
-    judge: Callable[[F_contra], Verdict[A]]
+    check: Callable[[F_contra], Verdict[A]]
     phase: str = ""
     reasons: frozenset[str] = frozenset()
 
     @property
     def requirement(self) -> str:
         """The first line of the check's docstring, which `hooks why` shows."""
-        return (self.judge.__doc__ or "").partition("\n")[0]
+        return (self.check.__doc__ or "").partition("\n")[0]
 
     def on(self, select: Callable[[F], F_contra]) -> Gate[F, A]:
         """Return this gate for larger facts, from which `select` picks the part that it checks."""
-        check = wraps(self.judge)(lambda facts: self.judge(select(facts)))
-        return Gate(self.name, check, self.phase, self.reasons)
+        selected = wraps(self.check)(lambda facts: self.check(select(facts)))
+        return Gate(self.name, selected, self.phase, self.reasons)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,11 +125,11 @@ class Decision(Generic[A_co]):
     verdict: Verdict[A_co]
     reasons: frozenset[str] = frozenset()
 
-    def told(self, tell: Callable[[str], str]) -> Decision[A_co]:
+    def reworded(self, reword: Callable[[str], str]) -> Decision[A_co]:
         """Return the decision with a rewritten message."""
         if isinstance(self.verdict, Met):
             return self
-        return replace(self, verdict=replace(self.verdict, message=tell(self.verdict.message)))
+        return replace(self, verdict=replace(self.verdict, message=reword(self.verdict.message)))
 
     @property
     def action(self) -> A_co | None:
@@ -156,7 +156,7 @@ def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
     """Evaluate the gates in order, and stop at the first that is not met."""
     phase, notes = "", []
     for gate in gates:
-        verdict = gate.judge(facts)
+        verdict = gate.check(facts)
         if not isinstance(verdict, Met):
             return Decision(phase, gate.name, verdict, gate.reasons)
         phase = gate.phase or phase

@@ -6,18 +6,18 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from hooks import standing
+from hooks import diagnosis
 from hooks.clients import Kubernetes, druid
 from hooks.core import manifests
 from hooks.core.conditions import READY, ready_from_status
 from hooks.core.contract import Request
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis, Kind, Step, kubectl
 from hooks.ingestion import gates, reasons, router, status
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.secrets import ResolvedConnection
 from hooks.ingestion.spec import INGESTIONS, Invalid
-from hooks.standing import Kind, Standing, Step, kubectl
 
 CONDITIONS = (
     ("Accepted", "The spec is valid, and the Router's Service and all referenced Secrets exist."),
@@ -54,16 +54,16 @@ def request(found: Manifest, kubernetes: Kubernetes) -> Request:
     return Request(found, related={"Service.v1": services})
 
 
-def judged(found: Manifest, seen: Facts | Invalid) -> Standing:
+def judged(found: Manifest, seen: Facts | Invalid) -> Diagnosis:
     """Say how an object stands by what a call would decide on."""
     if isinstance(seen, Invalid):
-        return standing.invalid(seen.reason, [seen.message])
+        return diagnosis.invalid(seen.reason, [seen.message])
     decision, named = gates.evaluate(seen), gates.of(seen)
-    steps = standing.passed(named, decision)
+    steps = diagnosis.passed(named, decision)
     if decision.inconclusive and seen.druid_error:
         steps = _unanswered(seen)
     now = {**found, "status": status.write(seen, decision, found)}
-    return standing.trying_again(
+    return diagnosis.with_next_attempt(
         replace(by_status(now), steps=steps, remedy=decision.remedy), decision
     )
 
@@ -74,25 +74,25 @@ def _unanswered(seen: Facts) -> tuple[Step, ...]:
     at = [name for name, _ in named].index("RouterFound") + 1
     where = f" at {seen.access.router.url}" if isinstance(seen.access, ResolvedConnection) else ""
     named.insert(at, ("DruidAnswers", f"Druid responds{where} and accepts the credentials."))
-    return standing.steps(named, at)
+    return diagnosis.steps(named, at)
 
 
-def by_status(found: Manifest) -> Standing:
+def by_status(found: Manifest) -> Diagnosis:
     """Say what the object itself tells of the last call."""
-    ready = standing.ready_of(found)
+    ready = diagnosis.ready_of(found)
     if not ready.get("reason"):
-        return standing.not_looked_at()
+        return diagnosis.never_synced()
     if manifests.deleting(found):
-        return Standing(ready_from_status(ready))
+        return Diagnosis(ready_from_status(ready))
     met = [manifests.condition(found, type_).get("status") == "True" for type_, _ in CONDITIONS]
     supervisor = found["status"].get("supervisor") or {}
     unhealthy = ready["reason"] == reasons.SUPERVISOR_UNHEALTHY
     said = tuple(f"Druid: {error}" for error in supervisor.get("errors", ()) if unhealthy)
-    steps = standing.steps(CONDITIONS, [*met, False].index(False))
-    return Standing(ready_from_status(ready), steps, said)
+    steps = diagnosis.steps(CONDITIONS, [*met, False].index(False))
+    return Diagnosis(ready_from_status(ready), steps, said)
 
 
-def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  all kinds are asked alike
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  all kinds are asked alike
     """Yield the commands to type next."""
     name, here, reason = manifests.name(found), kubectl(found), why.ready.reason
     if reason == druid.values.Unauthorized.reason:
@@ -130,7 +130,7 @@ def _login(found: Manifest) -> Iterator[str]:
     where = secret.get("namespace") or manifests.namespace(found)
     user = auth.get("usernameKey") or "OperatorUserName"
     password = auth.get("passwordKey") or "OperatorPassword"
-    yield from standing.login_again(where, secret["name"], user, password)
+    yield from diagnosis.replace_credentials(where, secret["name"], user, password)
 
 
 def _page(reason: str) -> str:

@@ -19,6 +19,7 @@ from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import Reconciliation, reconcile
 from hooks.core.report import recheck
+from hooks.diagnosis import Diagnosis
 from hooks.ingestion import (
     druid_operator,
     earlier,
@@ -55,7 +56,6 @@ from hooks.ingestion.spec import (
     taken_by_other,
 )
 from hooks.ingestion.writes import LetGo, act, look
-from hooks.standing import Standing
 
 NAMESPACES = Resource("", "v1", "namespaces")
 
@@ -130,7 +130,7 @@ class IngestionHooks:
             return self._let_go(facts, parent)
         return self._reconcile(facts, request, services)
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Say how an object stands, and write nothing."""
         if manifests.deleting(found) and (orphaned(found) or let_go(found)):
             return explain.by_status(found)

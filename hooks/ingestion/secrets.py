@@ -9,7 +9,7 @@ import shlex
 from collections.abc import Container
 from dataclasses import dataclass, field
 
-from hooks.clients import Kubernetes, Login, Secret
+from hooks.clients import Credentials, Kubernetes, Secret
 from hooks.clients.druid.values import Router
 from hooks.core.contract import Objects
 from hooks.ingestion import router
@@ -47,7 +47,7 @@ class ResolvedConnection:
     """
 
     router: Router
-    login: Login | None = field(default=None, repr=False)
+    login: Credentials | None = field(default=None, repr=False)
     secret: str = ""
 
     def fingerprint(self, generation: int) -> str:
@@ -157,7 +157,7 @@ def _unusable(secret: Secret, namespace: str, key: str, where: str) -> Fault:
     )
 
 
-def _login(auth: Auth, owner: Owner, kubernetes: Kubernetes) -> tuple[Secret, Login]:
+def _login(auth: Auth, owner: Owner, kubernetes: Kubernetes) -> tuple[Secret, Credentials]:
     """Read user name and password; one line break at the end is of the editor, not of them."""
     keys = (auth.username_key or "OperatorUserName", auth.password_key or "OperatorPassword")
     namespace = auth.secret_ref.namespace or owner.namespace
@@ -175,4 +175,4 @@ def _login(auth: Auth, owner: Owner, kubernetes: Kubernetes) -> tuple[Secret, Lo
             raise Missing(_unusable(secret, namespace, key, where))
         texts.append(text)
     username, password = texts
-    return secret, Login(username, password)
+    return secret, Credentials(username, password)

@@ -9,19 +9,19 @@ import shlex
 from collections.abc import Iterator
 from datetime import datetime
 
-from hooks import standing
+from hooks import diagnosis
 from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests
 from hooks.core.conditions import ready_from_status
 from hooks.core.contract import Request
 from hooks.core.decision import Met
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import NOT_CALLED, Diagnosis, Kind, kubectl
 from hooks.initsql import facts, gates, status
 from hooks.initsql.instances import CLUSTER, PODS
 from hooks.initsql.job import UID
 from hooks.initsql.script import CONFIG_MAPS
 from hooks.initsql.spec import FIELD, FROM, POSTGRES_CLUSTERS, parse
-from hooks.standing import NOT_CALLED, Kind, Standing, kubectl
 
 ENABLED = {"database.ddupan.top/init-sql": "enabled"}
 """The label without which nobody looks at a PostgresCluster."""
@@ -46,23 +46,23 @@ def request(found: Manifest, kubernetes: Kubernetes) -> Request:
     )
 
 
-def look(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Standing:
+def look(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosis:
     """Look as a sync does, and write nothing."""
     spec = parse(found)
     if spec.source is None and not spec.problem:
         where = f"annotation {FROM}" if spec.managed else f"spec.{FIELD}"
-        return standing.not_called(f"no init SQL is requested: {where} is not set")
+        return diagnosis.not_called(f"no init SQL is requested: {where} is not set")
     if _unlabelled(found):
         ((key, value),) = ENABLED.items()
-        return standing.not_called(
+        return diagnosis.not_called(
             f"the controller ignores clusters without the label {key}: {value}"
         )
     seen = facts.gather(spec, request(found, kubernetes), kubernetes, now)
     decision = gates.evaluate(seen)
     state = status.state(decision, seen, manifests.annotations(found).get(status.STATE, ""))
     # What was applied stays so, whatever the gates would say of another time.
-    steps = () if isinstance(decision.verdict, Met) else standing.passed(gates.GATES, decision)
-    return Standing(ready_from_status(status.ready(state)), steps)
+    steps = () if isinstance(decision.verdict, Met) else diagnosis.passed(gates.GATES, decision)
+    return Diagnosis(ready_from_status(status.ready(state)), steps)
 
 
 def _unlabelled(found: Manifest) -> bool:
@@ -74,12 +74,12 @@ def _ready(found: Manifest) -> Manifest:
     return status.ready(manifests.annotations(found).get(status.STATE, ""))
 
 
-def _by_status(found: Manifest) -> Standing:
+def _by_status(found: Manifest) -> Diagnosis:
     ready = _ready(found)
-    return Standing(ready_from_status(ready)) if ready.get("reason") else standing.not_looked_at()
+    return Diagnosis(ready_from_status(ready)) if ready.get("reason") else diagnosis.never_synced()
 
 
-def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  all kinds are asked alike
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  all kinds are asked alike
     """Yield the commands to type next."""
     name, here, source = manifests.name(found), kubectl(found), parse(found).source
     reason = why.ready.reason

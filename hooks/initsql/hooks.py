@@ -12,12 +12,12 @@ from hooks.clients import Services
 from hooks.core import contract, manifests
 from hooks.core.contract import Decoration, Request
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis
 from hooks.initsql import earlier, explain, facts, job, status
 from hooks.initsql.facts import Facts
 from hooks.initsql.gates import applied, evaluate, last_failed
 from hooks.initsql.instances import CLUSTER, INSTANCE
 from hooks.initsql.spec import parse
-from hooks.standing import Standing
 
 _MAX_LABEL = 63
 
@@ -78,7 +78,7 @@ class InitSqlHooks:
         again, ready = status.recheck(decision), status.ready(text)
         return Decoration(children, notes, changed, again, ready=ready)
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Say how an object stands, and write nothing."""
         return explain.look(found, services.kubernetes, services.now)
 

@@ -14,7 +14,7 @@ from hooks.account.limits import SetConnectionLimit
 from hooks.account.policy import CONNECTION_LIMIT, InstanceOptions
 from hooks.clients import Admin
 from hooks.clients.postgres.errors import LimitReached
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.errors import EffectError, OutOfTime, read_or_error
 from hooks.instance.facts import Facts
 
@@ -35,7 +35,7 @@ def largest_user(admin: Admin) -> list[str]:
     for tenant, role, sessions in usage:
         totals[tenant or role] += sessions
     for name, _ in totals.most_common(1):
-        roles = ways_out.few(repr(role) for tenant, role, _ in usage if tenant == name)
+        roles = messages.few(repr(role) for tenant, role, _ in usage if tenant == name)
         who = f"Tenant {name} (role {roles})" if roles else f"the unmanaged role {name!r}"
         how = f"annotation {CONNECTION_LIMIT}" if roles else "ALTER ROLE"
         fix = f"limit it with {how}, then terminate its sessions"

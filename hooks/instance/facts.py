@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from itertools import islice
 
-from hooks.clients import TENANTS, CertificateNames, Login, RegistryInfo, Row, ServerInfo
+from hooks.clients import TENANTS, CertificateNames, Credentials, RegistryInfo, Row, ServerInfo
 from hooks.clients.instances import InstanceSession
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
@@ -20,7 +20,7 @@ class Facts:
     """Everything that deciding needs; None is "not asked, an earlier answer is missing".
 
     Attributes:
-        login: the admin's login, as its Secret says.
+        credentials: the admin's login, as its Secret says.
         certificate: names of the server's certificate; None also when sslMode asks for no proof,
             or for that of the host alone, which the login gives.
         orphans: UIDs of rows whose Tenant is gone, each confirmed by a live read; None when no
@@ -33,7 +33,7 @@ class Facts:
     """
 
     spec: Spec
-    login: Login | EffectError
+    credentials: Credentials | EffectError
     certificate: CertificateNames | EffectError | None = None
     server: ServerInfo | EffectError | None = None
     registry: RegistryInfo | EffectError | None = None
@@ -43,46 +43,46 @@ class Facts:
     connection_notes: tuple[str, ...] = ()
 
 
-def gather(spec: Spec, access: InstanceSession, period: float) -> Facts:
+def gather(spec: Spec, session: InstanceSession, period: float) -> Facts:
     """Look at everything a sync needs, in the order in which the gates ask.
 
     `period` is how often, in seconds, rows of vanished Tenants are looked for.
     """
-    facts = Facts(spec=spec, login=read_or_error(access.admin_login))
-    if isinstance(facts.login, EffectError):
+    facts = Facts(spec=spec, credentials=read_or_error(session.admin_credentials))
+    if isinstance(facts.credentials, EffectError):
         return facts
     if spec.endpoint.verified and not spec.endpoint.follows_host:
-        certificate = read_or_error(lambda: access.services.postgres.certificate(spec.endpoint))
+        certificate = read_or_error(lambda: session.services.postgres.certificate(spec.endpoint))
         facts = replace(facts, certificate=certificate)
         if isinstance(certificate, EffectError):
             return facts
-    facts = replace(facts, server=read_or_error(lambda: access.admin().server()))
+    facts = replace(facts, server=read_or_error(lambda: session.admin().server()))
     if not isinstance(facts.server, ServerInfo):
         return facts
-    facts = replace(facts, registry=read_or_error(access.admin().registry.info))
+    facts = replace(facts, registry=read_or_error(session.admin().registry.info))
     if not isinstance(facts.registry, RegistryInfo) or not facts.registry.usable:
         return facts
     registry = facts.registry
     facts = replace(
         facts,
-        inherited=read_or_error(lambda: _inherited(spec, access)),
-        hand_over=read_or_error(lambda: access.admin().tenants.roles.hand_over(spec.uid)),
+        inherited=read_or_error(lambda: _inherited(spec, session)),
+        hand_over=read_or_error(lambda: session.admin().tenants.roles.hand_over(spec.uid)),
     )
-    return replace(facts, orphans=read_or_error(lambda: _sweep(spec, registry, access, period)))
+    return replace(facts, orphans=read_or_error(lambda: _sweep(spec, registry, session, period)))
 
 
-def _inherited(spec: Spec, access: InstanceSession) -> tuple[str, ...]:
+def _inherited(spec: Spec, session: InstanceSession) -> tuple[str, ...]:
     """Look for the Tenants in this cluster: another one may have an Instance of this name too."""
-    rows = access.admin().tenants.rows.inherited(spec.name, spec.uid)
+    rows = session.admin().tenants.rows.inherited(spec.name, spec.uid)
     if not rows:
         return ()
-    here = access.services.kubernetes.list(TENANTS, fields={"spec.instanceRef": spec.name})
+    here = session.services.kubernetes.list(TENANTS, fields={"spec.instanceRef": spec.name})
     named = {(manifests.namespace(one), manifests.name(one)) for one in here}
     return tuple(sorted({namespace for namespace, _ in rows & named}))
 
 
 def _sweep(
-    spec: Spec, registry: RegistryInfo, access: InstanceSession, period: float
+    spec: Spec, registry: RegistryInfo, session: InstanceSession, period: float
 ) -> tuple[str, ...] | None:
     """Find rows of vanished Tenants, some at a time.
 
@@ -91,14 +91,14 @@ def _sweep(
     """
     if registry.sweep_age is not None and registry.sweep_age < period:
         return None
-    rows = access.admin().tenants.rows.candidates(spec.uid, older_than=period)
+    rows = session.admin().tenants.rows.candidates(spec.uid, older_than=period)
     if not rows:
         return None
-    alive = {manifests.uid(tenant) for tenant in access.services.kubernetes.list(TENANTS)}
-    gone = (row.uid for row in rows if row.uid not in alive and not _lives(row, access))
+    alive = {manifests.uid(tenant) for tenant in session.services.kubernetes.list(TENANTS)}
+    gone = (row.uid for row in rows if row.uid not in alive and not _lives(row, session))
     return tuple(islice(gone, ORPHANS))
 
 
-def _lives(row: Row, access: InstanceSession) -> bool:
-    tenant = access.services.kubernetes.get(TENANTS, row.name, row.namespace)
+def _lives(row: Row, session: InstanceSession) -> bool:
+    tenant = session.services.kubernetes.get(TENANTS, row.name, row.namespace)
     return tenant is not None and manifests.uid(tenant) == row.uid

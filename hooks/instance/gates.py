@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hooks.clients import CertificateNames, Login, RegistryInfo, ServerInfo
+from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo
 from hooks.clients.postgres.errors import NotByPassword
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
@@ -48,10 +48,12 @@ def _reason(error: EffectError) -> str:
 
 def admin_secret_readable(facts: Facts) -> Verdict[Action]:
     """The admin Secret exists and has a username and a password."""
-    if not isinstance(facts.login, EffectError):
+    if not isinstance(facts.credentials, EffectError):
         return Met()
-    refused = isinstance(facts.login, Refused)
-    return Wait.on(facts.login, reason=AUTHENTICATION_FAILED if refused else DEPENDENCY_UNAVAILABLE)
+    refused = isinstance(facts.credentials, Refused)
+    return Wait.on(
+        facts.credentials, reason=AUTHENTICATION_FAILED if refused else DEPENDENCY_UNAVAILABLE
+    )
 
 
 def server_authenticated(facts: Facts) -> Verdict[Action]:
@@ -99,8 +101,8 @@ def logged_in(facts: Facts) -> Verdict[Action]:
 def _rejected(facts: Facts, error: EffectError) -> Wait:
     """Name a newline that an editor or echo put behind a value: it was sent too."""
     text = f"spec.adminCredentialRef: {error}"
-    if isinstance(facts.login, Login):
-        values = {"user name": facts.login.username, "password": facts.login.password}
+    if isinstance(facts.credentials, Credentials):
+        values = {"user name": facts.credentials.username, "password": facts.credentials.password}
         broken = " and the ".join(what for what, value in values.items() if value.endswith("\n"))
         if broken:
             text += f": in the Secret a newline follows the {broken}; remove it"

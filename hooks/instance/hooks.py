@@ -7,10 +7,10 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from hooks.account.policy import InstanceOptions
-from hooks.clients import INSTANCES, LOGINS, TENANTS, Login, Services
+from hooks.clients import INSTANCES, LOGINS, TENANTS, Credentials, Services
 from hooks.clients.instances import InstanceSession
 from hooks.clients.parents import live
-from hooks.core import contract, manifests, ways_out
+from hooks.core import contract, manifests, messages
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, MAX_BACKOFF_TRANSIENT, MIN_RECHECK, backoff
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Met
@@ -18,13 +18,13 @@ from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import is_current, recheck
+from hooks.diagnosis import Diagnosis
 from hooks.instance import connections, explain, facts, status
 from hooks.instance.facts import Facts
 from hooks.instance.gates import evaluate, ready_despite_sweep
 from hooks.instance.reserve import ReservedSessions
 from hooks.instance.spec import Config, Spec, parse
 from hooks.instance.writes import Action
-from hooks.standing import Standing
 
 DELETION_RECHECK = 5.0
 NOT_INSTALLED = "404"
@@ -43,7 +43,7 @@ class InstanceHooks:
         self._config = config
         self._on_effect = on_effect
         self._reserved = ReservedSessions()
-        self._adopt = ways_out.adopt_command(config.controller_namespace, "NAMESPACE") + " --apply"
+        self._adopt = messages.adopt_command(config.controller_namespace, "NAMESPACE") + " --apply"
 
     def customize(self, request: Request) -> list[Manifest]:  # noqa: ARG002  the hook's shape
         """Name nothing as related: Tenants change too often to wake an Instance each time."""
@@ -77,10 +77,10 @@ class InstanceHooks:
         self, observed: Facts, options: InstanceOptions, services: Services
     ) -> tuple[str, ...]:
         """Enforce the limits over the reserved session, and return what to report."""
-        spec, login, notes = observed.spec, observed.login, []
-        assert isinstance(login, Login)  # noqa: S101  the server was contacted
+        spec, credentials, notes = observed.spec, observed.credentials, []
+        assert isinstance(credentials, Credentials)  # noqa: S101  the server was contacted
         try:
-            with self._reserved.use(spec.name, (spec.endpoint, login), services) as admin:
+            with self._reserved.use(spec.name, (spec.endpoint, credentials), services) as admin:
                 if connections.is_full(observed):
                     notes += connections.largest_user(admin)
                 notes += connections.enforce(admin, spec.uid, options, self._on_effect)
@@ -94,20 +94,24 @@ class InstanceHooks:
     ) -> ReconcileResult[Facts, Action]:
         """Look at the server over a new connection, and write what is missing."""
         with ExitStack() as stack:
-            access = InstanceSession(
-                services, self._config.controller_namespace, stack, proved=False, manifest=parent
+            session = InstanceSession(
+                services,
+                self._config.controller_namespace,
+                stack,
+                verified_before=False,
+                manifest=parent,
             )
             return reconcile(
                 Reconciliation(
-                    gather=lambda: facts.gather(spec, access, self._config.sweep_seconds),
+                    gather=lambda: facts.gather(spec, session, self._config.sweep_seconds),
                     decide=evaluate,
-                    act=lambda action, _seen: action(access.admin()),
-                    lock=lambda: access.admin().try_lock(spec.uid),
+                    act=lambda action, _seen: action(session.admin()),
+                    lock=lambda: session.admin().try_lock(spec.uid),
                     on_effect=self._on_effect,
                 )
             )
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Say how an object stands, and write nothing."""
         return explain.look(found, services, self._config)
 
@@ -139,14 +143,14 @@ class InstanceHooks:
         staying = [_name(tenant) for tenant in tenants if not manifests.deleting(tenant)]
         if staying:
             return (
-                f"PostgreSQLTenants still use this Instance: {ways_out.few(staying)}. Delete them."
+                f"PostgreSQLTenants still use this Instance: {messages.few(staying)}. Delete them."
                 " To keep the Instance instead, remove its finalizer, recreate it, and run"
                 f" for each of their namespaces: {self._adopt} instance"
             )
         if tenants:
             return (
                 "PostgreSQLTenants that are being deleted still use this Instance:"
-                f" {ways_out.few(map(_name, tenants))}. See their status"
+                f" {messages.few(map(_name, tenants))}. See their status"
             )
         return ""
 
@@ -163,7 +167,7 @@ def _logins_left(name: str, services: Services) -> str:
         return ""
     return (
         "PostgreSQLLogins still have a role on the server of this Instance:"
-        f" {ways_out.few(map(_name, logins))}. Delete them"
+        f" {messages.few(map(_name, logins))}. Delete them"
     )
 
 

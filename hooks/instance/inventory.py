@@ -20,7 +20,7 @@ from hooks.core.options import PREFIX
 def list_databases(services: Services, controller_namespace: str, instance: str) -> list[Manifest]:
     """Return the entries of `hooks list -o json`. The Instance does not have to be Ready."""
     with ExitStack() as stack:
-        session = InstanceSession(services, controller_namespace, stack, proved=False)
+        session = InstanceSession(services, controller_namespace, stack, verified_before=False)
         if session.instance(instance) is None:
             raise Misconfigured("Kubernetes", f"PostgreSQLInstance {instance} does not exist")
         admin = session.admin()
@@ -30,9 +30,13 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
     rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
     rows = {row.database: row for row in tenants}
     logins_in = defaultdict(list)
-    for login in logins:
-        logins_in[login.database].append(
-            {"name": _name(login), "role": login.role, "rotation": rotations[login.uid]}
+    for credentials in logins:
+        logins_in[credentials.database].append(
+            {
+                "name": _name(credentials),
+                "role": credentials.role,
+                "rotation": rotations[credentials.uid],
+            }
         )
 
     def entry(database: Usage) -> Manifest:

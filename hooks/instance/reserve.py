@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 
-from hooks.clients import Admin, Endpoint, Login, Services
+from hooks.clients import Admin, Credentials, Endpoint, Services
 from hooks.core.errors import Unavailable
 
 _UNUSED_SECONDS = 1800
@@ -18,7 +18,7 @@ _UNUSED_SECONDS = 1800
 
 @dataclass(frozen=True, slots=True)
 class _Session:
-    target: tuple[Endpoint, Login]
+    target: tuple[Endpoint, Credentials]
     admin: Admin
     stack: ExitStack
     used: float
@@ -33,7 +33,9 @@ class ReservedSessions:
         weakref.finalize(self, _close_all, self._sessions)
 
     @contextmanager
-    def use(self, name: str, target: tuple[Endpoint, Login], services: Services) -> Iterator[Admin]:
+    def use(
+        self, name: str, target: tuple[Endpoint, Credentials], services: Services
+    ) -> Iterator[Admin]:
         """Borrow an Instance's session, or open it. An exception in the block closes it."""
         with self._lock:
             kept = self._sessions.pop(name, None)

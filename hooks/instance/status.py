@@ -11,7 +11,7 @@ from datetime import datetime
 from hooks.account.policy import DATABASE_DEFAULTS, InstanceOptions
 from hooks.clients import RegistryInfo, ServerInfo
 from hooks.clients.postgres.databases import TIMEOUTS_SINCE
-from hooks.core import report, ways_out
+from hooks.core import messages, report
 from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.decision import Decision, Stuck, Wait
 from hooks.core.manifests import Manifest, condition
@@ -30,7 +30,7 @@ def present(
     notes += _notes(facts, decision, adopt)
     message = "; ".join(["the server is reachable and its registry is usable", *notes])
     decision = ready_despite_sweep(decision)
-    decision = decision.told(lambda failure: "; ".join((failure, *facts.connection_notes)))
+    decision = decision.reworded(lambda failure: "; ".join((failure, *facts.connection_notes)))
     previous = (parent.get("status") or {}).get("phase")
     fields: Manifest = {"phase": report.phase(decision, previous, PHASES[1:])}
     if isinstance(facts.server, ServerInfo):
@@ -62,7 +62,7 @@ def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str
         )
     if isinstance(facts.inherited, tuple) and facts.inherited:
         yield (
-            f"databases of {ways_out.few(facts.inherited)} belong to another PostgreSQLInstance"
+            f"databases of {messages.few(facts.inherited)} belong to another PostgreSQLInstance"
             " of this name: if this Instance was recreated, run for each of"
             f" these namespaces: {adopt} instance"
         )

@@ -8,7 +8,7 @@ from hooks.account import deletion
 from hooks.account.deletion import DISABLE, KNOWN, REASONS, REMOVE, Removal
 from hooks.account.facts import Instance
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
-from hooks.clients import Credential, Row, Snapshot
+from hooks.clients import Row, Snapshot, StoredCredential
 from hooks.core.decision import Act, Gate, Met, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.login.facts import LoginDeletion
@@ -18,7 +18,7 @@ from hooks.login.writes import TakeRights
 def remains_known(facts: LoginDeletion) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
     server, credential = facts.account.server, facts.account.credential
-    stored = isinstance(credential, Credential) and credential.login is not None
+    stored = isinstance(credential, StoredCredential) and credential.credentials is not None
     nothing = isinstance(server, Snapshot) and server.row is None and server.role is None
     # If the server has the Tenant, it was restored from a backup that predates this login.
     if nothing and stored and isinstance(facts.tenant_row, Row):

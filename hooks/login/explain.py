@@ -7,19 +7,19 @@ from collections.abc import Iterator
 from hooks.account.explain import commands
 from hooks.account.reasons import TENANT_NOT_READY
 from hooks.clients import LOGINS
-from hooks.core import manifests, ways_out
+from hooks.core import manifests, messages
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis, Kind, kubectl
 from hooks.login.spec import child_name
-from hooks.standing import Kind, Standing, kubectl
 
 
-def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
     """Yield the commands to run next."""
     if why.ready.reason == TENANT_NOT_READY:
         yield f"{kubectl(found)} get pgtenant -o wide"
         return
     tenant, child = found["spec"]["tenantRef"], child_name(manifests.name(found))
-    adopt = ways_out.adopt_command(controller_namespace, manifests.namespace(found), tenant)
+    adopt = messages.adopt_command(controller_namespace, manifests.namespace(found), tenant)
     yield from commands(found, why.next_step(), short="pglogin", child=child, adopt=adopt)
 
 

@@ -10,7 +10,15 @@ from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import Observed, Previous
 from hooks.account.session import AccountSession
 from hooks.account.spec import Config, Identity
-from hooks.clients import TENANTS, Credential, Membership, Presence, Privileges, Row, Snapshot
+from hooks.clients import (
+    TENANTS,
+    Membership,
+    Privileges,
+    Row,
+    SessionInfo,
+    Snapshot,
+    StoredCredential,
+)
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
@@ -107,7 +115,7 @@ def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
         with as_owner(facts.owner, row.role, session) as owner:
             return owner.read()
 
-    found = probe.privileges if isinstance(probe, Presence) else read_or_error(read_as_owner)
+    found = probe.privileges if isinstance(probe, SessionInfo) else read_or_error(read_as_owner)
     if isinstance(found, Privileges) and any(drift.missing(found, facts.spec.access)):
         revision = read_or_error(lambda: session.admin().logins.rows.revision(row.uid))
         facts = replace(facts, revision=revision if isinstance(revision, str) else None)
@@ -156,7 +164,7 @@ def gather_deletion(
 def _with_unregistered_role(left: DeletionFacts, session: AccountSession) -> DeletionFacts:
     """Look up the role by the username in the credential, for a login without a row."""
     server = left.server
-    stored = left.credential.login if isinstance(left.credential, Credential) else None
+    stored = left.credential.credentials if isinstance(left.credential, StoredCredential) else None
     if stored is None or not isinstance(server, Snapshot):
         return left
     role = read_or_error(lambda: session.accounts().roles.role(stored.username))

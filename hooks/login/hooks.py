@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from hooks import standing
+from hooks import diagnosis
 from hooks.account import external_secret
 from hooks.account.lifecycle import Finalizer, Provisioner
 from hooks.account.reasons import INVALID_SPEC
@@ -17,12 +17,12 @@ from hooks.core import contract, manifests
 from hooks.core.contract import Request, Response
 from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis
 from hooks.login import facts, privileges, status
 from hooks.login.deletion import ABSENT, KEEPS_CHILD
 from hooks.login.explain import KIND
 from hooks.login.gates import PRESENT
 from hooks.login.spec import LOGIN, parse
-from hooks.standing import Standing
 
 
 class LoginHooks:
@@ -72,7 +72,7 @@ class LoginHooks:
             gather = partial(facts.gather_deletion, parent, tenant, self._config, session)
             return self._finalizer.finalize(request, session, gather, lock=_lock(parent, tenant))
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a login without changing anything."""
         spec, tenant = parse(found, self._config), manifests.spec_text(found, "tenantRef")
         with connect(LOGIN, self._config, services) as session:
@@ -80,7 +80,7 @@ class LoginHooks:
                 left = facts.gather_deletion(found, tenant, self._config, session)
                 return self._finalizer.explain(left, found, services)
             if isinstance(spec, list):
-                return standing.invalid(INVALID_SPEC, spec)
+                return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, found, session)
             return self._provisioner.explain(observed, found, services)
 

@@ -9,21 +9,21 @@ from dataclasses import replace
 from hooks.account import limits
 from hooks.account.policy import InstanceOptions
 from hooks.account.session import AccountSession
-from hooks.clients import Login, Role, Row
+from hooks.clients import Credentials, Role, Row
 from hooks.clients.instances import endpoint_of
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import EffectError, OutOfTime, Unavailable
 
 
-def owner_credentials(tenant: Row, session: AccountSession) -> Login | None:
+def owner_credentials(tenant: Row, session: AccountSession) -> Credentials | None:
     """Return the stored credentials of a Tenant, if they are verified as its own."""
     credential = session.services.credentials.read(tenant.kv_path)
     if credential is None or credential.owner.get("tenant-uid") != tenant.uid:
         return None
-    if credential.login is None or credential.login.username not in tenant.usernames:
+    if credential.credentials is None or credential.credentials.username not in tenant.usernames:
         return None
-    return tenant.credentials(credential.login)
+    return tenant.credentials(credential.credentials)
 
 
 @contextmanager
@@ -43,7 +43,7 @@ def as_owner(
     advice = limits.advice(InstanceOptions.of(session.manifest or {}), tenant)
     with ExitStack() as stack:
         try:
-            with admin.telling_how_to_make_room(tenant.role, tenant.database, advice):
+            with admin.explaining_connection_limits(tenant.role, tenant.database, advice):
                 opened = stack.enter_context(
                     postgres.owner(endpoint, credentials, role, admin.blockers)
                 )

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from hooks.account import role
 from hooks.account.facts import Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
-from hooks.clients import Presence, Privileges
+from hooks.clients import Privileges, SessionInfo
 from hooks.clients.postgres.privileges.plan import wide_defaults
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
@@ -76,7 +76,7 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
 def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     """The role can use the database, and no schema is open to PUBLIC."""
     found = facts.privileges
-    if isinstance(found, Unavailable) and isinstance(facts.account.probe, Presence):
+    if isinstance(found, Unavailable) and isinstance(facts.account.probe, SessionInfo):
         return Wait.on(found)
     note = "".join(each.message for each in conditions(facts) if each.status != "True")
     if isinstance(found, Privileges) and facts.account.secret is not None:

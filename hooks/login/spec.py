@@ -24,7 +24,7 @@ from hooks.account.spec import (
     reserved_role_problems,
 )
 from hooks.clients import LOGINS, LoginAccess, Row
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.options import option
@@ -118,7 +118,7 @@ def child_name(login: str) -> str:
 
 def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:
     """Return the advice for a login: it is adopted with its Tenant, or else recreated."""
-    adopt = ways_out.adopt_command(config.controller_namespace, identity.namespace, tenant)
+    adopt = messages.adopt_command(config.controller_namespace, identity.namespace, tenant)
     instance = Fix(f"if it is the same server, run {adopt} --apply instance", Remedy.ADOPT)
     role = Fix(f"if it was restored from a dump, run {adopt} --apply restored", Remedy.ADOPT)
     return Recovery(instance, role, data_lost=RECREATE, credential_lost=RECREATE, row_lost=RECREATE)

@@ -28,9 +28,9 @@ from hooks.core import contract, manifests
 from hooks.core.contract import BadReply, BadRequest, Decoration, Request, Response
 from hooks.core.deadline import REQUEST_SECONDS, Deadline
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis, Kind
 from hooks.serving.in_flight import InFlightLimiter, Overloaded
 from hooks.serving.telemetry import Metrics
-from hooks.standing import Kind, Standing
 
 Hook = Literal["sync", "finalize", "customize"]
 HOOKS: tuple[Hook, ...] = ("sync", "finalize", "customize")
@@ -71,7 +71,7 @@ class Controller(Protocol):
     def customize(self, request: Request) -> list[Manifest]:
         """Name the related objects, from spec alone."""
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Say how an object stands, and write nothing."""
 
 

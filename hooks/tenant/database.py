@@ -152,8 +152,10 @@ class OpenDatabase:
         postgres = session.services.postgres
         names: frozenset[str] = frozenset()
         by_owner = all(each.by_owner and not each.requires for each in self.extensions)
-        if not (by_owner and postgres.is_fit(endpoint)):
-            postgres.prepare(endpoint, session.admin_login(), self.extensions, owner=self.role)
+        if not (by_owner and postgres.needs_no_preparation(endpoint)):
+            postgres.prepare(
+                endpoint, session.admin_credentials(), self.extensions, owner=self.role
+            )
             names = frozenset(each.name for each in self.extensions)
         if timeouts := facts.instance.options.database_defaults:
             session.admin().databases.set_timeouts(self.database, timeouts)

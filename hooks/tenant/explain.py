@@ -6,17 +6,17 @@ from collections.abc import Iterator
 
 from hooks.account.explain import commands
 from hooks.clients import TENANTS
-from hooks.core import manifests, ways_out
+from hooks.core import manifests, messages
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
-from hooks.standing import Kind, Standing
+from hooks.diagnosis import Diagnosis, Kind
 from hooks.tenant.spec import child_name
 
 
-def next_steps(found: Manifest, why: Standing, controller_namespace: str) -> Iterator[str]:
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
     """Yield the commands to run next."""
     name = manifests.name(found)
-    adopt = ways_out.adopt_command(controller_namespace, manifests.namespace(found), name)
+    adopt = messages.adopt_command(controller_namespace, manifests.namespace(found), name)
     child = child_name(found["spec"]["instanceRef"], name)
     remedy = why.next_step(conflict=Remedy.DESCRIBE if manifests.deleting(found) else Remedy.ADOPT)
     yield from commands(found, remedy, short="pgtenant", child=child, adopt=adopt)

@@ -84,7 +84,7 @@ class CreateExtension:
         endpoint = replace(facts.instance.endpoint, database=self.database)
         postgres = session.services.postgres
         advice = limits.advice(facts.instance.options, facts.row)
-        with session.admin().telling_how_to_make_room(facts.row.role, self.database, advice):
+        with session.admin().explaining_connection_limits(facts.row.role, self.database, advice):
             probe = postgres.create_extension(endpoint, stored_credentials(facts), *self.extensions)
         return replace(facts, probe=probe)
 

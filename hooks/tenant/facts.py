@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from hooks.account import facts as account
 from hooks.account.facts import Observed, Previous
 from hooks.account.session import AccountSession
-from hooks.clients import Available, Presence
+from hooks.clients import Available, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.errors import EffectError, read_or_error
 from hooks.tenant.spec import TenantSpec
@@ -33,7 +33,7 @@ class TenantFacts(Observed):
         recorded, probe = self.row.extensions if self.row else frozenset(), self.account.probe
         if probe is None or isinstance(probe, LimitReached):
             return recorded
-        return recorded & probe.extensions if isinstance(probe, Presence) else frozenset()
+        return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
 
 
 def gather(spec: TenantSpec, previous: Previous, session: AccountSession) -> TenantFacts:

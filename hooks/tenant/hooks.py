@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from hooks import standing
+from hooks import diagnosis
 from hooks.account import external_secret
 from hooks.account.facts import Instance, Previous
 from hooks.account.lifecycle import Finalizer, Provisioner
@@ -18,7 +18,7 @@ from hooks.core import contract, manifests
 from hooks.core.contract import Request, Response
 from hooks.core.errors import read_or_error
 from hooks.core.manifests import Manifest
-from hooks.standing import Standing
+from hooks.diagnosis import Diagnosis
 from hooks.tenant import deletion, facts, status
 from hooks.tenant.deletion import ABSENT, KEEPS_CHILD, evaluate_removal
 from hooks.tenant.explain import KIND
@@ -68,7 +68,7 @@ class TenantHooks:
             gather = partial(deletion.gather, parent, self._config, session)
             return self._finalizer.finalize(request, session, gather, lock=manifests.uid(parent))
 
-    def explain(self, found: Manifest, services: Services) -> Standing:
+    def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a Tenant without changing anything."""
         with connect(TENANT, self._config, services) as session:
             if manifests.deleting(found):
@@ -78,7 +78,7 @@ class TenantHooks:
                 return self._finalizer.explain(left, found, services)
             spec = parse(found, self._config)
             if isinstance(spec, list):
-                return standing.invalid(INVALID_SPEC, spec)
+                return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, status.previous(found), session)
             return self._provisioner.explain(observed, found, services)
 

@@ -25,7 +25,7 @@ from hooks.account.spec import (
     reserved_role_problems,
 )
 from hooks.clients import TENANTS
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.names import IDENTIFIER, IDENTIFIER_RULE
@@ -119,14 +119,14 @@ def child_name(instance: str, tenant: str) -> str:
 
 def adoption(identity: Identity, config: Config, step: str, condition: str) -> Fix:
     """Advise an adoption step, if a condition holds."""
-    command = ways_out.adopt_command(config.controller_namespace, identity.namespace, identity.name)
+    command = messages.adopt_command(config.controller_namespace, identity.namespace, identity.name)
     return Fix(f"{condition}, run {command} --apply {step}", Remedy.ADOPT)
 
 
 def recovery(identity: Identity, config: Config) -> Recovery:
     """Return the advice for a Tenant: it holds data, so an administrator has to adopt it."""
     step = partial(adoption, identity, config)
-    command = ways_out.adopt_command(config.controller_namespace, identity.namespace, identity.name)
+    command = messages.adopt_command(config.controller_namespace, identity.namespace, identity.name)
     return Recovery(
         instance_replaced=step("instance", "if it is the same server"),
         role_replaced=step("restored", "if it was restored from a dump"),

@@ -58,7 +58,7 @@ _OLDEST = 13
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class Credentials:
     """A role that can log in."""
 
     name: str
@@ -92,8 +92,8 @@ class PostgresServer:
         """Use `start`, which also makes the database cluster."""
         self.port = free_port()
         self.ca_file = ca_file
-        self.superuser = Login("postgres", secrets.token_urlsafe(24))
-        self.admin = Login("sandbox_tenants", secrets.token_urlsafe(24))
+        self.superuser = Credentials("postgres", secrets.token_urlsafe(24))
+        self.admin = Credentials("sandbox_tenants", secrets.token_urlsafe(24))
         self._log = log
         self._account = unprivileged_account()
         self._home = Path(tempfile.mkdtemp(prefix="postgres-"))
@@ -143,7 +143,7 @@ class PostgresServer:
         """The process id of the postmaster, None when it does not run."""
         return self._process.pid if self._process and self._process.running else None
 
-    def parameters(self, login: Login, *, database: str = "postgres") -> dict[str, str]:
+    def parameters(self, login: Credentials, *, database: str = "postgres") -> dict[str, str]:
         """Return everything that libpq needs for a login with sslmode verify-full."""
         return {
             "host": self.host,
@@ -165,7 +165,7 @@ class PostgresServer:
         values: Sequence[object] | None = None,
         *,
         database: str = "postgres",
-        login: Login | None = None,
+        login: Credentials | None = None,
     ) -> list[tuple[object, ...]]:
         """Run one statement, as the superuser and whatever the certificate; return its rows."""
         with self._connect(login or self.superuser, database) as connection:
@@ -204,7 +204,7 @@ class PostgresServer:
         if self._process:
             self._process.stop(how=how)
 
-    def _connect(self, login: Login, database: str) -> psycopg.Connection:
+    def _connect(self, login: Credentials, database: str) -> psycopg.Connection:
         parameters = self.parameters(login, database=database)
         # libpq checks the certificate in mode "require" too, if it finds a root certificate.
         parameters |= {"sslmode": "require", "sslrootcert": str(self._home / "none")}

@@ -10,10 +10,10 @@ from hooks.commands import why
 from hooks.core.conditions import READY, Condition
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis, Kind, Step, judged
 from hooks.ingestion import reasons
 from hooks.initsql import gates
 from hooks.initsql.explain import ENABLED as LABELS
-from hooks.standing import Kind, Standing, Step, judged
 from hooks.tenant.gates import PRESENT
 from tests.builders import EARLIER, NOW, evaluate, facts, instance, login, merged, tenant
 from tests.docs.test_runbook import constants, given_by_the_code
@@ -30,8 +30,8 @@ def steps(kind: Kind, found: Manifest, reason: str, held: str | Remedy) -> Itera
     """Return the commands for a reason, given the unmet gate or the remedy of its verdict."""
     ready = Condition(READY, "False", reason, "")
     if isinstance(held, Remedy):
-        return kind.next_steps(found, Standing(ready, remedy=held), HOME)
-    return kind.next_steps(found, Standing(ready, (Step(held, "", "holds"),)), HOME)
+        return kind.next_steps(found, Diagnosis(ready, remedy=held), HOME)
+    return kind.next_steps(found, Diagnosis(ready, (Step(held, "", "holds"),)), HOME)
 
 
 @pytest.mark.parametrize(

@@ -16,11 +16,11 @@ from hooks.clients.postgres import PostgresServers
 from hooks.commands import why
 from hooks.commands.why import INGESTION, TENANT
 from hooks.core.manifests import Manifest
-from hooks.core.ways_out import PROGRAM
+from hooks.core.messages import PROGRAM
 from hooks.tenant.gates import PRESENT
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
-from hooks_demo.servers.postgres import Login, PostgresServer
+from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.app.running import own_logging
 from tests.docs.manual import Manual
 from tests.manifests.contracts import CONTRACTS
@@ -104,7 +104,7 @@ def store_without_rights(world: World) -> str:
 
 
 def wrong_password(world: World) -> str:
-    login = Login(world.postgres.admin.name, "not-the-password")
+    login = Credentials(world.postgres.admin.name, "not-the-password")
     told = world.why(world.make_instance(login=login))
     world.make_instance()
     return told

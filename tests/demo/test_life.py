@@ -26,7 +26,7 @@ from hooks_demo import command as ui
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.pods.kubelet import Pods
 from hooks_demo.samples import localized
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from hooks_demo.session import Demo
 from hooks_demo.world import NAMESPACE, World, started
 from metalocal.cluster.kinds import SECRET, Kind
@@ -69,6 +69,13 @@ class Live:
         assert found is not None, name
         return found
 
+    def outlast_grace(self, kind, namespace, name):
+        """Backdate a new object's Ready condition, so that a missing dependency is a failure."""
+        found = self.get(kind, namespace, name)
+        manifests.condition(found, "Ready")["lastTransitionTime"] = "2000-01-01T00:00:00Z"
+        self.world.cluster.replace_status(found)
+        self.settle(seconds=10)
+
     def tenant(self, name: str) -> Manifest:
         return self.get(TENANTS, TEAM, name)
 
@@ -86,7 +93,7 @@ class Live:
         secret = self.secret(name)
         ca = self.world.directory / "ca-of-the-secret.pem"
         ca.write_text(secret["ca.crt"])
-        login = Login(secret["username"], secret["password"])
+        login = Credentials(secret["username"], secret["password"])
         parameters = self.world.postgres.parameters(login, database=secret["database"])
         parameters |= {"host": secret["host"], "port": secret["port"], "sslrootcert": str(ca)}
         with psycopg.connect(make_conninfo(**parameters)) as connection:
@@ -241,6 +248,7 @@ def test_a_demo_that_is_to_end_explains_what_cannot_become_ready(
     demo, told = Demo.of(live.world, Files((tmp_path,))), io.StringIO()
     demo.session.apply()
     live.settle()
+    live.outlast_grace(TENANTS, TEAM, "lost")
     view = ui.View(demo, Console(file=told, soft_wrap=True))
     assert view.watch(threading.Event(), once=True) == 1
     assert "InstanceNotReady: PostgreSQLInstance nowhere does not exist" in told.getvalue()

@@ -10,14 +10,14 @@ import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Admin, Endpoint, Login, Row, RowState, ServerInfo
+from hooks.clients import Admin, Credentials, Endpoint, Row, RowState, ServerInfo
 from hooks.clients.postgres import PostgresServers
 from hooks.core.deadline import Deadline
 from hooks.instance.facts import Facts
 from hooks.instance.gates import rights_sufficient
 from hooks.instance.spec import Spec
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.postgres import Login as Role
+from hooks_demo.servers.postgres import Credentials as Role
 from hooks_demo.servers.postgres import PostgresServer
 from tests.docs.pages import sql_blocks
 
@@ -55,7 +55,7 @@ def admin(server: PostgresServer) -> Iterator[Admin]:
     """Give an admin session and an empty registry; what a test leaves is removed."""
     endpoint, login = endpoint_of(server), server.admin
     servers = PostgresServers(ca_file=server.ca_file).bind(Deadline(60))
-    with servers.administer(endpoint, Login(login.name, login.password)) as session:
+    with servers.administer(endpoint, Credentials(login.name, login.password)) as session:
         session.registry.create()
         yield session
     server.sql("DROP SCHEMA tenant_registry CASCADE")
@@ -134,16 +134,16 @@ def test_the_admin_role_of_the_manual_has_all_rights(server: PostgresServer) -> 
     try:
         role = Role("hooks_admin", "a-password")
         server.sql(f"ALTER ROLE {role.name} PASSWORD '{role.password}'")
-        info = look(server, Login(role.name, role.password))
+        info = look(server, Credentials(role.name, role.password))
     finally:
         server.sql("DROP OWNED BY hooks_admin")
         server.sql("DROP ROLE hooks_admin")
     spec = Spec(uid=INSTANCE, name="shared", endpoint=endpoint_of(server))
-    verdict = rights_sufficient(Facts(spec=spec, login=Login("", ""), server=info))
+    verdict = rights_sufficient(Facts(spec=spec, credentials=Credentials("", ""), server=info))
     assert (info.superuser, type(verdict).__name__) == (False, "Met")
 
 
-def look(server: PostgresServer, login: Login) -> ServerInfo:
+def look(server: PostgresServer, login: Credentials) -> ServerInfo:
     servers = PostgresServers(ca_file=server.ca_file).bind(Deadline(20))
     with servers.administer(endpoint_of(server), login) as session:
         return session.server()

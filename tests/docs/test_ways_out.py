@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from psycopg import sql
 
-from hooks.clients import Credential
+from hooks.clients import StoredCredential
 from hooks.core import manifests
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
@@ -39,7 +39,7 @@ def manual(world: TenantWorld, tmp_path: Path) -> Manual:
     return Manual(world, tmp_path)
 
 
-def credential(world: TenantWorld, below: str = "") -> Credential | None:
+def credential(world: TenantWorld, below: str = "") -> StoredCredential | None:
     return world.services().credentials.read(f"postgresql/{NAMESPACE}/{world.name}{below}")
 
 
@@ -47,8 +47,8 @@ def password(world: TenantWorld, below: str = "") -> str:
     """Return the password of the Tenant, or that of a login, which is below it."""
     found = credential(world, below)
     assert found is not None
-    assert found.login is not None
-    return found.login.password
+    assert found.credentials is not None
+    return found.credentials.password
 
 
 def message(world: TenantWorld, reason: str = "Conflict") -> str:

@@ -11,9 +11,9 @@ from tests.demo.test_life import Live, shared
 
 
 @pytest.fixture(scope="session")
-def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
+def shared_env(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
     """One program and one shared server for all attackers; every test has names of its own."""
-    directory = tmp_path_factory.mktemp("town")
+    directory = tmp_path_factory.mktemp("env")
     with started(directory, live=False, CONNECT_KEEPERS="exporter") as world:
         made = Live(world)
         made.apply(shared())

@@ -12,9 +12,9 @@ from tests.demo.test_life import Live
 from tests.ingestion.world import BATCH
 
 
-def post(town: Live, path: str, request: Manifest) -> requests.Response:
+def post(shared_env: Live, path: str, request: Manifest) -> requests.Response:
     """Call a hook with the token."""
-    world = town.world
+    world = shared_env.world
     return requests.post(
         f"{world.app_url}/{path}",
         json=request,

@@ -45,14 +45,14 @@ def secret(namespace: str, name: str = "login", allowed: str = "", **data: str) 
 class Place:
     """A namespace in town, with at most one DruidIngestion."""
 
-    def __init__(self, town: Live, namespace: str) -> None:
-        self.town, self.namespace = town, namespace
-        double = town.world.druids.double
+    def __init__(self, shared_env: Live, namespace: str) -> None:
+        self.shared_env, self.namespace = shared_env, namespace
+        double = shared_env.world.druids.double
         assert double is not None
         self.druid: DruidServer = double
 
     def apply(self, *objects: Manifest, seconds: float = 0) -> None:
-        cluster = self.town.world.cluster
+        cluster = self.shared_env.world.cluster
         for manifest in objects:
             home = {"name": manifests.namespace(manifest)}
             cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": home})
@@ -63,10 +63,10 @@ class Place:
                 cluster.create(manifest)
             else:  # not applied: its annotation would be too long
                 cluster.replace(before | {"spec": manifest["spec"]})
-        self.town.world.runner.settle(within=seconds)
+        self.shared_env.world.runner.settle(within=seconds)
 
     def there(self) -> Manifest | None:
-        return self.town.world.cluster.get(INGESTIONS, self.namespace, "load")
+        return self.shared_env.world.cluster.get(INGESTIONS, self.namespace, "load")
 
     def get(self) -> Manifest:
         found = self.there()
@@ -78,17 +78,17 @@ class Place:
         return str(ready["reason"]), str(ready["message"])
 
     def sync(self) -> None:
-        self.town.world.runner.sync(INGESTIONS, self.namespace, "load")
+        self.shared_env.world.runner.sync(INGESTIONS, self.namespace, "load")
 
     def annotate(self, **notes: str) -> None:
         parent = self.get()
         found = {f"druid.apache.org/{key.replace('_', '-')}": text for key, text in notes.items()}
         parent["metadata"].setdefault("annotations", {}).update(found)
-        self.town.world.cluster.replace(parent)
+        self.shared_env.world.cluster.replace(parent)
 
     def delete(self) -> None:
-        self.town.world.cluster.delete(INGESTIONS, self.namespace, "load")
-        self.town.world.runner.settle(within=20)
+        self.shared_env.world.cluster.delete(INGESTIONS, self.namespace, "load")
+        self.shared_env.world.runner.settle(within=20)
 
     def post(self, hook: str, parent: Manifest, *services: Manifest) -> Manifest:
         """Call a hook with the token, and whatever else comes to mind."""
@@ -96,17 +96,17 @@ class Place:
             "Service.v1": {f"{self.namespace}/{manifests.name(one)}": one for one in services}
         }
         request = about(parent, related=related, finalizing=hook == "finalize")
-        replied = post(self.town, f"ingestion/{hook}", request)
+        replied = post(self.shared_env, f"ingestion/{hook}", request)
         replied.raise_for_status()
         found: Manifest = replied.json()
         return found
 
 
 @pytest.fixture
-def place(town: Live, request: pytest.FixtureRequest) -> Iterator[Place]:
+def place(shared_env: Live, request: pytest.FixtureRequest) -> Iterator[Place]:
     """A namespace for each test; what is left in it is let go."""
     name = f"ns-{zlib.crc32(request.node.name.encode()):08x}"
-    found = Place(town, name)
+    found = Place(shared_env, name)
     yield found
     if found.there() is not None:
         found.annotate(let_go="true")
@@ -166,7 +166,7 @@ def test_a_forged_deletion_ends_no_task(place: Place) -> None:
 
 
 def test_a_secret_is_used_by_nobody_whom_it_does_not_name(place: Place) -> None:
-    secured = place.town.world.druids.secured
+    secured = place.shared_env.world.druids.secured
     before = len(secured.seen)
     auth = {"secretRef": {"name": "x", "namespace": "kube-system"}}
     https = {"ports": [{"name": "https", "port": secured.port}]}
@@ -299,7 +299,7 @@ def claims(place: Place, id_: str, type_: str) -> None:
     for entry in history:
         entry |= {"id": id_, "state": "Running", "type": type_, "adopted": True}
     parent["status"] |= {"history": history, "taskId": id_}
-    place.town.world.cluster.replace_status(parent)
+    place.shared_env.world.cluster.replace_status(parent)
 
 
 def test_a_deletion_ends_no_task_that_only_the_status_claims(place: Place) -> None:

@@ -30,13 +30,13 @@ MANY = 250
 """Connections; more than are kept at once."""
 
 
-def serves(town: Live) -> bool:
+def serves(shared_env: Live) -> bool:
     """Say whether a probe and a call for somebody else are answered."""
-    world = town.world
+    world = shared_env.world
     probe = requests.get(
         f"{world.app_url}/healthz", verify=str(world.authority.ca_file), timeout=60
     )
-    call = post(town, "tenant/customize", {"parent": tenant("well-behaved")})
+    call = post(shared_env, "tenant/customize", {"parent": tenant("well-behaved")})
     return (probe.status_code, call.status_code) == (200, 200)
 
 
@@ -71,14 +71,16 @@ BODY = HEAD + b"Authorization: Bearer STOLEN\r\n\r\n"
         "bodies with a stolen token": (True, BODY, b"{"),
     },
 )
-def test_slow_peers_hold_up_nobody(town: Live, *, tls: bool, beginning: bytes, drop: bytes) -> None:
-    beginning = beginning.replace(b"STOLEN", town.world.connection.token.encode())
+def test_slow_peers_hold_up_nobody(
+    shared_env: Live, *, tls: bool, beginning: bytes, drop: bytes
+) -> None:
+    beginning = beginning.replace(b"STOLEN", shared_env.world.connection.token.encode())
     with ExitStack() as stack:
-        peers = [Peer(town.world, stack, tls=tls) for _ in range(MANY)]
+        peers = [Peer(shared_env.world, stack, tls=tls) for _ in range(MANY)]
         for words in (beginning, drop):
             for peer in peers:
                 peer.say(words)
-            assert serves(town)
+            assert serves(shared_env)
 
 
 def peak_mb(world: World) -> int:
@@ -96,10 +98,10 @@ def peak_mb(world: World) -> int:
     ],
 )
 def test_what_a_stranger_sends_is_not_read(
-    town: Live, path: str, framing: str, told: bytes
+    shared_env: Live, path: str, framing: str, told: bytes
 ) -> None:
     with ExitStack() as stack:
-        peer = Peer(town.world, stack)
+        peer = Peer(shared_env.world, stack)
         peer.say(f"POST /{path} HTTP/1.1\r\nHost: x\r\n{framing}\r\n\r\n".encode())
         head = peer.socket.recv(1000)
         assert told in head
@@ -107,20 +109,20 @@ def test_what_a_stranger_sends_is_not_read(
         until(lambda: not peer.say(b"2710\r\n" + b"x" * 10_000 + b"\r\n"))
 
 
-def test_what_many_strangers_send_takes_no_memory(town: Live) -> None:
-    before = peak_mb(town.world)
+def test_what_many_strangers_send_takes_no_memory(shared_env: Live) -> None:
+    before = peak_mb(shared_env.world)
     with ExitStack() as stack:
-        peers = [Peer(town.world, stack) for _ in range(20)]
+        peers = [Peer(shared_env.world, stack) for _ in range(20)]
         for peer in peers:
             peer.say(HEAD + b"\r\n")
             assert b" 401 " in peer.socket.recv(1000)
         for peer in peers:
             peer.say(b"x" * 9_000_000)
-        assert serves(town)
-    assert peak_mb(town.world) - before < 60
+        assert serves(shared_env)
+    assert peak_mb(shared_env.world) - before < 60
 
 
-def test_many_objects_that_are_dense_do_not_outgrow_its_memory(town: Live) -> None:
+def test_many_objects_that_are_dense_do_not_outgrow_its_memory(shared_env: Live) -> None:
     nested: dict[str, Any] = {}
     for _ in range(300):
         nested = {"a": nested}
@@ -130,21 +132,21 @@ def test_many_objects_that_are_dense_do_not_outgrow_its_memory(town: Live) -> No
     assert 1_400_000 < size < 1_600_000  # as large as an object can be
     with ThreadPoolExecutor(20) as pool:
         call = {"parent": parent}
-        calls = [pool.submit(post, town, "tenant/customize", call) for _ in range(20)]
-        assert serves(town)
+        calls = [pool.submit(post, shared_env, "tenant/customize", call) for _ in range(20)]
+        assert serves(shared_env)
         assert {call.result().status_code for call in calls} <= {200, 429}
-    assert peak_mb(town.world) < 512
+    assert peak_mb(shared_env.world) < 512
 
 
 @contextmanager
-def pressed(town: Live, calls: list[Manifest]) -> Iterator[list[int]]:
+def pressed(shared_env: Live, calls: list[Manifest]) -> Iterator[list[int]]:
     """Repeat each of these calls for ingestions until the block is left; yield the answers."""
     told: list[int] = []
     enough = threading.Event()
 
     def repeat(call: Manifest) -> None:
         while not enough.is_set():
-            told.append(post(town, "ingestion/sync", call).status_code)
+            told.append(post(shared_env, "ingestion/sync", call).status_code)
 
     with ThreadPoolExecutor(len(calls)) as pool:
         for call in calls:
@@ -172,11 +174,14 @@ def asked(world: World, team: str, port: int | None = None) -> Manifest:
 
 
 def test_a_team_whose_servers_are_silent_cannot_keep_others_waiting(
-    town: Live, silent: int
+    shared_env: Live, silent: int
 ) -> None:
     """Metacontroller has five workers for a kind. A team has all of them until others call."""
-    slow, other = asked(town.world, "slow-team", silent), asked(town.world, "other-team")
-    assert post(town, "ingestion/sync", other).status_code == 200
-    with pressed(town, [slow] * 5) as told:
+    slow, other = (
+        asked(shared_env.world, "slow-team", silent),
+        asked(shared_env.world, "other-team"),
+    )
+    assert post(shared_env, "ingestion/sync", other).status_code == 200
+    with pressed(shared_env, [slow] * 5) as told:
         until(lambda: 429 in told)
-        assert post(town, "ingestion/sync", other).status_code == 200
+        assert post(shared_env, "ingestion/sync", other).status_code == 200

@@ -24,8 +24,8 @@ TEAM, OTHERS = "strangers", "victims"
 class Attacker:
     """Somebody with a PostgresCluster, who edits its ConfigMap."""
 
-    def __init__(self, town: Live, namespace: str, name: str) -> None:
-        self.town, self.namespace, self.name = town, namespace, name
+    def __init__(self, shared_env: Live, namespace: str, name: str) -> None:
+        self.shared_env, self.namespace, self.name = shared_env, namespace, name
 
     def run(self, sql: str) -> tuple[str, str]:
         """Let the SQL run, whatever ran before, and return what is said of it."""
@@ -33,8 +33,8 @@ class Attacker:
         meta = {"name": self.name, "namespace": self.namespace}
         held = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta}
         with suppress(ApiError):
-            self.town.world.cluster.delete(CONFIG_MAP, self.namespace, self.name)
-        self.town.world.cluster.create(held | {"data": {"init.sql": sql}})
+            self.shared_env.world.cluster.delete(CONFIG_MAP, self.namespace, self.name)
+        self.shared_env.world.cluster.create(held | {"data": {"init.sql": sql}})
         self._ask({"databaseInitSQL": {"name": self.name, "key": "init.sql"}})
         return self.told()
 
@@ -42,31 +42,31 @@ class Attacker:
         labels = {"database.ddupan.top/init-sql": "enabled"}
         meta = {"name": self.name, "namespace": self.namespace, "labels": labels}
         cluster = {"apiVersion": POSTGRES_CLUSTER.api_version, "kind": POSTGRES_CLUSTER.kind}
-        self.town.world.cluster.apply(cluster | {"metadata": meta, "spec": spec})
-        self.town.pods.clusters.settle()
-        self.town.settle()
-        while self.town.pods.jobs.settle():
-            self.town.settle()
+        self.shared_env.world.cluster.apply(cluster | {"metadata": meta, "spec": spec})
+        self.shared_env.pods.clusters.settle()
+        self.shared_env.settle()
+        while self.shared_env.pods.jobs.settle():
+            self.shared_env.settle()
 
     def told(self) -> tuple[str, str]:
-        found = self.town.get(POSTGRES_CLUSTER, self.namespace, self.name)
+        found = self.shared_env.get(POSTGRES_CLUSTER, self.namespace, self.name)
         reason, _, message = manifests.annotations(found)[STATE].partition(": ")
         return reason, message
 
     @property
     def server(self) -> MemberServer:
-        return self.town.pods.clusters.member(self.namespace, self.name).server
+        return self.shared_env.pods.clusters.member(self.namespace, self.name).server
 
 
 @pytest.fixture(scope="module")
-def attacker(town: Live) -> Iterator[Attacker]:
+def attacker(shared_env: Live) -> Iterator[Attacker]:
     for namespace in (TEAM, OTHERS):
         meta = {"name": namespace}
-        town.world.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
-    found = Attacker(town, TEAM, "hippo")
+        shared_env.world.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
+    found = Attacker(shared_env, TEAM, "hippo")
     yield found
-    town.world.cluster.delete(POSTGRES_CLUSTER, TEAM, "hippo")
-    town.pods.clusters.settle()
+    shared_env.world.cluster.delete(POSTGRES_CLUSTER, TEAM, "hippo")
+    shared_env.pods.clusters.settle()
 
 
 def memory(pid: int, line: str) -> int:
@@ -76,9 +76,9 @@ def memory(pid: int, line: str) -> int:
 
 
 def test_a_config_map_of_one_long_literal_takes_the_program_no_memory(
-    town: Live, attacker: Attacker
+    shared_env: Live, attacker: Attacker
 ) -> None:
-    (worker,) = workers(town.world.app.pid)
+    (worker,) = workers(shared_env.world.app.pid)
     attacker.run("SELECT 1;")
     Path(f"/proc/{worker}/clear_refs").write_text("5")  # the peak is counted from here
     before = memory(worker, "VmRSS")
@@ -96,9 +96,9 @@ def test_sql_that_did_nothing_is_not_called_applied(attacker: Attacker) -> None:
 
 
 def test_a_cluster_of_the_same_name_in_another_namespace_is_not_reached(
-    town: Live, attacker: Attacker
+    shared_env: Live, attacker: Attacker
 ) -> None:
-    victim = Attacker(town, OTHERS, "hippo")
+    victim = Attacker(shared_env, OTHERS, "hippo")
     assert victim.run("CREATE TABLE orders ();")[0] == "Applied"
 
     attacker.run("DROP TABLE IF EXISTS orders; CREATE TABLE t ();")
@@ -108,9 +108,9 @@ def test_a_cluster_of_the_same_name_in_another_namespace_is_not_reached(
 
 
 @pytest.mark.usefixtures("attacker")
-def test_a_forged_call_learns_nothing_of_a_config_map(town: Live) -> None:
+def test_a_forged_call_learns_nothing_of_a_config_map(shared_env: Live) -> None:
     """The hook's token may be read from the network, where there is no https."""
-    world = town.world
+    world = shared_env.world
     meta = {"name": "inner", "namespace": OTHERS}
     held = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"k": "v"}}
     world.cluster.apply(held)
@@ -124,7 +124,7 @@ def test_a_forged_call_learns_nothing_of_a_config_map(town: Live) -> None:
             "spec": {"databaseInitSQL": {"name": name, "key": "init.sql"}},
         }
         body = {"controller": {}, "object": parent, "attachments": {}, "related": {}}
-        answer = post(town, "initsql/sync", body | {"finalizing": False})
+        answer = post(shared_env, "initsql/sync", body | {"finalizing": False})
         assert answer.status_code == 200
         found: Manifest = answer.json()
         return found

@@ -12,7 +12,7 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from tests.demo.test_life import GROUP, TEAM, Live, tenant
 from tests.hostile.test_tenant_owners import run
@@ -30,53 +30,56 @@ def login(name: str, database: str, namespace: str = TEAM, **spec: object) -> Ma
     }
 
 
-def told(town: Live, name: str, namespace: str = TEAM) -> tuple[str, str]:
-    ready = manifests.condition(town.get(LOGINS, namespace, name), "Ready")
+def told(shared_env: Live, name: str, namespace: str = TEAM) -> tuple[str, str]:
+    ready = manifests.condition(shared_env.get(LOGINS, namespace, name), "Ready")
     return ready["reason"], ready["message"]
 
 
 @contextmanager
-def session(town: Live, name: str, database: str = "") -> Iterator[psycopg.Connection]:
+def session(shared_env: Live, name: str, database: str = "") -> Iterator[psycopg.Connection]:
     """Be logged in with what is in the Secret of a login."""
-    data = town.get(SECRET, TEAM, f"{name}-login")["data"]
+    data = shared_env.get(SECRET, TEAM, f"{name}-login")["data"]
     secret = {key: base64.b64decode(text).decode() for key, text in data.items()}
-    given = Login(secret["username"], secret["password"])
-    parameters = town.world.postgres.parameters(given, database=database or secret["database"])
+    given = Credentials(secret["username"], secret["password"])
+    parameters = shared_env.world.postgres.parameters(
+        given, database=database or secret["database"]
+    )
     with psycopg.connect(make_conninfo(**parameters), autocommit=True) as connection:
         yield connection
 
 
-def others(town: Live) -> None:
+def others(shared_env: Live) -> None:
     """Make the namespace of another team."""
     meta = {"name": OTHERS}
-    town.world.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
+    shared_env.world.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
 
 
-def test_another_team_gets_no_login_for_a_database(town: Live) -> None:
-    others(town)
-    town.apply(tenant("diary"), login("spy", "diary", OTHERS))
-    assert told(town, "spy", OTHERS)[0] == "TenantNotReady"
-    assert town.world.postgres.sql("SELECT FROM pg_roles WHERE rolname LIKE 'diary_%'") == []
+def test_another_team_gets_no_login_for_a_database(shared_env: Live) -> None:
+    others(shared_env)
+    shared_env.apply(tenant("diary"), login("spy", "diary", OTHERS))
+    shared_env.outlast_grace(LOGINS, OTHERS, "spy")
+    assert told(shared_env, "spy", OTHERS)[0] == "TenantNotReady"
+    assert shared_env.world.postgres.sql("SELECT FROM pg_roles WHERE rolname LIKE 'diary_%'") == []
 
 
-def test_a_login_takes_no_role_that_is_there_and_does_not_say_whose_it_is(town: Live) -> None:
-    others(town)
-    town.apply(tenant("bank"), tenant("thief"), login("teller", "bank"))
+def test_a_login_takes_no_role_that_is_there_and_does_not_say_whose_it_is(shared_env: Live) -> None:
+    others(shared_env)
+    shared_env.apply(tenant("bank"), tenant("thief"), login("teller", "bank"))
     for role in ("bank", "bank_teller"):
         name = role.replace("_", "-")
-        town.apply(login(name, "thief", loginRole=role))
-        reason, message = told(town, name)
+        shared_env.apply(login(name, "thief", loginRole=role))
+        reason, message = told(shared_env, name)
         assert (reason, "team" in message) == ("Conflict", False)
-    assert told(town, "teller")[0] == "Ready"
+    assert told(shared_env, "teller")[0] == "Ready"
 
 
 @pytest.mark.parametrize("access", ["ReadOnly", "ReadWrite"])
-def test_a_login_gets_no_more_than_it_was_given(town: Live, access: str) -> None:
+def test_a_login_gets_no_more_than_it_was_given(shared_env: Live, access: str) -> None:
     name = f"guest{access.lower()}"
-    town.apply(tenant("museum"), tenant("vault"))
-    run(town, "museum", "CREATE TABLE IF NOT EXISTS art (a int)")
-    town.apply(login(name, "museum", access=access))
-    assert told(town, name)[0] == "Ready"
+    shared_env.apply(tenant("museum"), tenant("vault"))
+    run(shared_env, "museum", "CREATE TABLE IF NOT EXISTS art (a int)")
+    shared_env.apply(login(name, "museum", access=access))
+    assert told(shared_env, name)[0] == "Ready"
     more = (
         "SET ROLE museum",
         "ALTER TABLE art ADD b int",
@@ -89,44 +92,46 @@ def test_a_login_gets_no_more_than_it_was_given(town: Live, access: str) -> None
         "ALTER ROLE CURRENT_USER CREATEROLE",
         "COMMENT ON ROLE museum IS 'mine'",
     )
-    with session(town, name) as guest:
+    with session(shared_env, name) as guest:
         for statement in more:
             with pytest.raises(psycopg.errors.InsufficientPrivilege):
                 guest.execute(statement)
-    with session(town, name, "postgres") as guest:
+    with session(shared_env, name, "postgres") as guest:
         for table in ("tenant", "login", "handoff", "meta"):
             with pytest.raises(psycopg.errors.InsufficientPrivilege):
                 guest.execute(f"TABLE tenant_registry.{table}")
-    with pytest.raises(psycopg.OperationalError), session(town, name, "vault"):
+    with pytest.raises(psycopg.OperationalError), session(shared_env, name, "vault"):
         pass
 
 
-def test_a_login_cannot_hold_its_deletion_up(town: Live) -> None:
-    town.apply(tenant("hotel"))
-    run(town, "hotel", "CREATE TABLE rooms (a int)")
-    town.apply(login("squatter", "hotel", access="ReadWrite"))
-    with session(town, "squatter") as squatter:
+def test_a_login_cannot_hold_its_deletion_up(shared_env: Live) -> None:
+    shared_env.apply(tenant("hotel"))
+    run(shared_env, "hotel", "CREATE TABLE rooms (a int)")
+    shared_env.apply(login("squatter", "hotel", access="ReadWrite"))
+    with session(shared_env, "squatter") as squatter:
         squatter.execute("SELECT pg_advisory_lock(hashtextextended('hotel_squatter', 0))")
         squatter.execute("BEGIN")
         squatter.execute("LOCK TABLE rooms")
-        town.world.cluster.delete(LOGINS, TEAM, "squatter")
-        town.settle(seconds=10)
+        shared_env.world.cluster.delete(LOGINS, TEAM, "squatter")
+        shared_env.settle(seconds=10)
         with pytest.raises(psycopg.OperationalError):
             squatter.execute("SELECT 1")
         squatter.close()
-    assert town.world.cluster.get(LOGINS, TEAM, "squatter") is None
-    assert town.world.postgres.sql("SELECT FROM pg_roles WHERE rolname = 'hotel_squatter'") == []
+    assert shared_env.world.cluster.get(LOGINS, TEAM, "squatter") is None
+    assert (
+        shared_env.world.postgres.sql("SELECT FROM pg_roles WHERE rolname = 'hotel_squatter'") == []
+    )
 
 
-def test_no_password_of_a_login_is_told(town: Live) -> None:
-    town.apply(tenant("quiet"), login("mouse", "quiet"))
-    data = town.get(SECRET, TEAM, "mouse-login")["data"]
+def test_no_password_of_a_login_is_told(shared_env: Live) -> None:
+    shared_env.apply(tenant("quiet"), login("mouse", "quiet"))
+    data = shared_env.get(SECRET, TEAM, "mouse-login")["data"]
     password = base64.b64decode(data["password"]).decode()
-    world = town.world
+    world = shared_env.world
     seen = (
         world.app_log.read_text(),
         world.postgres.log_text(),
-        repr(town.get(LOGINS, TEAM, "mouse")),
+        repr(shared_env.get(LOGINS, TEAM, "mouse")),
         repr(world.cluster.events),
     )
     assert [password in text for text in seen] == [False] * 4

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hooks.clients import Login, Secret
+from hooks.clients import Credentials, Secret
 from hooks.clients.druid.values import Router
 from hooks.core import manifests
 from hooks.core.errors import Unavailable
@@ -194,7 +194,7 @@ GOOD = secret(OperatorUserName=b"admin", OperatorPassword="p:äss\n".encode())
 def test_the_login_is_read_without_the_editors_line_break() -> None:
     kubernetes = FakeKubernetes({("team-a", "login"): GOOD})
     expected = ResolvedConnection(
-        Router("http://router.team-a.svc:8088"), Login("admin", "p:äss"), secret="uid-1@7"
+        Router("http://router.team-a.svc:8088"), Credentials("admin", "p:äss"), secret="uid-1@7"
     )
     assert find(kubernetes) == expected
 
@@ -206,7 +206,7 @@ def test_any_secret_is_used_whose_owner_allows_it(namespace: str, allowed: str) 
     kubernetes = FakeKubernetes({(namespace, "login"): lent})
     found = find(kubernetes, auth=login(namespace, user="user", word="word"))
     assert isinstance(found, ResolvedConnection)
-    assert found.login == Login("u", "w")
+    assert found.credentials == Credentials("u", "w")
 
 
 @pytest.mark.parametrize("allowed", ["", "team-b", "team-a/other", "team", "*", "team-a/"])

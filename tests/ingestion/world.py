@@ -19,10 +19,10 @@ from typing import Any, Self, cast
 import requests
 
 from hooks.clients import (
+    Credentials,
     CredentialStore,
     Druid,
     Kubernetes,
-    Login,
     Postgres,
     Resource,
     Secret,
@@ -130,7 +130,7 @@ class ClusterDns:
     druid: Druid
     url: str
 
-    def cluster(self, router: Router, login: Login | None) -> Cluster:
+    def cluster(self, router: Router, login: Credentials | None) -> Cluster:
         assert router.url.endswith((f".{NAMESPACE}.svc:8888", f".{NAMESPACE}.svc:8088"))
         return self.druid.cluster(replace(router, url=self.url), login)
 

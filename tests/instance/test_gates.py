@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hooks.clients import CertificateNames, Login, RegistryInfo, ServerInfo
+from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import Blocked, Denied, Misconfigured, Refused, Remedy, Unavailable
 from hooks.instance.facts import Facts
@@ -38,7 +38,7 @@ SERVER = ServerInfo(
 REGISTRY = RegistryInfo(min_code=1, sweep_age=None, writable=True)
 READY = Facts(
     spec=SPEC,
-    login=Login("admin", "x"),
+    credentials=Credentials("admin", "x"),
     certificate=CERTIFICATE,
     server=SERVER,
     registry=REGISTRY,
@@ -76,7 +76,7 @@ def test_a_newline_behind_the_admin_password_is_named_when_the_login_is_refused(
     password: str, told: str
 ) -> None:
     refused = Refused("PostgreSQL", "the password is wrong", code="28P01")
-    verdict = evaluate(facts(login=Login("admin", password), server=refused)).verdict
+    verdict = evaluate(facts(credentials=Credentials("admin", password), server=refused)).verdict
     assert verdict == Wait(
         "AuthenticationFailed",
         f"spec.adminCredentialRef: {refused}{told}",
@@ -89,17 +89,17 @@ def test_a_newline_behind_the_admin_password_is_named_when_the_login_is_refused(
     ("seen", "gate", "expected"),
     {
         "secret-absent": (
-            facts(login=Unavailable("Kubernetes", "Secret is not there")),
+            facts(credentials=Unavailable("Kubernetes", "Secret is not there")),
             "AdminSecretReadable",
             "DependencyUnavailable",
         ),
         "key-missing": (
-            facts(login=Refused("Kubernetes", "Secret has no usable value")),
+            facts(credentials=Refused("Kubernetes", "Secret has no usable value")),
             "AdminSecretReadable",
             "AuthenticationFailed",
         ),
         "rbac-missing": (
-            facts(login=Denied("Kubernetes", "the hooks may not get secrets")),
+            facts(credentials=Denied("Kubernetes", "the hooks may not get secrets")),
             "AdminSecretReadable",
             "DependencyUnavailable",
         ),

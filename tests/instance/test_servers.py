@@ -19,7 +19,7 @@ from hooks.instance import facts
 from hooks.instance.writes import CreateRegistry, MarkUnmanaged, MigrateRegistry, RecordSweep
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
-from hooks_demo.servers.postgres import Login, PostgresServer
+from hooks_demo.servers.postgres import Credentials, PostgresServer
 from metalocal.http_server import Fault
 from tests.builders import merged, tenant
 from tests.clients.postgres.relay import Relay
@@ -37,7 +37,7 @@ def world(
     postgres: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
 ) -> Iterator[InstanceWorld]:
     made = InstanceWorld(postgres, openbao, authority, tmp_path)
-    with made.town:
+    with made.shared_env:
         yield made
 
 
@@ -106,7 +106,9 @@ def test_the_statements_in_the_message_give_the_rights_that_lack(
     assert (reason, world.says()) == ("InsufficientPrivileges", READY)
 
 
-def type_in(world: InstanceWorld, message: str, name: str, login: Login | None = None) -> None:
+def type_in(
+    world: InstanceWorld, message: str, name: str, login: Credentials | None = None
+) -> None:
     """Run what the message tells for the admin role of this name, as a superuser if as nobody."""
     told = message.partition(": run ")[2].partition(" as ")[0]
     world.server.sql(told.replace("<admin role>", name).encode(), login=login)
@@ -130,22 +132,22 @@ def test_one_statement_hands_the_roles_of_all_tenants_over_to_another_admin(
     world: InstanceWorld, *, superuser: bool
 ) -> None:
     old = world.make_admin()
-    former = Login(old, world.new_password(old))
+    former = Credentials(old, world.new_password(old))
     world.use(former.name, former.password)
     world.make()
     world.call()
     names = [f"t{uuid.uuid4().hex[:10]}" for _ in range(2)]
     for name in names:
-        world.town.make_tenant(name, deletionPolicy="Delete")
-        world.town.settle(name)
+        world.shared_env.make_tenant(name, deletionPolicy="Delete")
+        world.shared_env.settle(name)
     new = world.make_admin()
     if superuser:
         world.superuser("REASSIGN OWNED BY {} TO {}", old, new)
     else:
         type_in(world, world.says()[1], new)
     reason, message = world.says()
-    world.town.settle(names[0])
-    assert (reason, world.town.ready(names[0])["message"]) == (
+    world.shared_env.settle(names[0])
+    assert (reason, world.shared_env.ready(names[0])["message"]) == (
         "Ready",
         (
             f"the admin role may not act as role '{names[0]}': PostgreSQL: the admin role lacks"
@@ -156,10 +158,10 @@ def test_one_statement_hands_the_roles_of_all_tenants_over_to_another_admin(
     type_in(world, message, new, None if superuser else former)
     assert world.says() == READY
     for name in names:
-        world.town.settle(name)
-        assert world.town.ready(name)["status"] == "True"
-        world.town.delete(name)
-        assert world.town.settle(name) == {}
+        world.shared_env.settle(name)
+        assert world.shared_env.ready(name)["status"] == "True"
+        world.shared_env.delete(name)
+        assert world.shared_env.settle(name) == {}
 
 
 # The server
@@ -265,7 +267,7 @@ def test_who_does_not_get_the_lock_writes_nothing_and_asks_again(world: Instance
 
 def test_a_call_at_rest_changes_nothing(ready: InstanceWorld) -> None:
     before = registry(ready), ready.get()["status"]
-    ready.town.wait(60)
+    ready.shared_env.wait(60)
     ready.call()
     assert (registry(ready), ready.get()["status"], ready.effects) == (*before, [])
 
@@ -294,7 +296,7 @@ def test_a_generation_is_observed_by_the_condition_once_it_is_judged(
 # A registry that an earlier release made
 
 
-def restore(world: InstanceWorld, owner: Login) -> None:
+def restore(world: InstanceWorld, owner: Credentials) -> None:
     """Restore the registry of an earlier release as this role, without its Tenants."""
     Stored("3fb8a7e").run("registry.sql", world.server, owner, world.schema)
     world.superuser("DELETE FROM {}.tenant", world.schema)
@@ -304,7 +306,7 @@ def test_an_earlier_registry_is_migrated_once_no_session_holds_its_tables(
     world: InstanceWorld,
 ) -> None:
     name = world.make_admin()
-    login = Login(name, world.new_password(name))
+    login = Credentials(name, world.new_password(name))
     world.use(login.name, login.password)
     restore(world, login)
     world.make()

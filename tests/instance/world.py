@@ -56,8 +56,12 @@ class InstanceWorld:
         self.server = server
         self.schema = f"registry_{uuid.uuid4().hex[:12]}"
         self.hidden: set[str] = set()
-        self.town = TenantWorld(server, openbao, authority, directory, schema=self.schema)
-        self.cluster, self.effects, self.api = self.town.cluster, self.town.effects, self.town.api
+        self.shared_env = TenantWorld(server, openbao, authority, directory, schema=self.schema)
+        self.cluster, self.effects, self.api = (
+            self.shared_env.cluster,
+            self.shared_env.effects,
+            self.shared_env.api,
+        )
 
     # The admin
 
@@ -129,7 +133,7 @@ class InstanceWorld:
         finalizing = manifests.deleting(parent)
         own = {"metadata": {"name": INSTANCE_FINALIZER.partition("compositecontroller-")[2]}}
         request = Request(parent=parent, finalizing=finalizing, controller=own)
-        response = asked(self.town.instances, request, self.town.services(seconds))
+        response = asked(self.shared_env.instances, request, self.shared_env.services(seconds))
         render(response, kinds=frozenset(), finalizing=finalizing)
         told = "\n".join(texts([response.status, *map(repr, self.effects)]))
         assert [word for word in (*self.hidden, *WORDS_OF_THE_SERVER) if word in told] == []

@@ -1,9 +1,9 @@
 import pytest
 
-from tests.login.conftest import street
+from tests.login.conftest import shared_env
 from tests.tenant.world import INSTANCES
 
-__all__ = ["street"]
+__all__ = ["shared_env"]
 
 
 def set_policy(env, **options):
@@ -19,10 +19,10 @@ def major_version(env):
 
 
 @pytest.fixture
-def env(street):
+def env(shared_env):
     """An Instance without annotations, and an unused Tenant name."""
-    street.begin()
-    instance = street.get(INSTANCES, "shared")
+    shared_env.begin()
+    instance = shared_env.get(INSTANCES, "shared")
     instance["metadata"]["annotations"] = {}
-    street.cluster.replace(instance)
-    return street
+    shared_env.cluster.replace(instance)
+    return shared_env

@@ -5,18 +5,18 @@ from contextlib import ExitStack, suppress
 import psycopg
 import pytest
 
-from hooks_demo.servers.postgres import Login, PostgresServer
+from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.docs.pages import sql_blocks
 from tests.limits.conftest import instance_message, set_policy
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 
 
 @pytest.fixture(scope="module")
-def street(openbao, authority, tmp_path_factory):
+def shared_env(openbao, authority, tmp_path_factory):
     directory = tmp_path_factory.mktemp("full")
     with (
         PostgresServer.start(directory, authority, settings={"max_connections": "20"}) as server,
-        House(server, openbao, authority, directory) as made,
+        LoginEnvironment(server, openbao, authority, directory) as made,
     ):
         made.make_instance()
         yield made
@@ -34,7 +34,7 @@ def leak(env, login, sessions, database=""):
 
 def test_a_limited_tenant_leaves_the_others_ready_and_able_to_log_in(env):
     set_policy(env, connection_limit="5")
-    env.born()
+    env.create_ready_tenant()
     leaking = env.name
     with ExitStack() as sessions:
         assert leak(env, env.login(), sessions) == 5
@@ -43,12 +43,12 @@ def test_a_limited_tenant_leaves_the_others_ready_and_able_to_log_in(env):
         assert instance_message(env).startswith("the server is reachable")
         assert env.after()[0] == "Ready"
         env.name = f"{leaking}other"
-        env.born()
+        env.create_ready_tenant()
         env.owner("SELECT 1")
 
 
 def test_the_instance_names_who_fills_the_server_and_the_runbook_frees_it(env):
-    env.born()
+    env.create_ready_tenant()
     env.restart()
     with ExitStack() as sessions:
         assert leak(env, env.login(), sessions) > 10
@@ -73,5 +73,5 @@ def test_an_unmanaged_role_is_named_after_a_restart_of_the_server(env):
     env.sync_instance()
     env.operator("CREATE ROLE analyst LOGIN PASSWORD 'analyst'")
     with ExitStack() as sessions:
-        leak(env, Login("analyst", "analyst"), sessions, "postgres")
+        leak(env, Credentials("analyst", "analyst"), sessions, "postgres")
         assert "the unmanaged role 'analyst' has the most" in instance_message(env)

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.limits.conftest import major_version
-from tests.tenant.scene import NOTHING
+from tests.tenant.environment import NOTHING
 
 READY = ("Ready", "the credentials in the Secret can log in to the database")
 
@@ -60,7 +60,7 @@ def test_an_icu_locale_determines_the_sort_order(env):
 )
 def test_an_invalid_or_misspelt_annotation_creates_nothing(env, options):
     reason, message = create(env, **options)
-    assert (reason, env.holdings()) == ("InvalidSpec", NOTHING)
+    assert (reason, env.snapshot()) == ("InvalidSpec", NOTHING)
     assert f"database.ddupan.top/{min(options)} is" in message
 
 
@@ -79,7 +79,7 @@ def test_a_locale_that_the_server_rejects_can_be_corrected(env):
 
 
 def test_only_a_new_database_gets_the_comment(env):
-    env.born()
+    env.create_ready_tenant()
     query = "SELECT shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = %s"
     assert env.asked(query, env.name) == ["made by database-hooks"]
     env.owner("COMMENT ON DATABASE {me} IS 'ours'", "GRANT CONNECT ON DATABASE {me} TO PUBLIC")

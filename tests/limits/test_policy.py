@@ -16,9 +16,9 @@ def limits(env, where="true"):
 
 
 def create_with_login(env):
-    env.born()
+    env.create_ready_tenant()
     close_public_schema(env)
-    env.hired()
+    env.create_ready_login()
 
 
 def test_roles_have_their_limit_before_they_can_log_in(env):
@@ -44,7 +44,7 @@ def test_limits_follow_the_annotations_for_logins_and_slots(env):
         ({"connection_limit": "-1"}, -1),
     ):
         set_policy(env, **options)
-        assert (env.after()[0], env.told("reader")[0]) == ("Ready", "Ready")
+        assert (env.after()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
         assert limits(env) == [expected] * 3
     env.sync_instance()
     env.effects.clear()
@@ -55,7 +55,7 @@ def test_limits_follow_the_annotations_for_logins_and_slots(env):
 
 def test_a_limit_of_zero_stays_until_the_advice_is_followed(env):
     set_policy(env, connection_limit="5")
-    env.born()
+    env.create_ready_tenant()
     Account(env).start()
     env.operator("ALTER ROLE {me} CONNECTION LIMIT 0")
     env.settle()
@@ -83,7 +83,7 @@ def test_no_other_problem_delays_a_limit(env):
 
 
 def test_a_replaced_role_is_not_limited(env):
-    env.born()
+    env.create_ready_tenant()
     env.operator("ALTER ROLE {me} RENAME TO {aside}")
     env.postgres.sql(f"CREATE ROLE {env.name}", login=env.postgres.admin)
     set_policy(env, connection_limit="4")
@@ -103,13 +103,13 @@ def test_a_new_role_waits_for_a_valid_policy(env, option):
 
 def test_advice_at_the_limit_names_the_annotation_or_the_original_role(env):
     set_policy(env, connection_limit="2")
-    env.born()
+    env.create_ready_tenant()
     slot = Account(env).start()
     env.make_login()
     with env.session(slot), env.session(slot):
-        assert f"team-a/{env.name} raised in annotation" in env.told("reader")[1]
+        assert f"team-a/{env.name} raised in annotation" in env.login_status("reader")[1]
         set_policy(env, connection_limit=None)
-        assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.told("reader")[1]
+        assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.login_status("reader")[1]
 
 
 def test_max_logins_rejects_only_new_logins(env):
@@ -118,10 +118,10 @@ def test_max_logins_rejects_only_new_logins(env):
     env.make_login("worker")
     for value, reason in (("0", "InvalidSpec"), ("x", "InstanceNotReady"), ("1", "InvalidSpec")):
         set_policy(env, max_logins=value)
-        assert (env.told("reader")[0], env.told("worker")[0]) == ("Ready", reason)
+        assert (env.login_status("reader")[0], env.login_status("worker")[0]) == ("Ready", reason)
     assert len(env.registered()) == 1
-    env.fire()
-    assert env.told("worker")[0] == "Ready"
+    env.delete_login()
+    assert env.login_status("worker")[0] == "Ready"
 
 
 def test_default_timeouts_are_set_once(env):
@@ -129,7 +129,7 @@ def test_default_timeouts_are_set_once(env):
     create_with_login(env)
     assert ("has no transaction_timeout" in instance_message(env)) == (major_version(env) < 17)
     for expected in ("5min", "0"):
-        with env.session(env.login_of("reader")) as session:
+        with env.session(env.credentials_of("reader")) as session:
             assert session.execute("SHOW statement_timeout").fetchall() == [(expected,)]
         env.owner("ALTER DATABASE {me} RESET statement_timeout")
         assert env.after()[0] == "Ready"
@@ -144,11 +144,11 @@ def test_allowed_attributes_extend_to_slots_but_not_to_logins(env):
     assert env.after()[1].endswith('ALTER ROLE "NAME" NOREPLICATION')
     for value in (f"{env.name}=REPLICATION+BYPASSRLS", "a mistake"):
         set_policy(env, allowed_role_attributes=value)
-        assert (env.after()[0], env.told("reader")[0]) == ("Ready", "ProvisioningFailed")
+        assert (env.after()[0], env.login_status("reader")[0]) == ("Ready", "ProvisioningFailed")
 
 
 def test_a_replication_role_gets_its_limit_or_the_statement_for_a_superuser(env):
-    env.born()
+    env.create_ready_tenant()
     env.operator("ALTER ROLE {me} REPLICATION")
     set_policy(env, allowed_role_attributes=f"{env.name}=REPLICATION", connection_limit="7")
     if major_version(env) < 16:

@@ -1,4 +1,4 @@
-"""One world for the tests of a module, and a Ready Tenant for each test."""
+"""One environment per module, and one Ready Tenant per test."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ import pytest
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 
 
 @pytest.fixture(scope="module")
-def street(
+def shared_env(
     postgres: PostgresServer,
     openbao: OpenBaoServer,
     authority: Authority,
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[House]:
-    """A world with a Ready Instance."""
-    with House(postgres, openbao, authority, tmp_path_factory.mktemp("street")) as made:
+) -> Iterator[LoginEnvironment]:
+    """An environment with a Ready Instance."""
+    with LoginEnvironment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as made:
         made.make_instance()
         yield made
 
 
 @pytest.fixture
-def house(street: House) -> House:
-    """The module's world, with a Tenant of this test."""
-    street.begin()
-    street.born()
-    return street
+def env(shared_env: LoginEnvironment) -> LoginEnvironment:
+    """The module's environment, with a new Ready Tenant."""
+    shared_env.begin()
+    shared_env.create_ready_tenant()
+    return shared_env

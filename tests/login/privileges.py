@@ -7,62 +7,62 @@ import subprocess
 
 from hooks.core import manifests
 from tests.builders import merged
-from tests.login.house import may
+from tests.login.environment import may
 from tests.tenant.world import LOGINS, NAMESPACE
 
 DENIED = "42501"
 
 
-def sync(house):
+def sync(env):
     """Reconcile the login; return the reasons of Ready and PrivilegesMatch, and Ready's message."""
-    found = house.settle_login()
+    found = env.settle_login()
     ready, match = (manifests.condition(found, name) for name in ("Ready", "PrivilegesMatch"))
     return ready["reason"], match.get("reason"), ready["message"]
 
 
-def attempt(house, *statements):
+def attempt(env, *statements):
     """Run statements as the login; return 'yes' or the first SQLSTATE."""
-    with house.session(house.login_of("reader")) as session:
+    with env.session(env.credentials_of("reader")) as session:
         return may(session, *statements)
 
 
-def reapply(house, message):
+def reapply(env, message):
     """Apply the `kubectl annotate` command of a message."""
     command = rf"kubectl -n {NAMESPACE} annotate --overwrite pglogin reader (\S+)=(\w+)"
     key, token = re.search(command, message).groups()
-    found = house.get(LOGINS, "reader", NAMESPACE)
-    house.cluster.replace(merged(found, {"metadata": {"annotations": {key: token}}}))
+    found = env.get(LOGINS, "reader", NAMESPACE)
+    env.cluster.replace(merged(found, {"metadata": {"annotations": {key: token}}}))
 
 
-def follow(house, message, database=""):
+def follow(env, message, database=""):
     """Run the statements of a message, each as the role that it addresses."""
-    server = house.postgres
+    server = env.postgres
     roles = {
         "a superuser": server.superuser,
         "role 'postgres'": server.superuser,
         "the admin role": server.admin,
-        f"role '{house.name}'": house.login(),
+        f"role '{env.name}'": env.login(),
     }
     end = r"(?: there| in '| \(\w{5}\)|\)(?:[;.]|$)|$)"
     advice = re.findall(rf"(?:have|as) ({'|'.join(roles)}),? run (.*?){end}", message)
     assert advice, message
     for who, statements in advice:
         filled = statements.replace("<admin role>", server.admin.name)
-        server.sql(filled.encode(), login=roles[who], database=database or house.name)
+        server.sql(filled.encode(), login=roles[who], database=database or env.name)
 
 
-def dump(house):
-    return _run(house, "pg_dump", "--format=custom")
+def dump(env):
+    return _run(env, "pg_dump", "--format=custom")
 
 
-def restore(house, archive, *options):
-    _run(house, "pg_restore", "--clean", "--if-exists", *options, stdin=archive)
+def restore(env, archive, *options):
+    _run(env, "pg_restore", "--clean", "--if-exists", *options, stdin=archive)
 
 
-def _run(house, program, *arguments, stdin=None):
-    parameters = house.postgres.parameters(house.postgres.superuser)
+def _run(env, program, *arguments, stdin=None):
+    parameters = env.postgres.parameters(env.postgres.superuser)
     done = subprocess.run(
-        [house.postgres.programs / program, f"--dbname={house.name}", *arguments],
+        [env.postgres.programs / program, f"--dbname={env.name}", *arguments],
         input=stdin,
         capture_output=True,
         check=False,
@@ -72,10 +72,10 @@ def _run(house, program, *arguments, stdin=None):
     return done.stdout
 
 
-def close_public_schema(house):
+def close_public_schema(env):
     """Do what the documentation requires before PostgreSQL 15."""
-    if int(house.asked("SHOW server_version_num")[0]) < 150000:
-        house.operator(
+    if int(env.asked("SHOW server_version_num")[0]) < 150000:
+        env.operator(
             "ALTER SCHEMA public OWNER TO {me}; REVOKE CREATE ON SCHEMA public FROM PUBLIC",
-            database=house.name,
+            database=env.name,
         )

@@ -8,61 +8,61 @@ from collections.abc import Callable
 import pytest
 
 from hooks_demo.servers.openbao import MOUNT
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 from tests.tenant.world import LOGINS, NAMESPACE
 
 
-def open_schema(house: House) -> None:
+def open_schema(env: LoginEnvironment) -> None:
     for statement in (
         "ALTER SCHEMA public OWNER TO postgres",
         "GRANT CREATE ON SCHEMA public TO PUBLIC",
     ):
-        house.operator(statement, database=house.name)
-    house.make_login()
+        env.operator(statement, database=env.name)
+    env.make_login()
 
 
-def close_schema(house: House) -> None:
-    _, message = house.told("reader")
+def close_schema(env: LoginEnvironment) -> None:
+    _, message = env.login_status("reader")
     advice = message.partition("have a superuser run ")[2].partition(" there")[0]
-    house.operator(*advice.split("; "), database=house.name)
+    env.operator(*advice.split("; "), database=env.name)
 
 
-def lose_owners_password(house: House) -> None:
-    house.kv.delete_latest_version_of_secret(house.path, mount_point=MOUNT)
-    house.make_login()
+def lose_owners_password(env: LoginEnvironment) -> None:
+    env.kv.delete_latest_version_of_secret(env.path, mount_point=MOUNT)
+    env.make_login()
 
 
-def restore_owners_password(house: House) -> None:
-    house.kv.undelete_secret_versions(house.path, versions=[1], mount_point=MOUNT)
+def restore_owners_password(env: LoginEnvironment) -> None:
+    env.kv.undelete_secret_versions(env.path, versions=[1], mount_point=MOUNT)
 
 
-def drop_role(house: House) -> None:
-    house.hired()
-    house.operator(f'DROP OWNED BY "{house.name}_reader"', database=house.name)
-    house.operator(f'REVOKE ALL ON DATABASE {{me}} FROM "{house.name}_reader"')
-    house.operator(f'DROP ROLE "{house.name}_reader"')
+def drop_role(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    env.operator(f'DROP OWNED BY "{env.name}_reader"', database=env.name)
+    env.operator(f'REVOKE ALL ON DATABASE {{me}} FROM "{env.name}_reader"')
+    env.operator(f'DROP ROLE "{env.name}_reader"')
 
 
-def create_again(house: House) -> None:
-    house.fire()
-    house.make_login()
+def create_again(env: LoginEnvironment) -> None:
+    env.delete_login()
+    env.make_login()
 
 
-def another_instance(house: House) -> None:
-    house.hired()
-    house.operator("UPDATE tenant_registry.login SET instance_name = 'elsewhere'")
+def another_instance(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    env.operator("UPDATE tenant_registry.login SET instance_name = 'elsewhere'")
 
 
-def same_role(house: House) -> None:
-    house.hired("worker")
-    house.make_login(loginRole=f"{house.name}_worker")
+def same_role(env: LoginEnvironment) -> None:
+    env.create_ready_login("worker")
+    env.make_login(loginRole=f"{env.name}_worker")
 
 
-def other_role(house: House) -> None:
-    house.change("reader", loginRole=f"{house.name}_another")
+def other_role(env: LoginEnvironment) -> None:
+    env.change("reader", loginRole=f"{env.name}_another")
 
 
-Step = Callable[[House], None]
+Step = Callable[[LoginEnvironment], None]
 CASES: dict[str, tuple[Step, Step]] = {
     "PUBLIC can create objects in schema": (open_schema, close_schema),
     "the password of the Tenant's own role is not at": (
@@ -83,11 +83,11 @@ TRIED = {
 
 
 @pytest.mark.parametrize("says", CASES)
-def test_the_advice_leads_to_ready(house: House, says: str) -> None:
+def test_the_advice_leads_to_ready(env: LoginEnvironment, says: str) -> None:
     trouble, way_out = CASES[says]
-    trouble(house)
-    reason, message = house.told("reader")
+    trouble(env)
+    reason, message = env.login_status("reader")
     assert (reason == "Ready", bool(re.search(re.escape(says), message))) == (False, True), message
-    way_out(house)
-    house.wait(60)
-    assert house.told("reader")[0] == "Ready", house.get(LOGINS, "reader", NAMESPACE)["status"]
+    way_out(env)
+    env.wait(60)
+    assert env.login_status("reader")[0] == "Ready", env.get(LOGINS, "reader", NAMESPACE)["status"]

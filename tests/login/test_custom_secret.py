@@ -68,20 +68,20 @@ def test_any_text_is_either_accepted_or_reported():
             assert (options.secret_keys is None) == bool(options.problems)
 
 
-def test_passwords_are_escaped_as_documented(house):
+def test_passwords_are_escaped_as_documented(env):
     table = [row for row in rows(section(PAGE, "Extra keys")) if "$(password:" in row[0]]
-    house.put(username=house.name, password="a b'c\"d:e\\f")
-    Account(house).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
-    assert house.secret()["all"] == " ".join(row[2] for row in table) != ""
+    env.put(username=env.name, password="a b'c\"d:e\\f")
+    Account(env).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
+    assert env.secret()["all"] == " ".join(row[2] for row in table) != ""
 
 
-def test_a_mistake_keeps_the_last_valid_entries_and_they_follow_rotation(house):
-    house.hired()
-    account, before = Account(house, "reader"), house.secret_of("reader").keys()
+def test_a_mistake_keeps_the_last_valid_entries_and_they_follow_rotation(env):
+    env.create_ready_login()
+    account, before = Account(env, "reader"), env.secret_of("reader").keys()
     staged = '{{ index . "next-password" }}'
 
     def metadata():
-        found = house.get(SECRET, "reader-login", NAMESPACE)["metadata"]
+        found = env.get(SECRET, "reader-login", NAMESPACE)["metadata"]
         return found["labels"].get("a"), found["annotations"].get("a")
 
     account.annotate(
@@ -90,7 +90,7 @@ def test_a_mistake_keeps_the_last_valid_entries_and_they_follow_rotation(house):
         secret_annotations=f"a: '{staged}'",
     )
     account.annotate(secret_keys="[", secret_labels=None, secret_lables="", secret_annotations="x")
-    rotated, secret = account.start(), house.secret_of("reader")
+    rotated, secret = account.start(), env.secret_of("reader")
     assert (secret["user"], secret["pass"]) == (f"{account.role}_a{staged}", rotated.password)
     assert metadata() == ("b", staged)
     reason, message = account.condition("Ready")
@@ -98,4 +98,4 @@ def test_a_mistake_keeps_the_last_valid_entries_and_they_follow_rotation(house):
     assert "secret-keys is invalid" in message
 
     account.annotate(secret_keys=None, secret_lables=None, secret_annotations="")
-    assert (house.secret_of("reader").keys(), metadata()) == (before, (None, None))
+    assert (env.secret_of("reader").keys(), metadata()) == (before, (None, None))

@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 
 from hooks.tenant.adopt import adopt
-from tests.login.house import may
+from tests.login.environment import may
 from tests.login.privileges import DENIED, attempt, dump, follow, reapply, restore, sync
 from tests.tenant.fuse import Fuse
 from tests.tenant.world import LOGINS, NAMESPACE
@@ -15,201 +15,199 @@ IN_SYNC = ("Ready", "AsSpecified")
 
 
 @pytest.fixture
-def role(house):
+def role(env):
     """The role of a Ready ReadOnly login, in a database with two tables."""
-    house.owner("CREATE TABLE t (i serial); INSERT INTO t VALUES (1), (2); CREATE TABLE pay ()")
-    house.hired()
-    return f"{house.name}_reader"
+    env.owner("CREATE TABLE t (i serial); INSERT INTO t VALUES (1), (2); CREATE TABLE pay ()")
+    env.create_ready_login()
+    return f"{env.name}_reader"
 
 
-def set_access(house, access):
-    house.change("reader", access=access)
-    assert sync(house)[:2] == IN_SYNC
+def set_access(env, access):
+    env.change("reader", access=access)
+    assert sync(env)[:2] == IN_SYNC
 
 
-def secure_rows(house, role):
-    house.owner(
+def secure_rows(env, role):
+    env.owner(
         "ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
         "CREATE POLICY app ON t TO {me} USING (i = 1)",
         f"CREATE POLICY report ON t TO {role} USING (true)",
     )
 
 
-def rows_of_owner(house):
-    return len(house.postgres.sql("TABLE t", login=house.login(), database=house.name))
+def rows_of_owner(env):
+    return len(env.postgres.sql("TABLE t", login=env.login(), database=env.name))
 
 
-def test_a_policy_for_the_login_never_applies_to_the_owner(house, role):
-    secure_rows(house, role)
-    seen = {rows_of_owner(house)}
-    fuse = Fuse(before=lambda _write: seen.add(rows_of_owner(house)))
-    house.ask_to_leave()
+def test_a_policy_for_the_login_never_applies_to_the_owner(env, role):
+    secure_rows(env, role)
+    seen = {rows_of_owner(env)}
+    fuse = Fuse(before=lambda _write: seen.add(rows_of_owner(env)))
+    env.request_deletion()
     for _ in range(8):
-        if house.cluster.get(LOGINS, NAMESPACE, "reader"):
-            house.sync("reader", wrap=fuse.services, kind=LOGINS)
-            house.project()
-    assert (seen, house.left_of_logins()) == ({1}, set())
+        if env.cluster.get(LOGINS, NAMESPACE, "reader"):
+            env.sync("reader", wrap=fuse.services, kind=LOGINS)
+            env.project()
+    assert (seen, env.left_of_logins()) == ({1}, set())
 
 
-def test_the_owners_membership_in_a_login_is_revoked_or_reported(house, role):
-    secure_rows(house, role)
-    house.postgres.sql(f"GRANT {role} TO {house.name}", login=house.postgres.admin)
-    assert (rows_of_owner(house), house.after()[0]) == (2, "Ready")
-    assert (sync(house)[:2], rows_of_owner(house)) == (IN_SYNC, 1)
+def test_the_owners_membership_in_a_login_is_revoked_or_reported(env, role):
+    secure_rows(env, role)
+    env.postgres.sql(f"GRANT {role} TO {env.name}", login=env.postgres.admin)
+    assert (rows_of_owner(env), env.after()[0]) == (2, "Ready")
+    assert (sync(env)[:2], rows_of_owner(env)) == (IN_SYNC, 1)
 
-    house.operator(f"CREATE ROLE {{aside}} IN ROLE {role}", "GRANT {aside} TO {me}")
-    ready, _, message = sync(house)
+    env.operator(f"CREATE ROLE {{aside}} IN ROLE {role}", "GRANT {aside} TO {me}")
+    ready, _, message = sync(env)
     assert (ready, "row security policies" in message) == ("ProvisioningFailed", True)
-    follow(house, message)
-    assert (sync(house)[:2], rows_of_owner(house)) == (IN_SYNC, 1)
+    follow(env, message)
+    assert (sync(env)[:2], rows_of_owner(env)) == (IN_SYNC, 1)
 
 
 @pytest.mark.usefixtures("role")
-def test_the_logins_own_credentials_end_its_sessions(house):
+def test_the_logins_own_credentials_end_its_sessions(env):
     terminate = (
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
         " WHERE usename = session_user AND pid <> pg_backend_pid()"
     )
-    with house.session(house.login_of("reader")) as session:
-        assert attempt(house, terminate) == "yes"
+    with env.session(env.credentials_of("reader")) as session:
+        assert attempt(env, terminate) == "yes"
         assert may(session, "SELECT pg_sleep(5)") != "yes"
 
 
-def test_a_restore_of_wider_privileges_is_corrected_and_grants_nothing(house, role):
-    set_access(house, "ReadWrite")
-    archive = dump(house)
-    set_access(house, "ReadOnly")
-    restore(house, archive)
-    house.owner(f"REVOKE SELECT ON pay FROM {role}; GRANT TRUNCATE ON pay TO {role}")
-    assert attempt(house, "DELETE FROM t") == "yes"
-    assert sync(house)[0] == "Ready"
-    house.owner("CREATE TABLE later ()")
+def test_a_restore_of_wider_privileges_is_corrected_and_grants_nothing(env, role):
+    set_access(env, "ReadWrite")
+    archive = dump(env)
+    set_access(env, "ReadOnly")
+    restore(env, archive)
+    env.owner(f"REVOKE SELECT ON pay FROM {role}; GRANT TRUNCATE ON pay TO {role}")
+    assert attempt(env, "DELETE FROM t") == "yes"
+    assert sync(env)[0] == "Ready"
+    env.owner("CREATE TABLE later ()")
     for each in ("DELETE FROM t", "DELETE FROM later", "SELECT nextval('t_i_seq')", "TABLE pay"):
-        assert attempt(house, each) == DENIED, each
-    assert attempt(house, "TABLE t", "TRUNCATE pay") == "yes"
+        assert attempt(env, each) == DENIED, each
+    assert attempt(env, "TABLE t", "TRUNCATE pay") == "yes"
 
 
-def test_a_restore_into_a_new_database_keeps_the_owners_revokes(house, role):
-    house.owner(f"REVOKE SELECT ON pay FROM {role}")
-    archive = dump(house)
-    house.operator("DROP DATABASE {me} WITH (FORCE)", "CREATE DATABASE {me} OWNER {me}")
-    restore(house, archive)
-    house.operator("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=house.name)
-    adopt(house.services(), house.config, (NAMESPACE, house.name), frozenset({"restored"}))
-    house.settle()
-    assert sync(house)[:2] == ("Ready", "MissingPrivileges")
-    assert (attempt(house, "TABLE t"), attempt(house, "TABLE pay")) == ("yes", DENIED)
+def test_a_restore_into_a_new_database_keeps_the_owners_revokes(env, role):
+    env.owner(f"REVOKE SELECT ON pay FROM {role}")
+    archive = dump(env)
+    env.operator("DROP DATABASE {me} WITH (FORCE)", "CREATE DATABASE {me} OWNER {me}")
+    restore(env, archive)
+    env.operator("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=env.name)
+    adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset({"restored"}))
+    env.settle()
+    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    assert (attempt(env, "TABLE t"), attempt(env, "TABLE pay")) == ("yes", DENIED)
 
 
-def test_lost_privileges_are_granted_only_on_request_and_only_once(house, role):
-    house.owner(
-        "DROP OWNED BY CURRENT_USER", "CREATE SCHEMA app CREATE TABLE a () CREATE TABLE b ()"
-    )
-    ready, match, message = sync(house)
+def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
+    env.owner("DROP OWNED BY CURRENT_USER", "CREATE SCHEMA app CREATE TABLE a () CREATE TABLE b ()")
+    ready, match, message = sync(env)
     assert (ready, match) == ("ProvisioningFailed", "MissingPrivileges")
-    assert attempt(house, "TABLE app.a") == DENIED
-    reapply(house, message)
-    assert (sync(house)[:2], attempt(house, "TABLE app.a")) == (IN_SYNC, "yes")
+    assert attempt(env, "TABLE app.a") == DENIED
+    reapply(env, message)
+    assert (sync(env)[:2], attempt(env, "TABLE app.a")) == (IN_SYNC, "yes")
 
-    house.owner(f"REVOKE SELECT ON app.a FROM {role}")
-    house.cluster.replace_status(house.get(LOGINS, "reader", NAMESPACE) | {"status": {}})
-    ready, _, message = sync(house)
+    env.owner(f"REVOKE SELECT ON app.a FROM {role}")
+    env.cluster.replace_status(env.get(LOGINS, "reader", NAMESPACE) | {"status": {}})
+    ready, _, message = sync(env)
     assert (ready, "lacks SELECT on table app.a." in message) == ("Ready", True)
-    assert attempt(house, "TABLE app.a") == DENIED
+    assert attempt(env, "TABLE app.a") == DENIED
 
-    house.owner(f"REVOKE CONNECT ON DATABASE {{me}} FROM {role}")
-    ready, _, message = sync(house)
+    env.owner(f"REVOKE CONNECT ON DATABASE {{me}} FROM {role}")
+    ready, _, message = sync(env)
     assert (ready, "CONNECT on database" in message) == ("ProvisioningFailed", True)
-    reapply(house, message)
-    assert sync(house)[:2] == IN_SYNC
+    reapply(env, message)
+    assert sync(env)[:2] == IN_SYNC
 
 
 @pytest.mark.usefixtures("role")
-def test_tables_of_another_role_are_reported_with_the_grant_that_it_must_run(house):
-    restore(house, dump(house), "--no-owner", "--no-acl", "--schema=public")
-    ready, _, message = sync(house)
+def test_tables_of_another_role_are_reported_with_the_grant_that_it_must_run(env):
+    restore(env, dump(env), "--no-owner", "--no-acl", "--schema=public")
+    ready, _, message = sync(env)
     assert (ready, "kubectl" in message) == ("ProvisioningFailed", False)
-    follow(house, message)
-    assert (sync(house)[:2], attempt(house, "TABLE t")) == (IN_SYNC, "yes")
+    follow(env, message)
+    assert (sync(env)[:2], attempt(env, "TABLE t")) == (IN_SYNC, "yes")
 
 
-def test_the_owners_grants_stay_and_are_reported_until_access_changes(house, role):
+def test_the_owners_grants_stay_and_are_reported_until_access_changes(env, role):
     grants = (
         f"GRANT UPDATE (i) ON t TO {role}; GRANT SELECT ON pay TO {role} WITH GRANT OPTION;"
         f" ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO {role}"
     )
-    house.owner(grants)
-    ready, match, message = sync(house)
-    assert (ready, match, attempt(house, "UPDATE t SET i = 1")) == (
+    env.owner(grants)
+    ready, match, message = sync(env)
+    assert (ready, match, attempt(env, "UPDATE t SET i = 1")) == (
         "Ready",
         "ExcessPrivileges",
         "yes",
     )
     assert "UPDATE (i) on table public.t" in message
     assert "future tables in schema public" in message
-    house.effects.clear()
-    assert (house.sync_login(), house.effects) == (house.sync_login(), [])
-    follow(house, message)
-    assert sync(house)[:2] == IN_SYNC
+    env.effects.clear()
+    assert (env.sync_login(), env.effects) == (env.sync_login(), [])
+    follow(env, message)
+    assert sync(env)[:2] == IN_SYNC
 
-    set_access(house, "ReadWrite")
-    house.owner(grants)
-    set_access(house, "ReadOnly")
-    house.owner("CREATE TABLE later ()")
-    assert {attempt(house, "UPDATE t SET i = 1"), attempt(house, "DELETE FROM later")} == {DENIED}
+    set_access(env, "ReadWrite")
+    env.owner(grants)
+    set_access(env, "ReadOnly")
+    env.owner("CREATE TABLE later ()")
+    assert {attempt(env, "UPDATE t SET i = 1"), attempt(env, "DELETE FROM later")} == {DENIED}
 
 
-def test_indirect_privileges_are_reported(house, role):
-    house.operator(
+def test_indirect_privileges_are_reported(env, role):
+    env.operator(
         f"CREATE ROLE {{aside}} IN ROLE pg_read_all_stats ROLE {role}",
         "GRANT DELETE ON t TO {aside}; GRANT INSERT ON t TO PUBLIC",
         f"ALTER TABLE pay OWNER TO {role}",
         "CREATE FUNCTION f() RETURNS void SECURITY DEFINER LANGUAGE sql AS ''",
-        database=house.name,
+        database=env.name,
     )
-    assert sync(house)[2].partition("ReadOnly: ")[2].split("; ") == [
+    assert sync(env)[2].partition("ReadOnly: ")[2].split("; ") == [
         "membership in pg_read_all_stats",
         "EXECUTE on SECURITY DEFINER routine public.f()",
         "ownership of table public.pay",
-        f'DELETE on table public.t through "aside_{house.name}"',
+        f'DELETE on table public.t through "aside_{env.name}"',
         "INSERT on table public.t through PUBLIC",
     ]
 
 
 @pytest.mark.usefixtures("role")
-def test_a_schema_that_is_opened_to_public_later_is_reported(house):
-    house.owner("GRANT CREATE ON SCHEMA public TO PUBLIC")
-    ready, _, message = sync(house)
+def test_a_schema_that_is_opened_to_public_later_is_reported(env):
+    env.owner("GRANT CREATE ON SCHEMA public TO PUBLIC")
+    ready, _, message = sync(env)
     assert ready == "ProvisioningFailed"
-    follow(house, message)
-    assert sync(house)[:2] == IN_SYNC
+    follow(env, message)
+    assert sync(env)[:2] == IN_SYNC
 
 
-def test_a_login_at_its_connection_limit_is_still_corrected(house, role):
-    with house.session(house.login_of("reader")) as session:
-        house.operator(f"ALTER ROLE {role} CONNECTION LIMIT 1")
-        house.owner(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role}; CREATE TABLE n ()")
-        assert (sync(house)[:2], may(session, "DELETE FROM n")) == (IN_SYNC, DENIED)
+def test_a_login_at_its_connection_limit_is_still_corrected(env, role):
+    with env.session(env.credentials_of("reader")) as session:
+        env.operator(f"ALTER ROLE {role} CONNECTION LIMIT 1")
+        env.owner(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role}; CREATE TABLE n ()")
+        assert (sync(env)[:2], may(session, "DELETE FROM n")) == (IN_SYNC, DENIED)
 
 
-def test_a_superusers_grant_delays_the_deletion_with_working_advice(house, role):
+def test_a_superusers_grant_delays_the_deletion_with_working_advice(env, role):
     grant = f"GRANT SELECT ON ALL TABLES IN SCHEMA public TO {role}"
-    house.operator("CREATE EXTENSION pg_stat_statements", grant, database=house.name)
-    assert sync(house)[:2] == IN_SYNC
-    house.ask_to_leave()
-    message = sync(house)[2]
+    env.operator("CREATE EXTENSION pg_stat_statements", grant, database=env.name)
+    assert sync(env)[:2] == IN_SYNC
+    env.request_deletion()
+    message = sync(env)[2]
     assert "view public.pg_stat_statements" in message
-    follow(house, message)
-    assert (house.settle_login(), house.left_of_logins()) == ({}, set())
+    follow(env, message)
+    assert (env.settle_login(), env.left_of_logins()) == ({}, set())
 
 
 @pytest.mark.usefixtures("role")
-def test_a_tenant_that_was_recreated_with_another_database_is_named(house):
-    house.delete()
-    house.settle()
-    house.born(database=f"{house.name}_new")
-    ready, _, message = sync(house)
-    assert (ready, f"now has database '{house.name}_new'" in message) == ("Conflict", True)
-    house.fire()
-    house.operator("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=f"{house.name}_new")
-    house.hired()
+def test_a_tenant_that_was_recreated_with_another_database_is_named(env):
+    env.delete()
+    env.settle()
+    env.create_ready_tenant(database=f"{env.name}_new")
+    ready, _, message = sync(env)
+    assert (ready, f"now has database '{env.name}_new'" in message) == ("Conflict", True)
+    env.delete_login()
+    env.operator("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=f"{env.name}_new")
+    env.create_ready_login()

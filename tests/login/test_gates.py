@@ -54,7 +54,9 @@ OWN = Row(
 )
 MARKS = OWNER | {"tenant-uid": "login-1", "tenant-name": "reader"}
 STORED = replace(
-    CREDENTIAL, owner=MARKS, login=replace(CREDENTIAL.login or 1, username="orders_reader")
+    CREDENTIAL,
+    owner=MARKS,
+    credentials=replace(CREDENTIAL.credentials or 1, username="orders_reader"),
 )
 SERVER = Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin")
 EARLIER = replace(OWN, uid="login-0")

@@ -9,7 +9,7 @@ from contextlib import ExitStack, suppress
 import psycopg
 import pytest
 
-from tests.login.house import House, may
+from tests.login.environment import LoginEnvironment, may
 
 SHUT = {
     "NOLOGIN": "ALTER ROLE {me} NOLOGIN",
@@ -19,70 +19,72 @@ SHUT = {
 
 
 @pytest.fixture(params=["ROLE", "DATABASE"])
-def busy(house: House, request: pytest.FixtureRequest) -> Iterator[House]:
+def busy(env: LoginEnvironment, request: pytest.FixtureRequest) -> Iterator[LoginEnvironment]:
     """A Tenant whose application has all connections that it may have."""
-    house.owner("CREATE TABLE rows (a int)")
-    house.operator(f"ALTER {request.param} {{me}} CONNECTION LIMIT 3")
+    env.owner("CREATE TABLE rows (a int)")
+    env.operator(f"ALTER {request.param} {{me}} CONNECTION LIMIT 3")
     with ExitStack() as application:
         with suppress(psycopg.OperationalError):
             while True:
-                application.enter_context(house.session(house.login()))
-        yield house
+                application.enter_context(env.session(env.login()))
+        yield env
 
 
-def typed(house: House, message: str) -> None:
+def typed(env: LoginEnvironment, message: str) -> None:
     """Run the statement of a message as it stands, where it says so."""
     told = re.search(r"run ((?:ALTER|DROP) .*?)( there)?(?: \(\w{5}\))?$", message)
     assert told is not None, message
     inside = re.search(r"owns in database '(\w+)'", message)
-    house.postgres.sql(told[1].encode(), database=inside[1] if told[2] and inside else "postgres")
+    env.postgres.sql(told[1].encode(), database=inside[1] if told[2] and inside else "postgres")
 
 
 def test_where_an_application_has_all_connections_a_login_says_how_to_make_room(
-    busy: House,
+    busy: LoginEnvironment,
 ) -> None:
     busy.make_login()
-    typed(busy, busy.told("reader")[1])
+    typed(busy, busy.login_status("reader")[1])
     busy.wait(60)
-    assert busy.told("reader")[0] == "Ready"
-    busy.fire()
+    assert busy.login_status("reader")[0] == "Ready"
+    busy.delete_login()
     assert busy.left_of_logins() == set()
 
 
 @pytest.mark.parametrize("how", SHUT)
-def test_a_new_login_says_what_lets_the_tenants_role_in(house: House, how: str) -> None:
-    house.operator(SHUT[how])
-    house.make_login()
-    reason, message = house.told("reader")
+def test_a_new_login_says_what_lets_the_tenants_role_in(env: LoginEnvironment, how: str) -> None:
+    env.operator(SHUT[how])
+    env.make_login()
+    reason, message = env.login_status("reader")
     assert reason != "Ready"
-    assert f"as role '{house.name}', which owns the database" in message
-    typed(house, message)
-    house.wait(60)
-    assert house.told("reader")[0] == "Ready"
+    assert f"as role '{env.name}', which owns the database" in message
+    typed(env, message)
+    env.wait(60)
+    assert env.login_status("reader")[0] == "Ready"
 
 
 @pytest.mark.parametrize("how", SHUT)
-def test_a_deleted_login_says_how_to_do_without_the_tenants_role(house: House, how: str) -> None:
-    house.hired()
-    house.operator(SHUT[how])
-    house.ask_to_leave()
-    _, message = house.told("reader")
-    assert f"as role '{house.name}', which owns the database" in message
-    typed(house, message)
-    house.wait(60)
-    assert house.settle_login() == {}
-    assert house.left_of_logins() == set()
+def test_a_deleted_login_says_how_to_do_without_the_tenants_role(
+    env: LoginEnvironment, how: str
+) -> None:
+    env.create_ready_login()
+    env.operator(SHUT[how])
+    env.request_deletion()
+    _, message = env.login_status("reader")
+    assert f"as role '{env.name}', which owns the database" in message
+    typed(env, message)
+    env.wait(60)
+    assert env.settle_login() == {}
+    assert env.left_of_logins() == set()
 
 
-def test_a_change_of_access_says_what_it_waits_for(house: House) -> None:
-    house.owner("CREATE TABLE rows (a int)")
-    house.hired()
-    house.operator("ALTER ROLE {me} CONNECTION LIMIT 0")
-    house.change("reader", access="ReadWrite")
-    reason, message = house.told("reader")
+def test_a_change_of_access_says_what_it_waits_for(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE rows (a int)")
+    env.create_ready_login()
+    env.operator("ALTER ROLE {me} CONNECTION LIMIT 0")
+    env.change("reader", access="ReadWrite")
+    reason, message = env.login_status("reader")
     assert reason != "Ready"
-    typed(house, message)
-    house.wait(60)
-    assert house.told("reader")[0] == "Ready"
-    with house.session(house.login_of("reader")) as reader:
+    typed(env, message)
+    env.wait(60)
+    assert env.login_status("reader")[0] == "Ready"
+    with env.session(env.credentials_of("reader")) as reader:
         assert may(reader, "INSERT INTO rows VALUES (1)") == "yes"

@@ -5,34 +5,34 @@ from tests.builders import merged
 from tests.tenant.world import INSTANCES
 
 
-def test_a_login_applied_before_its_tenant_only_reports_progress(street):
-    street.begin()
-    street.make_login()
-    assert street.sync_login().ready["status"] == "Unknown"
-    street.make_tenant()
-    street.wait(APPLY_SECONDS)
-    assert street.sync_login().ready["status"] == "Unknown"
-    street.settle()
-    assert street.told("reader")[0] == "Ready"
+def test_a_login_applied_before_its_tenant_only_reports_progress(shared_env):
+    shared_env.begin()
+    shared_env.make_login()
+    assert shared_env.sync_login().ready["status"] == "Unknown"
+    shared_env.make_tenant()
+    shared_env.wait(APPLY_SECONDS)
+    assert shared_env.sync_login().ready["status"] == "Unknown"
+    shared_env.settle()
+    assert shared_env.login_status("reader")[0] == "Ready"
 
 
-def test_a_dependency_that_stays_missing_or_has_failed_is_a_failure(street):
-    street.begin()
-    street.make_tenant(instanceRef="missing")
-    assert street.after()[0] == "Reconciling"
-    street.wait(APPLY_SECONDS)
-    assert street.after()[0] == "InstanceNotReady"
-    street.make_tenant("invalid", extensions=["nosuch"])
-    street.sync("invalid")
-    street.make_login(tenantRef="invalid")
-    assert street.sync_login().ready["reason"] == "TenantNotReady"
+def test_a_dependency_that_stays_missing_or_has_failed_is_a_failure(shared_env):
+    shared_env.begin()
+    shared_env.make_tenant(instanceRef="missing")
+    assert shared_env.after()[0] == "Reconciling"
+    shared_env.wait(APPLY_SECONDS)
+    assert shared_env.after()[0] == "InstanceNotReady"
+    shared_env.make_tenant("invalid", extensions=["nosuch"])
+    shared_env.sync("invalid")
+    shared_env.make_login(tenantRef="invalid")
+    assert shared_env.sync_login().ready["reason"] == "TenantNotReady"
 
 
-def test_an_edit_that_could_not_be_evaluated_is_not_ready(house):
-    instance = house.get(INSTANCES, "shared")
-    house.cluster.replace(merged(instance, {"spec": {"endpoint": {"sslMode": "require"}}}))
-    assert house.sync().ready["status"] == "True"
-    house.edit(extensions=["pg_trgm"])
-    assert house.sync().ready["status"] == "Unknown"
-    house.sync_instance()
-    assert house.after()[0] == "Ready"
+def test_an_edit_that_could_not_be_evaluated_is_not_ready(env):
+    instance = env.get(INSTANCES, "shared")
+    env.cluster.replace(merged(instance, {"spec": {"endpoint": {"sslMode": "require"}}}))
+    assert env.sync().ready["status"] == "True"
+    env.edit(extensions=["pg_trgm"])
+    assert env.sync().ready["status"] == "Unknown"
+    env.sync_instance()
+    assert env.after()[0] == "Ready"

@@ -9,7 +9,7 @@ import random
 
 import pytest
 
-from tests.login.house import may
+from tests.login.environment import may
 from tests.login.privileges import DENIED, dump, reapply, restore, sync
 
 STEPS = 30
@@ -61,9 +61,9 @@ def random_change(rng, role):
     )
 
 
-def sync_and_compare(house, owner, login, access, history):
+def sync_and_compare(env, owner, login, access, history):
     before = abilities(owner, login)
-    ready, _, message = sync(house)
+    ready, _, message = sync(env)
     after, allowed = abilities(owner, login), ALLOWED[access]
     context = (history, after, message)
     lacks = any(allowed - can for can in after.values())
@@ -78,31 +78,31 @@ def sync_and_compare(house, owner, login, access, history):
     return message
 
 
-def run_sequence(house, seed):
+def run_sequence(env, seed):
     rng, access, message = random.Random(seed), "ReadWrite", ""  # noqa: S311  reproducible
-    house.owner("CREATE TABLE a (i int, j int); CREATE SCHEMA app CREATE TABLE a (i int, j int)")
-    role = house.hired(access=access)["status"]["loginRole"]
-    archive, history = dump(house), []
-    with house.session(house.login()) as owner, house.session(house.login_of("reader")) as login:
+    env.owner("CREATE TABLE a (i int, j int); CREATE SCHEMA app CREATE TABLE a (i int, j int)")
+    role = env.create_ready_login(access=access)["status"]["loginRole"]
+    archive, history = dump(env), []
+    with env.session(env.login()) as owner, env.session(env.credentials_of("reader")) as login:
         for _ in range(STEPS):
             step = rng.choice(["access", "reapply", "dump", "restore", *["sql"] * 6])
             if step == "access":
                 access = "ReadOnly" if access == "ReadWrite" else "ReadWrite"
-                house.change("reader", access=access)
+                env.change("reader", access=access)
             elif step == "reapply" and "kubectl" in message:
-                reapply(house, message)
+                reapply(env, message)
             elif step == "dump":
-                archive = dump(house)
+                archive = dump(env)
             elif step == "restore":
                 owner.execute("DROP TABLE IF EXISTS app.a, app.b, a, b")
-                restore(house, archive)
+                restore(env, archive)
             else:
                 step = random_change(rng, role)
                 assert may(owner, step) in ("yes", "42P01")
             history.append(step)
-            message = sync_and_compare(house, owner, login, access, history)
+            message = sync_and_compare(env, owner, login, access, history)
 
 
 @pytest.mark.parametrize("seed", [1, 2])
-def test_the_status_agrees_with_what_the_login_can_do(house, seed):
-    run_sequence(house, seed)
+def test_the_status_agrees_with_what_the_login_can_do(env, seed):
+    run_sequence(env, seed)

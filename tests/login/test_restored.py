@@ -20,24 +20,24 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.builders import merged
-from tests.login.house import House, may
+from tests.login.environment import LoginEnvironment, may
 from tests.tenant.fuse import Fuse, Killed
 from tests.tenant.world import INSTANCES, LOGINS, NAMESPACE
 
 Restore = Callable[[], None]
 
 
-def run(house: House, *accepted: Word, fuse: Fuse | None = None) -> Plan:
-    services = (fuse or Fuse()).services(house.services())
-    return adopt(services, house.config, (NAMESPACE, house.name), frozenset(accepted))
+def run(env: LoginEnvironment, *accepted: Word, fuse: Fuse | None = None) -> Plan:
+    services = (fuse or Fuse()).services(env.services())
+    return adopt(services, env.config, (NAMESPACE, env.name), frozenset(accepted))
 
 
-def point(house: House, server: PostgresServer) -> None:
+def point(env: LoginEnvironment, server: PostgresServer) -> None:
     """Have the Instance lead to this server."""
-    house.postgres = server
-    found = house.get(INSTANCES, "shared")
-    house.cluster.replace(merged(found, {"spec": {"endpoint": {"port": server.port}}}))
-    house.sync_instance()
+    env.postgres = server
+    found = env.get(INSTANCES, "shared")
+    env.cluster.replace(merged(found, {"spec": {"endpoint": {"port": server.port}}}))
+    env.sync_instance()
 
 
 def client(server: PostgresServer, program: str, *arguments: str) -> None:
@@ -49,16 +49,16 @@ def client(server: PostgresServer, program: str, *arguments: str) -> None:
 
 
 @pytest.fixture
-def restore(house: House, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
+def restore(env: LoginEnvironment, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
     """Dump the server as a whole, and go on with another one that has the dump."""
-    before = house.postgres
+    before = env.postgres
     with PostgresServer.start(tmp_path / "restored", authority) as server:
 
         def restore() -> None:
             dump = str(tmp_path / "dump.sql")
             # Databases that other tests left may not let anybody in.
             query = "SELECT quote_ident(datname) FROM pg_database WHERE datname <> ALL(%s)"
-            own = [house.name, "postgres", "template1"]
+            own = [env.name, "postgres", "template1"]
             others = [f"--exclude-database={name}" for (name,) in before.sql(query, [own])]
             client(before, "pg_dumpall", f"--file={dump}", *others)
             ((used,),) = before.sql("SELECT max(oid)::int8 FROM pg_database")
@@ -68,158 +68,164 @@ def restore(house: House, authority: Authority, tmp_path: Path) -> Iterator[Rest
             server.sql(sql.SQL("ALTER ROLE postgres PASSWORD {}").format(password))
             server.superuser, server.admin = before.superuser, before.admin
             client(server, "psql", "--quiet", f"--file={dump}", "postgres")
-            point(house, server)
+            point(env, server)
 
         yield restore
-        house.begin()
-        point(house, before)
+        env.begin()
+        point(env, before)
 
 
-def accept(house: House, message: str) -> None:
+def accept(env: LoginEnvironment, message: str) -> None:
     """Accept what the message says, as an administrator who is interrupted at every write."""
     told = re.search(r"python -m hooks adopt team-a/(\w+) --apply (\w+)", message)
     assert told is not None, message
-    assert (told[1], told[2]) == (house.name, "restored")
+    assert (told[1], told[2]) == (env.name, "restored")
     for _ in range(3):
         with suppress(Killed):
-            run(house, "restored", fuse=Fuse("killed after"))
-    assert run(house, "restored").problems == ()
-    assert run(house).steps == ()
+            run(env, "restored", fuse=Fuse("killed after"))
+    assert run(env, "restored").problems == ()
+    assert run(env).steps == ()
 
 
-def test_it_comes_back_with_its_tenant_and_keeps_its_secret(house: House, restore: Restore) -> None:
-    house.owner("CREATE TABLE rows (a int)")
-    house.hired()
-    before = manifests.uid(house.get(SECRET, "reader-login", NAMESPACE)), house.login_of("reader")
+def test_it_comes_back_with_its_tenant_and_keeps_its_secret(
+    env: LoginEnvironment, restore: Restore
+) -> None:
+    env.owner("CREATE TABLE rows (a int)")
+    env.create_ready_login()
+    before = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
     restore()
-    accept(house, house.after()[1].replace("NAME", house.name))
-    assert house.after()[0] == "Ready"
-    assert house.told("reader")[0] == "Ready"
-    house.owner("CREATE TABLE later (a int)")
-    with house.session(house.login_of("reader")) as reader:
+    accept(env, env.after()[1].replace("NAME", env.name))
+    assert env.after()[0] == "Ready"
+    assert env.login_status("reader")[0] == "Ready"
+    env.owner("CREATE TABLE later (a int)")
+    with env.session(env.credentials_of("reader")) as reader:
         assert may(reader, "TABLE rows", "TABLE later") == "yes"
-    after = manifests.uid(house.get(SECRET, "reader-login", NAMESPACE)), house.login_of("reader")
+    after = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
     assert after == before
 
 
-def test_one_whose_role_was_not_restored_gets_it_again(house: House, restore: Restore) -> None:
-    house.hired()
-    login = house.login_of("reader")
+def test_one_whose_role_was_not_restored_gets_it_again(
+    env: LoginEnvironment, restore: Restore
+) -> None:
+    env.create_ready_login()
+    login = env.credentials_of("reader")
     restore()
-    house.operator(f'DROP OWNED BY "{login.name}"', database=house.name)
-    house.operator(f'DROP ROLE "{login.name}"')
-    run(house, "restored")
-    house.settle()
-    assert house.told("reader")[0] == "Ready"
-    with house.session(login) as reader:
+    env.operator(f'DROP OWNED BY "{login.name}"', database=env.name)
+    env.operator(f'DROP ROLE "{login.name}"')
+    run(env, "restored")
+    env.settle()
+    assert env.login_status("reader")[0] == "Ready"
+    with env.session(login) as reader:
         assert may(reader, "SELECT 1") == "yes"
 
 
 def test_one_whose_tenant_was_adopted_by_an_earlier_release_names_the_command(
-    house: House, restore: Restore
+    env: LoginEnvironment, restore: Restore
 ) -> None:
-    house.hired()
+    env.create_ready_login()
     restore()
-    run(house, "restored")
-    house.operator("UPDATE tenant_registry.login SET role_oid = 7")
-    assert house.after()[0] == "Ready"
-    _, message = house.told("reader")
-    found = house.get(LOGINS, "reader", NAMESPACE)
-    look = f"python -m hooks adopt team-a/{house.name}\n"
-    assert look in text(
-        LOGIN, found, house.logins.explain(found, house.services()), "database-hooks"
-    )
-    accept(house, message)
-    assert house.told("reader")[0] == "Ready"
+    run(env, "restored")
+    env.operator("UPDATE tenant_registry.login SET role_oid = 7")
+    assert env.after()[0] == "Ready"
+    _, message = env.login_status("reader")
+    found = env.get(LOGINS, "reader", NAMESPACE)
+    look = f"python -m hooks adopt team-a/{env.name}\n"
+    assert look in text(LOGIN, found, env.logins.explain(found, env.services()), "database-hooks")
+    accept(env, message)
+    assert env.login_status("reader")[0] == "Ready"
 
 
 def test_one_that_is_deleted_keeps_its_secret_until_it_is_known_whose_it_is(
-    house: House, restore: Restore
+    env: LoginEnvironment, restore: Restore
 ) -> None:
-    house.hired()
+    env.create_ready_login()
     restore()
-    house.ask_to_leave()
-    reason, message = house.told("reader")
-    assert (reason, house.secret_of("reader")["username"]) == ("Conflict", f"{house.name}_reader")
-    accept(house, message)
-    house.settle()
-    assert house.settle_login() == {}
-    assert house.left_of_logins() == set()
+    env.request_deletion()
+    reason, message = env.login_status("reader")
+    assert (reason, env.secret_of("reader")["username"]) == ("Conflict", f"{env.name}_reader")
+    accept(env, message)
+    env.settle()
+    assert env.settle_login() == {}
+    assert env.left_of_logins() == set()
 
 
 def test_one_without_a_tenant_is_deleted_by_the_same_command(
-    house: House, restore: Restore
+    env: LoginEnvironment, restore: Restore
 ) -> None:
-    house.edit(deletionPolicy="Retain")
-    house.hired()
-    house.delete()
-    house.settle()
+    env.edit(deletionPolicy="Retain")
+    env.create_ready_login()
+    env.delete()
+    env.settle()
     restore()
-    house.ask_to_leave()
-    accept(house, house.told("reader")[1])
-    assert house.settle_login() == {}
-    assert house.left_of_logins() == set()
+    env.request_deletion()
+    accept(env, env.login_status("reader")[1])
+    assert env.settle_login() == {}
+    assert env.left_of_logins() == set()
 
 
-def test_the_logins_of_another_namespace_are_not_adopted(house: House) -> None:
-    house.hired()
-    house.operator("UPDATE tenant_registry.login SET role_oid = 1")
-    assert [step.word for step in run(house).steps] == ["restored"]
-    house.operator("UPDATE tenant_registry.login SET namespace = 'team-b'")
-    assert run(house).steps == ()
+def test_the_logins_of_another_namespace_are_not_adopted(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    env.operator("UPDATE tenant_registry.login SET role_oid = 1")
+    assert [step.word for step in run(env).steps] == ["restored"]
+    env.operator("UPDATE tenant_registry.login SET namespace = 'team-b'")
+    assert run(env).steps == ()
 
 
 @pytest.mark.parametrize("installed", [True, False])
-def test_a_name_that_nobody_has_is_told(house: House, *, installed: bool) -> None:
+def test_a_name_that_nobody_has_is_told(env: LoginEnvironment, *, installed: bool) -> None:
     if not installed:
-        house.api.faults.append(Fault(path="/postgresqllogins", times=1, status=404))
+        env.api.faults.append(Fault(path="/postgresqllogins", times=1, status=404))
     with pytest.raises(Misconfigured, match=r"PostgreSQLTenant team-a/nobody does not exist"):
-        adopt(house.services(), house.config, (NAMESPACE, "nobody"), frozenset())
+        adopt(env.services(), env.config, (NAMESPACE, "nobody"), frozenset())
 
 
-def forget(house: House) -> None:
+def forget(env: LoginEnvironment) -> None:
     """Have the server as it was before there was a login, as after a point-in-time recovery."""
-    role = f"{house.name}_reader"
-    house.operator(f'DROP OWNED BY "{role}"', database=house.name)
-    house.operator(f'DROP ROLE "{role}"', "DELETE FROM tenant_registry.login")
+    role = f"{env.name}_reader"
+    env.operator(f'DROP OWNED BY "{role}"', database=env.name)
+    env.operator(f'DROP ROLE "{role}"', "DELETE FROM tenant_registry.login")
 
 
-def test_one_that_is_younger_than_the_backup_is_made_again_with_its_password(house: House) -> None:
-    house.hired()
-    login = house.login_of("reader")
-    forget(house)
-    assert house.told("reader")[0] == "Ready"
-    with house.session(login) as reader:
+def test_one_that_is_younger_than_the_backup_is_made_again_with_its_password(
+    env: LoginEnvironment,
+) -> None:
+    env.create_ready_login()
+    login = env.credentials_of("reader")
+    forget(env)
+    assert env.login_status("reader")[0] == "Ready"
+    with env.session(login) as reader:
         assert may(reader, "SELECT 1") == "yes"
 
 
-def test_one_that_is_younger_than_the_backup_can_be_deleted(house: House) -> None:
-    house.hired()
-    forget(house)
-    house.fire()
-    assert house.left_of_logins() == set()
+def test_one_that_is_younger_than_the_backup_can_be_deleted(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    forget(env)
+    env.delete_login()
+    assert env.left_of_logins() == set()
 
 
-def test_a_server_without_the_tenant_does_not_prove_that_a_login_is_gone(house: House) -> None:
-    house.hired()
-    forget(house)
-    house.operator("DELETE FROM tenant_registry.tenant")
-    house.ask_to_leave()
-    assert house.told("reader")[0] == "Conflict"
+def test_a_server_without_the_tenant_does_not_prove_that_a_login_is_gone(
+    env: LoginEnvironment,
+) -> None:
+    env.create_ready_login()
+    forget(env)
+    env.operator("DELETE FROM tenant_registry.tenant")
+    env.request_deletion()
+    assert env.login_status("reader")[0] == "Conflict"
 
 
-def test_one_on_an_instance_that_was_made_again_goes_with_its_tenant(house: House) -> None:
-    house.hired("reader")
-    house.hired("worker")
-    house.remove_instance()
-    house.make_instance()
-    house.ask_to_leave("worker")
+def test_one_on_an_instance_that_was_made_again_goes_with_its_tenant(env: LoginEnvironment) -> None:
+    env.create_ready_login("reader")
+    env.create_ready_login("worker")
+    env.remove_instance()
+    env.make_instance()
+    env.request_deletion("worker")
     for name in ("reader", "worker"):
-        reason, message = house.told(name)
-        assert (reason, f"adopt team-a/{house.name} --apply instance" in message) == (
+        reason, message = env.login_status(name)
+        assert (reason, f"adopt team-a/{env.name} --apply instance" in message) == (
             "Conflict",
             True,
         ), message
-    run(house, "instance")
-    assert house.told("reader")[0] == "Ready"
-    assert house.settle_login("worker") == {}
+    run(env, "instance")
+    assert env.login_status("reader")[0] == "Ready"
+    assert env.settle_login("worker") == {}

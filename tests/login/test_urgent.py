@@ -6,124 +6,124 @@ from __future__ import annotations
 import pytest
 
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login
-from tests.login.house import may
+from hooks_demo.servers.postgres import Credentials
+from tests.login.environment import may
 from tests.login.privileges import DENIED, attempt, follow, sync
 
 PASSWORD = "a-new-password"
 
 
 def alter_login(change):
-    return lambda house: house.operator(f"ALTER ROLE {house.name}_reader {change}")
+    return lambda env: env.operator(f"ALTER ROLE {env.name}_reader {change}")
 
 
-def retain_tenant(house):
-    house.edit(deletionPolicy="Retain")
-    house.delete()
-    assert house.settle() == {}
+def retain_tenant(env):
+    env.edit(deletionPolicy="Retain")
+    env.delete()
+    assert env.settle() == {}
 
 
-def change_login_password(house):
-    values = {"username": f"{house.name}_reader", "password": PASSWORD}
-    house.kv.create_or_update_secret(f"{house.path}/reader", values, mount_point=MOUNT)
+def change_login_password(env):
+    values = {"username": f"{env.name}_reader", "password": PASSWORD}
+    env.kv.create_or_update_secret(f"{env.path}/reader", values, mount_point=MOUNT)
 
 
-def assert_new_password_works(house):
-    assert house.secret()["password"] == PASSWORD
-    with house.session(Login(house.name, PASSWORD)):
+def assert_new_password_works(env):
+    assert env.secret()["password"] == PASSWORD
+    with env.session(Credentials(env.name, PASSWORD)):
         pass
 
 
 TENANT_PROBLEMS = {
-    "attribute": lambda house: house.operator("ALTER ROLE {me} CREATEDB BYPASSRLS"),
-    "membership": lambda house: house.operator("GRANT pg_read_server_files TO {me}"),
-    "template": lambda house: house.operator("ALTER DATABASE {me} IS_TEMPLATE true"),
-    "unknown extension": lambda house: house.edit(extensions=["nonesuch"]),
-    "untrusted extension": lambda house: house.edit(extensions=["dblink"]),
-    "immutable field": lambda house: house.force(loginRole="other"),
+    "attribute": lambda env: env.operator("ALTER ROLE {me} CREATEDB BYPASSRLS"),
+    "membership": lambda env: env.operator("GRANT pg_read_server_files TO {me}"),
+    "template": lambda env: env.operator("ALTER DATABASE {me} IS_TEMPLATE true"),
+    "unknown extension": lambda env: env.edit(extensions=["nonesuch"]),
+    "untrusted extension": lambda env: env.edit(extensions=["dblink"]),
+    "immutable field": lambda env: env.force(loginRole="other"),
 }
 
 
 @pytest.mark.parametrize("problem", TENANT_PROBLEMS)
-def test_a_tenants_new_password_reaches_role_and_secret(house, problem):
-    TENANT_PROBLEMS[problem](house)
-    reported = house.after()
-    house.put(username=house.name, password=PASSWORD)
-    assert (house.after(), reported[0] == "Ready") == (reported, False)
-    assert_new_password_works(house)
+def test_a_tenants_new_password_reaches_role_and_secret(env, problem):
+    TENANT_PROBLEMS[problem](env)
+    reported = env.after()
+    env.put(username=env.name, password=PASSWORD)
+    assert (env.after(), reported[0] == "Ready") == (reported, False)
+    assert_new_password_works(env)
 
 
-def test_a_replication_role_gets_its_password_or_the_statement_that_allows_it(house):
-    house.operator("ALTER ROLE {me} REPLICATION")
-    house.put(username=house.name, password=PASSWORD)
-    house.settle()
-    if int(house.asked("SHOW server_version_num")[0]) < 160000:  # only a superuser can alter it
-        house.wait(7200)  # past the refresh interval
-        house.project()
-        with house.session(Login(house.name, house.secret()["password"])):
+def test_a_replication_role_gets_its_password_or_the_statement_that_allows_it(env):
+    env.operator("ALTER ROLE {me} REPLICATION")
+    env.put(username=env.name, password=PASSWORD)
+    env.settle()
+    if int(env.asked("SHOW server_version_num")[0]) < 160000:  # only a superuser can alter it
+        env.wait(7200)  # past the refresh interval
+        env.project()
+        with env.session(Credentials(env.name, env.secret()["password"])):
             pass
-        follow(house, house.ready()["message"])
-        house.settle()
-    assert_new_password_works(house)
+        follow(env, env.ready()["message"])
+        env.settle()
+    assert_new_password_works(env)
 
 
 LOGIN_PROBLEMS = {
     "attribute": alter_login("REPLICATION"),
     "NOLOGIN": alter_login("NOLOGIN"),
-    "lost credential": lambda house: house.services().credentials.destroy(f"{house.path}/reader"),
-    "open schema": lambda house: house.owner("GRANT CREATE ON SCHEMA public TO PUBLIC"),
+    "lost credential": lambda env: env.services().credentials.destroy(f"{env.path}/reader"),
+    "open schema": lambda env: env.owner("GRANT CREATE ON SCHEMA public TO PUBLIC"),
     "deleted Tenant": retain_tenant,
 }
 
 
 @pytest.mark.parametrize("problem", LOGIN_PROBLEMS)
-def test_a_downgrade_reaches_open_sessions(house, problem):
-    house.owner("CREATE TABLE t ()")
-    house.hired(access="ReadWrite")
-    with house.session(house.login_of("reader")) as session:
-        LOGIN_PROBLEMS[problem](house)
-        house.change("reader", access="ReadOnly")
-        assert (sync(house)[0] == "Ready", may(session, "DELETE FROM t")) == (False, DENIED)
+def test_a_downgrade_reaches_open_sessions(env, problem):
+    env.owner("CREATE TABLE t ()")
+    env.create_ready_login(access="ReadWrite")
+    with env.session(env.credentials_of("reader")) as session:
+        LOGIN_PROBLEMS[problem](env)
+        env.change("reader", access="ReadOnly")
+        assert (sync(env)[0] == "Ready", may(session, "DELETE FROM t")) == (False, DENIED)
 
 
-def test_an_upgrade_waits_until_the_problem_is_fixed(house):
-    house.owner("CREATE TABLE t ()")
-    house.hired()
-    retain_tenant(house)
-    house.change("reader", access="ReadWrite")
-    change_login_password(house)
-    assert (sync(house)[0], attempt(house, "DELETE FROM t")) == ("TenantNotReady", DENIED)
-    assert house.login_of("reader").password == PASSWORD
+def test_an_upgrade_waits_until_the_problem_is_fixed(env):
+    env.owner("CREATE TABLE t ()")
+    env.create_ready_login()
+    retain_tenant(env)
+    env.change("reader", access="ReadWrite")
+    change_login_password(env)
+    assert (sync(env)[0], attempt(env, "DELETE FROM t")) == ("TenantNotReady", DENIED)
+    assert env.credentials_of("reader").password == PASSWORD
 
 
-def test_a_failing_password_change_does_not_block_a_downgrade(house):
-    house.owner("CREATE TABLE t ()")
-    house.hired(access="ReadWrite")
-    with house.session(house.login_of("reader")) as session:
+def test_a_failing_password_change_does_not_block_a_downgrade(env):
+    env.owner("CREATE TABLE t ()")
+    env.create_ready_login(access="ReadWrite")
+    with env.session(env.credentials_of("reader")) as session:
         session.execute("ALTER ROLE CURRENT_USER PASSWORD 'mine'")
         session.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'locked'")
-        house.change("reader", access="ReadOnly")
-        house.sync_login()
+        env.change("reader", access="ReadOnly")
+        env.sync_login()
         assert may(session, "ROLLBACK", "DELETE FROM t") == DENIED
 
 
-def test_a_failing_downgrade_does_not_block_a_password_change(house):
-    house.hired(access="ReadWrite")
-    with house.session(house.login()) as owner:
-        owner.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [f"{house.name}_reader"])
-        house.change("reader", access="ReadOnly")
-        assert sync(house)[0] == "ProvisioningFailed"
-        change_login_password(house)
-        assert sync(house)[0] == "ProvisioningFailed"
-    assert (house.login_of("reader").password, attempt(house, "SELECT")) == (PASSWORD, "yes")
+def test_a_failing_downgrade_does_not_block_a_password_change(env):
+    env.create_ready_login(access="ReadWrite")
+    with env.session(env.login()) as owner:
+        owner.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [f"{env.name}_reader"])
+        env.change("reader", access="ReadOnly")
+        assert sync(env)[0] == "ProvisioningFailed"
+        change_login_password(env)
+        assert sync(env)[0] == "ProvisioningFailed"
+    assert (env.credentials_of("reader").password, attempt(env, "SELECT")) == (PASSWORD, "yes")
 
 
-def test_a_role_that_is_not_the_recorded_one_is_left_alone(house):
-    house.hired(access="ReadWrite")
-    house.operator(
-        f"UPDATE tenant_registry.login SET role_oid = 1 WHERE database_name = '{house.name}'"
+def test_a_role_that_is_not_the_recorded_one_is_left_alone(env):
+    env.create_ready_login(access="ReadWrite")
+    env.operator(
+        f"UPDATE tenant_registry.login SET role_oid = 1 WHERE database_name = '{env.name}'"
     )
-    house.change("reader", access="ReadOnly")
-    change_login_password(house)
-    house.effects.clear()
-    assert (sync(house)[0], house.effects) == ("Conflict", [])
+    env.change("reader", access="ReadOnly")
+    change_login_password(env)
+    env.effects.clear()
+    assert (sync(env)[0], env.effects) == ("Conflict", [])

@@ -10,7 +10,7 @@ import yaml
 from psycopg.conninfo import make_conninfo
 
 from hooks.core.manifests import Manifest
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from tests.docs.pages import MANAGED, fenced, section
 from tests.managed.servers import ManagedServer, Provider
 
@@ -23,12 +23,12 @@ def endpoint(server: ManagedServer, provider: Provider) -> Manifest:
     return dict(told) | {"port": server.port, "hostaddr": address}
 
 
-def types_sql(server: ManagedServer, provider: Provider, directory: Path) -> Login:
+def types_sql(server: ManagedServer, provider: Provider, directory: Path) -> Credentials:
     """Type the SQL of the provider's section into psql as the first admin; return the new one."""
     block, *_ = fenced(section(MANAGED, provider.title), "sql")
     script = directory / "page.sql"
     script.write_text(block.text)
-    login = Login("hooks_admin", secrets.token_urlsafe(24))
+    login = Credentials("hooks_admin", secrets.token_urlsafe(24))
     parameters = server.parameters(server.first) | {"sslmode": "verify-ca"}
     del parameters["password"]
     subprocess.run(

@@ -12,9 +12,9 @@ from hooks_demo.servers.openbao import OpenBaoServer
 from tests.managed.administrator import endpoint, types_sql
 from tests.managed.servers import AZURE, RDS, Provider, managed
 from tests.names import Names
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 
-Settle = Callable[[Provider], Scene]
+Settle = Callable[[Provider], TenantEnvironment]
 
 
 @pytest.fixture(scope="module")
@@ -36,23 +36,25 @@ def settle(
     """Makes a world with a provider's server."""
     with ExitStack() as stack:
 
-        def made(provider: Provider) -> Scene:
+        def made(provider: Provider) -> TenantEnvironment:
             directory = tmp_path_factory.mktemp(provider.group)
             server = stack.enter_context(managed(provider, directory, authority))
             names[provider.host] = (server.hostaddr,)
             login = types_sql(server, provider, directory)
-            scene = stack.enter_context(Scene(server, openbao, authority, directory))
-            scene.make_instance(login=login, **endpoint(server, provider))
-            return scene
+            environment = stack.enter_context(
+                TenantEnvironment(server, openbao, authority, directory)
+            )
+            environment.make_instance(login=login, **endpoint(server, provider))
+            return environment
 
         yield made
 
 
 @pytest.fixture(scope="module")
-def azure(settle: Settle) -> Scene:
+def azure(settle: Settle) -> TenantEnvironment:
     return settle(AZURE)
 
 
 @pytest.fixture(scope="module")
-def rds(settle: Settle) -> Scene:
+def rds(settle: Settle) -> TenantEnvironment:
     return settle(RDS)

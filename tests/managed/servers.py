@@ -15,7 +15,7 @@ from pathlib import Path
 from psycopg import sql
 
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.postgres import HBA, Login, PostgresServer
+from hooks_demo.servers.postgres import HBA, Credentials, PostgresServer
 from tests.managed.tokens import Tokens
 
 FIRST = "first_admin"
@@ -78,7 +78,7 @@ AZURE = Provider(
 class ManagedServer(PostgresServer):
     """A server whose first admin is no superuser."""
 
-    first: Login
+    first: Credentials
 
     def fail_over(self, address: str) -> None:
         """Be found at another address from now on, and at the old one no more."""
@@ -108,7 +108,7 @@ def managed(provider: Provider, directory: Path, authority: Authority) -> Iterat
 def _arrange(server: ManagedServer, provider: Provider) -> None:
     names = {"group": sql.Identifier(provider.group), "first": sql.Identifier(FIRST)}
     server.sql(sql.SQL(_ROLES).format(**names))
-    server.first = Login(FIRST, secrets.token_urlsafe(24))
+    server.first = Credentials(FIRST, secrets.token_urlsafe(24))
     server.sql(f"ALTER ROLE {FIRST} PASSWORD '{server.first.password}'")
     for role in provider.roles:
         server.sql(f"CREATE ROLE {role}")

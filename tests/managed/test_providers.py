@@ -8,7 +8,7 @@ from hooks.core import manifests
 from tests.builders import merged
 from tests.rotation.account import Account, assert_lifecycle
 from tests.tables import rows
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.world import INSTANCES
 
 IAM = (
@@ -27,23 +27,29 @@ SHUT_OUT = {
 }
 
 
-def test_the_owner_of_a_database_can_create_tables_in_schema_public(azure: Scene) -> None:
+def test_the_owner_of_a_database_can_create_tables_in_schema_public(
+    azure: TenantEnvironment,
+) -> None:
     azure.begin()
-    azure.born()
+    azure.create_ready_tenant()
     azure.owner("CREATE TABLE public.things ()")
 
 
-def test_so_can_the_next_one_after_a_database_that_was_prepared_twice(azure: Scene) -> None:
+def test_so_can_the_next_one_after_a_database_that_was_prepared_twice(
+    azure: TenantEnvironment,
+) -> None:
     azure.begin()
     azure.make_tenant(extensions=["pg_stat_statements"])
     azure.sync()
     assert azure.after()[0] == "ProvisioningFailed"
     azure.begin()
-    azure.born()
+    azure.create_ready_tenant()
     azure.owner("CREATE TABLE public.things ()")
 
 
-def test_an_admin_that_may_not_grant_that_is_told_whose_the_schema_is(azure: Scene) -> None:
+def test_an_admin_that_may_not_grant_that_is_told_whose_the_schema_is(
+    azure: TenantEnvironment,
+) -> None:
     azure.begin()
     azure.operator("REVOKE azure_pg_admin FROM hooks_admin GRANTED BY first_admin")
     try:
@@ -71,28 +77,30 @@ def test_an_admin_that_may_not_grant_that_is_told_whose_the_schema_is(azure: Sce
 def test_an_extension_that_needs_the_providers_role_names_its_grant_and_parameter(
     request: pytest.FixtureRequest, provider: str, role: str, listed: str
 ) -> None:
-    world: Scene = request.getfixturevalue(provider)
-    world.begin()
-    world.make_tenant(extensions=["pg_stat_statements"])
+    env: TenantEnvironment = request.getfixturevalue(provider)
+    env.begin()
+    env.make_tenant(extensions=["pg_stat_statements"])
     message = (
         "preparing database 'NAME' for its owner: PostgreSQL: cannot install extension"
         " pg_stat_statements: it is not a trusted extension, or requires one that is not:"
         f" %sadd it to the parameter {listed} (42501)"
     )
-    assert world.after() == ("ProvisioningFailed", message % "")
-    world.operator(f"ALTER ROLE {role} RENAME TO aside")
-    world.operator(f"CREATE ROLE {role}")
+    assert env.after() == ("ProvisioningFailed", message % "")
+    env.operator(f"ALTER ROLE {role} RENAME TO aside")
+    env.operator(f"CREATE ROLE {role}")
     try:
         grant = f"run GRANT {role} TO <admin role>, and "
-        assert world.after() == ("ProvisioningFailed", message % grant)
+        assert env.after() == ("ProvisioningFailed", message % grant)
     finally:
-        world.operator(f"DROP ROLE {role}")
-        world.operator(f"ALTER ROLE aside RENAME TO {role}")
+        env.operator(f"DROP ROLE {role}")
+        env.operator(f"ALTER ROLE aside RENAME TO {role}")
 
 
-def test_rds_iam_on_a_tenants_role_is_told_with_the_revoke_that_helps(rds: Scene) -> None:
+def test_rds_iam_on_a_tenants_role_is_told_with_the_revoke_that_helps(
+    rds: TenantEnvironment,
+) -> None:
     rds.begin()
-    rds.born()
+    rds.create_ready_tenant()
     rds.operator("GRANT rds_iam TO {me}")
     assert rds.after() == (
         "ProvisioningFailed",
@@ -115,8 +123,8 @@ def test_rds_iam_on_a_tenants_role_is_told_with_the_revoke_that_helps(rds: Scene
 
 @pytest.mark.parametrize("provider", ["azure", "rds"])
 def test_the_admin_role_of_a_provider_can_rotate_credentials(provider, request) -> None:
-    world = request.getfixturevalue(provider)
-    world.begin()
-    world.sync_instance()
-    world.born()
-    assert_lifecycle(Account(world))
+    env = request.getfixturevalue(provider)
+    env.begin()
+    env.sync_instance()
+    env.create_ready_tenant()
+    assert_lifecycle(Account(env))

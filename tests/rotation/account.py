@@ -5,7 +5,7 @@ import base64
 import psycopg
 
 from hooks.core import manifests
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from tests.tenant.world import LOGINS, NAMESPACE, TENANTS
 
@@ -13,13 +13,13 @@ INTERVAL = 30 * 86400
 
 
 class Account:
-    def __init__(self, house, login=""):
-        self.house = house
-        self.name, self.kind = (login, LOGINS) if login else (house.name, TENANTS)
+    def __init__(self, env, login=""):
+        self.env = env
+        self.name, self.kind = (login, LOGINS) if login else (env.name, TENANTS)
         self.role = self.manifest()["status"]["loginRole"]
 
     def manifest(self):
-        return self.house.get(self.kind, self.name, NAMESPACE)
+        return self.env.get(self.kind, self.name, NAMESPACE)
 
     def condition(self, type_="CredentialRotated"):
         found = manifests.condition(self.manifest(), type_)
@@ -28,8 +28,10 @@ class Account:
     def credentials(self):
         """Return the username and password in the Secret."""
         name = self.manifest()["status"]["credential"]["secretRef"]["name"]
-        data = self.house.get(SECRET, name, NAMESPACE)["data"]
-        return Login(*(base64.b64decode(data[key]).decode() for key in ("username", "password")))
+        data = self.env.get(SECRET, name, NAMESPACE)["data"]
+        return Credentials(
+            *(base64.b64decode(data[key]).decode() for key in ("username", "password"))
+        )
 
     def works(self, credentials):
         try:
@@ -39,35 +41,35 @@ class Account:
 
     def sql(self, statement, credentials=None):
         login = credentials or self.credentials()
-        return self.house.postgres.sql(statement, database=self.house.name, login=login)
+        return self.env.postgres.sql(statement, database=self.env.name, login=login)
 
     def reconcile(self):
         """Sync until a sync is idle or changes nothing, and return the Secret's credentials."""
         before = None
         for _ in range(8):
-            response = self.house.sync(self.name, kind=self.kind)
-            self.house.project()
+            response = self.env.sync(self.name, kind=self.kind)
+            self.env.project()
             if response == before:
                 break
             before = response
         return self.credentials()
 
     def annotate(self, **options):
-        self.house.annotate(self.name, kind=self.kind, **options)
+        self.env.annotate(self.name, kind=self.kind, **options)
         return self.reconcile()
 
     def next_interval(self):
-        self.house.wait(INTERVAL)
+        self.env.wait(INTERVAL)
         return self.reconcile()
 
     def start(self):
         """Turn rotation on, and attempt the first rotation."""
-        self.house.wait(INTERVAL + 3600)  # the age of the first credential is by OpenBao's clock
+        self.env.wait(INTERVAL + 3600)  # the age of the first credential is by OpenBao's clock
         return self.annotate(rotate_every="30d")
 
     def roles(self):
         query = "SELECT rolname FROM pg_roles WHERE rolname ~ %s ORDER BY 1"
-        return self.house.asked(query, f"^{self.role}(_[ab])?$")
+        return self.env.asked(query, f"^{self.role}(_[ab])?$")
 
 
 def assert_lifecycle(account):
@@ -90,19 +92,19 @@ def assert_lifecycle(account):
     assert account.condition("Ready")[0] == "Ready"
 
 
-def assert_lifecycle_of_both_kinds(house):
+def assert_lifecycle_of_both_kinds(env):
     """The login is provisioned and deleted while its owner's original role cannot log in."""
-    owner = Account(house)
+    owner = Account(env)
     assert_lifecycle(owner)
     owner.next_interval()
     owner.sql("CREATE TABLE public.before AS SELECT 1")
-    house.hired()
-    reader = Account(house, "reader")
+    env.create_ready_login()
+    reader = Account(env, "reader")
     assert_lifecycle(reader)
     owner.sql("CREATE TABLE public.after AS SELECT 2")
     assert reader.sql("TABLE before UNION ALL TABLE after") == [(1,), (2,)]
     owners = "SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'public'"
-    assert owner.sql(owners) == [(house.name,)]
-    house.fire()
-    house.delete()
-    assert (house.settle(), owner.roles(), reader.roles()) == ({}, [], [])
+    assert owner.sql(owners) == [(env.name,)]
+    env.delete_login()
+    env.delete()
+    assert (env.settle(), owner.roles(), reader.roles()) == ({}, [], [])

@@ -1,3 +1,3 @@
-from tests.login.conftest import house, street
+from tests.login.conftest import env, shared_env
 
-__all__ = ["house", "street"]
+__all__ = ["env", "shared_env"]

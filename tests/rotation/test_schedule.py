@@ -5,141 +5,141 @@ from contextlib import suppress
 import pytest
 
 from hooks.commands import why
-from tests.login.house import may
+from tests.login.environment import may
 from tests.rotation.account import INTERVAL, Account, assert_lifecycle_of_both_kinds
 from tests.tenant.fuse import Fuse, Killed
 
 
-def test_lifecycle(house):
-    assert_lifecycle_of_both_kinds(house)
+def test_lifecycle(env):
+    assert_lifecycle_of_both_kinds(env)
 
 
-def test_a_sync_between_rotations_writes_nothing_and_repeats_its_response(house):
-    Account(house).start()
-    first, fuse = house.sync(), Fuse()
-    house.wait(INTERVAL - 1)
-    assert (house.sync(wrap=fuse.services), fuse.writes) == (first, [])
+def test_a_sync_between_rotations_writes_nothing_and_repeats_its_response(env):
+    Account(env).start()
+    first, fuse = env.sync(), Fuse()
+    env.wait(INTERVAL - 1)
+    assert (env.sync(wrap=fuse.services), fuse.writes) == (first, [])
 
 
-def test_username_and_password_are_read_together_before_the_username_changes(house):
-    house.wait(2 * INTERVAL)
-    house.annotate(rotate_every="30d")
-    house.sync()
-    house.project()
-    source = house.child()["spec"]
-    assert ("data" in source, source["dataFrom"][0]["extract"]["key"]) == (False, house.path)
-    assert house.login().name == house.name
-    assert house.credential().staged.password not in repr(house.secret())
+def test_username_and_password_are_read_together_before_the_username_changes(env):
+    env.wait(2 * INTERVAL)
+    env.annotate(rotate_every="30d")
+    env.sync()
+    env.project()
+    source = env.child()["spec"]
+    assert ("data" in source, source["dataFrom"][0]["extract"]["key"]) == (False, env.path)
+    assert env.login().name == env.name
+    assert env.credential().staged.password not in repr(env.secret())
 
 
-def test_the_previous_password_lasts_one_interval_from_the_update_of_the_secret(house):
-    account = Account(house)
+def test_the_previous_password_lasts_one_interval_from_the_update_of_the_secret(env):
+    account = Account(env)
     previous = account.start()
     for _ in range(3):  # External Secrets is down
-        house.wait(INTERVAL)
-        house.sync()
+        env.wait(INTERVAL)
+        env.sync()
     assert account.reconcile() != previous
     assert account.works(previous)
 
 
-def test_a_delayed_write_of_a_crashed_sync_publishes_a_working_password(house):
-    account = Account(house)
+def test_a_delayed_write_of_a_crashed_sync_publishes_a_working_password(env):
+    account = Account(env)
     account.start()
-    house.wait(INTERVAL)
+    env.wait(INTERVAL)
 
     def crash(write):
-        if write == "store" and house.credential().staged:
+        if write == "store" and env.credential().staged:
             raise Killed
 
     with suppress(Killed):
-        house.sync(wrap=Fuse(before=crash).services)
-    delayed, store = house.credential(), house.services().credentials
+        env.sync(wrap=Fuse(before=crash).services)
+    delayed, store = env.credential(), env.services().credentials
 
     def arrive(write):
         if write == "store":
-            store.store(house.path, delayed.staged, after=delayed.version)
+            store.store(env.path, delayed.staged, after=delayed.version)
             raise Killed
 
     with suppress(Killed):
-        house.sync(wrap=Fuse(before=arrive).services)
-    assert (house.login().name, account.works(house.login())) == (f"{house.name}_b", True)
+        env.sync(wrap=Fuse(before=arrive).services)
+    assert (env.login().name, account.works(env.login())) == (f"{env.name}_b", True)
 
 
-def test_connections_of_the_previous_role_delay_the_rotation(house):
-    account = Account(house)
-    with house.session(account.credentials()) as session:
+def test_connections_of_the_previous_role_delay_the_rotation(env):
+    account = Account(env)
+    with env.session(account.credentials()) as session:
         current = account.start()
         assert (account.next_interval(), may(session, "SELECT 1")) == (current, "yes")
-        assert (account.condition()[0], house.reason()) == ("RotationOverdue", "Ready")
-        found = house.tenant()
-        shown = why.text(why.TENANT, found, house.tenants.explain(found, house.services()), "x")
-    assert f"Credential age: 30d\nNext rotation: {house.now:%Y-%m-%dT%H:%M:%SZ}\n" in shown
-    assert f"Delayed by: the previous role '{house.name}' still has connections" in shown
-    assert account.reconcile().name == f"{house.name}_b"
+        assert (account.condition()[0], env.reason()) == ("RotationOverdue", "Ready")
+        found = env.tenant()
+        shown = why.text(why.TENANT, found, env.tenants.explain(found, env.services()), "x")
+    assert f"Credential age: 30d\nNext rotation: {env.now:%Y-%m-%dT%H:%M:%SZ}\n" in shown
+    assert f"Delayed by: the previous role '{env.name}' still has connections" in shown
+    assert account.reconcile().name == f"{env.name}_b"
 
 
 def blocked(account):
     """Return the message of a first rotation that must leave the credential alone."""
     before = account.credentials()
     assert (account.start(), account.works(before)) == (before, True)
-    assert (account.condition()[0], account.house.reason()) == ("RotationOverdue", "Ready")
+    assert (account.condition()[0], account.env.reason()) == ("RotationOverdue", "Ready")
     return account.condition()[1]
 
 
-def test_an_unmanaged_role_with_the_name_of_a_slot_is_never_touched(house):
-    house.operator(f"CREATE ROLE {house.name}_a LOGIN")
-    assert "was not created for rotation: rename or drop it" in blocked(Account(house))
-    house.delete()
-    assert house.settle() == {}
+def test_an_unmanaged_role_with_the_name_of_a_slot_is_never_touched(env):
+    env.operator(f"CREATE ROLE {env.name}_a LOGIN")
+    assert "was not created for rotation: rename or drop it" in blocked(Account(env))
+    env.delete()
+    assert env.settle() == {}
     query = "SELECT rolcanlogin FROM pg_roles WHERE rolname = %s"
-    assert house.asked(query, f"{house.name}_a") == [True]
+    assert env.asked(query, f"{env.name}_a") == [True]
 
 
-def test_pg_hba_must_admit_the_slots(house):
-    account, admin = Account(house), "host postgres all 127.0.0.1/32 scram-sha-256"
+def test_pg_hba_must_admit_the_slots(env):
+    account, admin = Account(env), "host postgres all 127.0.0.1/32 scram-sha-256"
     try:
-        house.admits(admin, "host sameuser all 127.0.0.1/32 scram-sha-256")
-        assert f"allow +{house.name} to connect to database {house.name}" in blocked(account)
-        house.admits(admin, f"host {house.name} +{house.name} 127.0.0.1/32 scram-sha-256")
-        assert account.reconcile().name == f"{house.name}_a"
+        env.admits(admin, "host sameuser all 127.0.0.1/32 scram-sha-256")
+        assert f"allow +{env.name} to connect to database {env.name}" in blocked(account)
+        env.admits(admin, f"host {env.name} +{env.name} 127.0.0.1/32 scram-sha-256")
+        assert account.reconcile().name == f"{env.name}_a"
     finally:
-        house.admits("host all all 127.0.0.1/32 scram-sha-256")
+        env.admits("host all all 127.0.0.1/32 scram-sha-256")
 
 
-def test_settings_and_the_connection_limit_follow_the_original_role(house):
-    account = Account(house)
+def test_settings_and_the_connection_limit_follow_the_original_role(env):
+    account = Account(env)
     account.sql("""ALTER ROLE CURRENT_USER SET search_path = "$user", "A,""b", public""")
-    house.operator("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '7MB'")
+    env.operator("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '7MB'")
     shown = "SELECT current_setting('search_path'), current_setting('work_mem')"
     expected = account.sql(shown)
-    assert (account.start().name, account.sql(shown)) == (f"{house.name}_a", expected)
-    house.operator("ALTER ROLE {me} RESET ALL", "ALTER ROLE {me} CONNECTION LIMIT 9")
+    assert (account.start().name, account.sql(shown)) == (f"{env.name}_a", expected)
+    env.operator("ALTER ROLE {me} RESET ALL", "ALTER ROLE {me} CONNECTION LIMIT 9")
     account.reconcile()
     assert account.sql(shown) == [('"$user", public', "7MB")]
     assert account.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user") == [(9,)]
 
 
-def test_a_setting_that_needs_a_superuser_is_named_without_its_value(house):
-    account = Account(house)
-    house.operator("ALTER ROLE {me} SET app.key = 'confidential'")
+def test_a_setting_that_needs_a_superuser_is_named_without_its_value(env):
+    account = Account(env)
+    env.operator("ALTER ROLE {me} SET app.key = 'confidential'")
     message = blocked(account)
     assert "confidential" not in message
     statement = message.partition("have a superuser run ")[2].partition("<")[0]
-    house.operator(f"{statement} 'confidential'")
-    assert account.reconcile().name == f"{house.name}_a"
+    env.operator(f"{statement} 'confidential'")
+    assert account.reconcile().name == f"{env.name}_a"
 
 
-def test_objects_of_a_slot_are_reassigned_by_its_user_first(house):
-    account = Account(house)
+def test_objects_of_a_slot_are_reassigned_by_its_user_first(env):
+    account = Account(env)
     current = account.start()
     account.sql("SET ROLE NONE; CREATE TABLE stray ()")
     assert account.next_interval() == current
     account.sql(account.condition()[1].partition(" run ")[2])
-    assert account.reconcile().name == f"{house.name}_b"
+    assert account.reconcile().name == f"{env.name}_b"
 
 
-def test_a_slot_that_lost_its_default_role_is_repaired(house):
-    account = Account(house)
+def test_a_slot_that_lost_its_default_role_is_repaired(env):
+    account = Account(env)
     account.start()
     account.sql("SET ROLE NONE; ALTER ROLE CURRENT_USER RESET ALL")
     assert account.works(account.reconcile())
@@ -148,18 +148,18 @@ def test_a_slot_that_lost_its_default_role_is_repaired(house):
 @pytest.mark.parametrize(
     "change", ["ALTER ROLE %s NOLOGIN", "ALTER ROLE %s CREATEDB", "GRANT pg_read_all_data TO %s"]
 )
-def test_drift_of_a_slot_is_reported_and_not_undone(house, change):
-    account = Account(house)
+def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
+    account = Account(env)
     current = account.start()
-    house.operator(change % current.name)
-    assert (account.next_interval(), house.reason()) == (current, "ProvisioningFailed")
-    house.operator(house.ready()["message"].partition(" run ")[2])
-    assert (account.reconcile().name, house.reason()) == (f"{house.name}_b", "Ready")
+    env.operator(change % current.name)
+    assert (account.next_interval(), env.reason()) == (current, "ProvisioningFailed")
+    env.operator(env.ready()["message"].partition(" run ")[2])
+    assert (account.reconcile().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
-def test_row_security_applies_to_the_login_and_not_to_the_owner(house):
-    house.hired()
-    owner, reader = Account(house), Account(house, "reader")
+def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
+    env.create_ready_login()
+    owner, reader = Account(env), Account(env, "reader")
     assert (owner.start().name, reader.start().name) == (f"{owner.role}_a", f"{reader.role}_a")
     owner.sql("CREATE TABLE t AS SELECT 1")
     owner.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
@@ -167,17 +167,17 @@ def test_row_security_applies_to_the_login_and_not_to_the_owner(house):
     assert (owner.sql("TABLE t"), reader.sql("TABLE t")) == ([], [(1,)])
 
 
-def test_a_role_name_of_63_characters_rotates(house):
-    house.hired(loginRole=house.name.ljust(63, "x"))
-    account = Account(house, "reader")
+def test_a_role_name_of_63_characters_rotates(env):
+    env.create_ready_login(loginRole=env.name.ljust(63, "x"))
+    account = Account(env, "reader")
     history = [account.start(), account.next_interval()]
     assert len({account.role, *(each.name for each in history)}) == 3
     assert all(map(account.works, history))
 
 
-def test_a_manual_password_change_applies_to_the_current_slot(house):
-    account = Account(house)
-    house.put(username=account.start().name, password="chosen-by-hand")
+def test_a_manual_password_change_applies_to_the_current_slot(env):
+    account = Account(env)
+    env.put(username=account.start().name, password="chosen-by-hand")
     current = account.reconcile()
     assert (current.password, account.works(current)) == ("chosen-by-hand", True)
 
@@ -185,16 +185,16 @@ def test_a_manual_password_change_applies_to_the_current_slot(house):
 @pytest.mark.parametrize(
     "options", [{"rotate_every": "monthly"}, {"rotate_every": None, "rotate_evry": "30d"}]
 )
-def test_a_mistake_in_the_annotation_keeps_the_schedule(house, options):
-    account = Account(house)
+def test_a_mistake_in_the_annotation_keeps_the_schedule(env, options):
+    account = Account(env)
     account.start()
     account.annotate(**options)
-    assert "database.ddupan.top/rotate-every" in house.ready()["message"]
-    assert (account.next_interval().name, house.reason()) == (f"{house.name}_b", "Ready")
+    assert "database.ddupan.top/rotate-every" in env.ready()["message"]
+    assert (account.next_interval().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
-def test_turning_rotation_off_does_not_cut_the_first_overlap_short(house):
-    account = Account(house)
+def test_turning_rotation_off_does_not_cut_the_first_overlap_short(env):
+    account = Account(env)
     first, second = account.credentials(), account.start()
     assert (account.annotate(rotate_every=None), account.works(first)) == (second, True)
-    assert (account.next_interval().name, account.works(second)) == (house.name, True)
+    assert (account.next_interval().name, account.works(second)) == (env.name, True)

@@ -27,7 +27,7 @@ from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks_demo.samples import localized
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login, PostgresServer
+from hooks_demo.servers.postgres import Credentials, PostgresServer
 from hooks_demo.world import NAMESPACE, World
 
 HERE = Path(__file__).parent
@@ -60,7 +60,7 @@ class Stored:
         return json.loads(self.text(name))
 
     def run(
-        self, name: str, server: PostgresServer, login: Login, schema: str = "tenant_registry"
+        self, name: str, server: PostgresServer, login: Credentials, schema: str = "tenant_registry"
     ) -> None:
         """Run a file of SQL as this role, on a registry in this schema."""
         parameters = server.parameters(login)
@@ -91,7 +91,7 @@ class Stored:
             "SELECT role_name, database_name, kv_path, extensions FROM tenant_registry.tenant"
         )
         for role, database, path, extensions in rows:
-            owner = Login(str(role), credentials[path]["data"]["password"])
+            owner = Credentials(str(role), credentials[path]["data"]["password"])
             names = {
                 "role": sql.Identifier(owner.name),
                 "database": sql.Identifier(str(database)),

@@ -13,7 +13,7 @@ from hvac.exceptions import InvalidPath
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from hooks_demo.session import Line
 from hooks_demo.world import World, started
 from metalocal.cluster.kinds import SECRET
@@ -85,7 +85,7 @@ def log_in(world: World, namespace: str) -> object:
     """Log in with what is in the Secret of the first login; return the database."""
     secret = world.cluster.get(SECRET, namespace, "first-login") or {}
     data = {key: base64.b64decode(text).decode() for key, text in secret["data"].items()}
-    login = Login(data["username"], data["password"])
+    login = Credentials(data["username"], data["password"])
     ((found,),) = world.postgres.sql(
         "SELECT current_database()::text", login=login, database=data["database"]
     )

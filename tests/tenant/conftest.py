@@ -1,4 +1,4 @@
-"""One world for the tests of a module, and a Tenant's name for each test."""
+"""One environment per module, and one Tenant name per test."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ import pytest
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 
 
 @pytest.fixture(scope="module")
-def town(
+def shared_env(
     postgres: PostgresServer,
     openbao: OpenBaoServer,
     authority: Authority,
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[Scene]:
-    """A world with a Ready Instance."""
-    with Scene(postgres, openbao, authority, tmp_path_factory.mktemp("town")) as made:
+) -> Iterator[TenantEnvironment]:
+    """An environment with a Ready Instance."""
+    with TenantEnvironment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as made:
         made.make_instance()
         yield made
 
 
 @pytest.fixture
-def world(town: Scene) -> Scene:
-    """The module's world, in which nobody has the Tenant's name yet."""
-    town.begin()
-    return town
+def env(shared_env: TenantEnvironment) -> TenantEnvironment:
+    """The module's environment, with an unused Tenant name."""
+    shared_env.begin()
+    return shared_env

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, cast
 
-from hooks.clients import Admin, CredentialStore, Druid, Endpoint, Login, Postgres, Services
+from hooks.clients import Admin, Credentials, CredentialStore, Druid, Endpoint, Postgres, Services
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Router
 from hooks.clients.postgres.privileges.owner import OwnerSession
@@ -49,8 +49,8 @@ READS = frozenset(
         "dependents",
         "server_address",
         "in_database",
-        "telling_how_to_make_room",
-        "is_fit",
+        "explaining_connection_limits",
+        "needs_no_preparation",
         "read",
         "named",
         # Druid's
@@ -147,12 +147,12 @@ class _Postgres(_Proxy):
     def administer(
         self,
         endpoint: Endpoint,
-        login: Login,
+        login: Credentials,
         *,
-        proved: bool = False,
+        verified_before: bool = False,
     ) -> Iterator[Admin]:
         target = cast("Postgres", self._target)
-        with target.administer(endpoint, login, proved=proved) as admin:
+        with target.administer(endpoint, login, verified_before=verified_before) as admin:
             yield cast("Admin", _Proxy(admin, self._fuse))
 
     @contextmanager
@@ -162,6 +162,6 @@ class _Postgres(_Proxy):
 
 
 class _Druid(_Proxy):
-    def cluster(self, router: Router, login: Login | None) -> Cluster:
+    def cluster(self, router: Router, login: Credentials | None) -> Cluster:
         target = cast("Druid", self._target)
         return cast("Cluster", _Proxy(target.cluster(router, login), self._fuse))

@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from hooks.__main__ import main
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from tests.tenant.fuse import Fuse
 from tests.tenant.world import NAMESPACE
 
@@ -17,48 +17,46 @@ IMPORT = ("--apply", "imported", "--password-stdin")
 SCRAM = "SET password_encryption = 'scram-sha-256'"
 
 
-def create_role(world, name):
-    world.operator(SCRAM, f"CREATE ROLE \"{name}\" LOGIN PASSWORD '{PASSWORD}'")
-    return Login(name, PASSWORD)
+def create_role(env, name):
+    env.operator(SCRAM, f"CREATE ROLE \"{name}\" LOGIN PASSWORD '{PASSWORD}'")
+    return Credentials(name, PASSWORD)
 
 
-def create_unmanaged(world, *, granted=True, **spec):
+def create_unmanaged(env, *, granted=True, **spec):
     """Create a database as a superuser would, and a Tenant that reports a Conflict for it."""
-    owner = create_role(world, world.name)
-    world.operator("CREATE DATABASE {me} OWNER {me}", "COMMENT ON DATABASE {me} IS 'invoices'")
+    owner = create_role(env, env.name)
+    env.operator("CREATE DATABASE {me} OWNER {me}", "COMMENT ON DATABASE {me} IS 'invoices'")
     if granted:
-        world.operator(f"GRANT {{me}} TO {world.postgres.admin.name} WITH ADMIN OPTION")
-    world.make_tenant(**spec)
-    assert world.after()[0] == "Conflict"
+        env.operator(f"GRANT {{me}} TO {env.postgres.admin.name} WITH ADMIN OPTION")
+    env.make_tenant(**spec)
+    assert env.after()[0] == "Conflict"
     return owner
 
 
-def run_cli(world, *arguments, fuse=None):
+def run_cli(env, *arguments, fuse=None):
     """Return the exit code and the output of a command."""
     output, settings = io.StringIO(), SimpleNamespace(log_level="INFO", request_seconds=20)
-    services = (fuse or Fuse()).services(world.services(60))
+    services = (fuse or Fuse()).services(env.services(60))
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(output), redirect_stderr(output):
         patch.setattr("hooks.settings.Settings.from_process", lambda: settings)
         patch.setattr("hooks.serving.telemetry.setup", lambda *_, **__: None)
         patch.setattr("hooks.wiring.services", lambda _: lambda _deadline: services)
-        patch.setattr("hooks.wiring.tenant_config", lambda _: world.config)
+        patch.setattr("hooks.wiring.tenant_config", lambda _: env.config)
         patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode())))
         return main(arguments), output.getvalue()
 
 
-def adopt(world, *arguments, **options):
-    return run_cli(world, "adopt", f"{NAMESPACE}/{world.name}", *arguments, **options)
+def adopt(env, *arguments, **options):
+    return run_cli(env, "adopt", f"{NAMESPACE}/{env.name}", *arguments, **options)
 
 
-def verifier(world, role=""):
-    return world.asked("SELECT rolpassword FROM pg_authid WHERE rolname = %s", role or world.name)[
-        0
-    ]
+def verifier(env, role=""):
+    return env.asked("SELECT rolpassword FROM pg_authid WHERE rolname = %s", role or env.name)[0]
 
 
-def has_access(world, login):
+def has_access(env, login):
     try:
-        world.postgres.sql("CREATE TEMP TABLE t ()", database=world.name, login=login)
+        env.postgres.sql("CREATE TEMP TABLE t ()", database=env.name, login=login)
     except psycopg.OperationalError:
         return False
     return True

@@ -15,15 +15,15 @@ from hooks.tenant.facts import TenantFacts
 from tests import builders
 from tests.builders import CREDENTIAL, DATABASE, FRESH, OWNER, ROLE, ROW, SEEN_INSTANCE
 from tests.tables import rows
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.fuse import Fuse, Killed
-from tests.tenant.scene import Scene
 from tests.tenant.world import NAMESPACE
 
 # Deciding
 
 RETAINED = replace(ROW, uid="tenant-0", state="unmanaged")
 OF_BEFORE = replace(CREDENTIAL, owner=OWNER | {"tenant-uid": "tenant-0"})
-LOST = replace(CREDENTIAL, login=None, lost=True)
+LOST = replace(CREDENTIAL, credentials=None, lost=True)
 
 
 def seen(row: object = ROW, **changes: Any) -> TenantFacts:
@@ -138,29 +138,29 @@ def test_what_is_of_another_tenant_is_not_to_be_repaired():
 
 
 @pytest.fixture
-def ready(world: Scene) -> Scene:
+def ready(env: TenantEnvironment) -> TenantEnvironment:
     """A world with a Ready Tenant."""
-    world.born(deletionPolicy="Retain", extensions=["pg_trgm"])
-    return world
+    env.create_ready_tenant(deletionPolicy="Retain", extensions=["pg_trgm"])
+    return env
 
 
-def run(world: Scene, *accepted: Word, fuse: Fuse | None = None) -> Plan:
-    services = (fuse or Fuse()).services(world.services())
-    return adopt(services, world.config, (NAMESPACE, world.name), frozenset(accepted))
+def run(env: TenantEnvironment, *accepted: Word, fuse: Fuse | None = None) -> Plan:
+    services = (fuse or Fuse()).services(env.services())
+    return adopt(services, env.config, (NAMESPACE, env.name), frozenset(accepted))
 
 
-def retain(world: Scene) -> None:
+def retain(env: TenantEnvironment) -> None:
     """Delete the Tenant with policy Retain, and create it again."""
-    world.delete()
-    world.settle()
-    world.project()
-    world.make_tenant(extensions=["pg_trgm"])
+    env.delete()
+    env.settle()
+    env.project()
+    env.make_tenant(extensions=["pg_trgm"])
 
 
-def restore(world: Scene) -> None:
+def restore(env: TenantEnvironment) -> None:
     """Drop database and role and make them again, as a restore of a dump does."""
-    admin = world.postgres.admin.name
-    world.operator(
+    admin = env.postgres.admin.name
+    env.operator(
         "DROP DATABASE {me}",
         "DROP ROLE {me}",
         "CREATE ROLE {me} LOGIN",
@@ -169,32 +169,32 @@ def restore(world: Scene) -> None:
     )
 
 
-def swap(world: Scene) -> None:
+def swap(env: TenantEnvironment) -> None:
     """Put a copy in the place of the database, as for another collation."""
-    world.operator("ALTER DATABASE {me} RENAME TO {aside}", "CREATE DATABASE {me} OWNER {me}")
+    env.operator("ALTER DATABASE {me} RENAME TO {aside}", "CREATE DATABASE {me} OWNER {me}")
 
 
-def make_the_instance_again(world: Scene) -> None:
-    world.remove_instance()
-    world.make_instance()
+def make_the_instance_again(env: TenantEnvironment) -> None:
+    env.remove_instance()
+    env.make_instance()
 
 
-def lose_the_credential(world: Scene) -> None:
-    world.services().credentials.destroy(world.path)
+def lose_the_credential(env: TenantEnvironment) -> None:
+    env.services().credentials.destroy(env.path)
 
 
-def drop_the_database(world: Scene) -> None:
+def drop_the_database(env: TenantEnvironment) -> None:
     """Drop the database as its owner can, from another one."""
-    world.owner("DROP DATABASE {me}", database="postgres")
+    env.owner("DROP DATABASE {me}", database="postgres")
 
 
-def lose_the_server(world: Scene) -> None:
+def lose_the_server(env: TenantEnvironment) -> None:
     """Leave what an empty server in the place of the old one has: nothing."""
-    world.operator("DROP DATABASE {me}", "DROP ROLE {me}")
-    world.asked("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", world.name)
+    env.operator("DROP DATABASE {me}", "DROP ROLE {me}")
+    env.asked("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", env.name)
 
 
-CASES: dict[str, tuple[Word, Callable[[Scene], None]]] = {
+CASES: dict[str, tuple[Word, Callable[[TenantEnvironment], None]]] = {
     "retained": ("retained", retain),
     "restored": ("restored", restore),
     "swapped": ("restored", swap),
@@ -206,23 +206,23 @@ CASES: dict[str, tuple[Word, Callable[[Scene], None]]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_a_conflict_names_the_command_that_mends_it(ready: Scene, case: str) -> None:
+def test_a_conflict_names_the_command_that_mends_it(ready: TenantEnvironment, case: str) -> None:
     word, deed = CASES[case]
     password = ready.login()
     deed(ready)
     reason, message = ready.after()
     assert reason == "Conflict"
     assert f"python -m hooks adopt {NAMESPACE}/NAME --apply {word}" in message
-    before = ready.holdings()
+    before = ready.snapshot()
     assert [step.word for step in run(ready).steps] == [word]
-    assert ready.holdings() == before  # without the word nothing is written
+    assert ready.snapshot() == before  # without the word nothing is written
     assert run(ready, word).problems == ()
     assert ready.after()[0] == "Ready"
     assert (ready.login() == password) == (word != "credential")
     assert run(ready).steps == ()
 
 
-def test_the_step_says_what_stays_under_another_name(ready: Scene) -> None:
+def test_the_step_says_what_stays_under_another_name(ready: TenantEnvironment) -> None:
     swap(ready)
     (step,) = run(ready).steps
     assert step.description.replace(ready.name, "NAME") == (
@@ -230,7 +230,7 @@ def test_the_step_says_what_stays_under_another_name(ready: Scene) -> None:
     )
 
 
-def test_a_tenant_of_another_name_takes_over_what_was_retained(ready: Scene) -> None:
+def test_a_tenant_of_another_name_takes_over_what_was_retained(ready: TenantEnvironment) -> None:
     ready.owner("CREATE TABLE kept ()")
     ready.delete()
     ready.settle()
@@ -246,7 +246,9 @@ def test_a_tenant_of_another_name_takes_over_what_was_retained(ready: Scene) -> 
 
 
 @pytest.mark.parametrize("case", ["retained", "credential", "database-dropped"])
-def test_an_adoption_that_was_cut_off_at_every_write_is_run_again(ready: Scene, case: str) -> None:
+def test_an_adoption_that_was_cut_off_at_every_write_is_run_again(
+    ready: TenantEnvironment, case: str
+) -> None:
     CASES[case][1](ready)
     for _ in range(3):
         with suppress(Killed):

@@ -20,7 +20,7 @@ from psycopg.conninfo import make_conninfo
 from hooks.core import manifests
 from hooks.tenant.adopt import adopt
 from hooks_demo.external_secrets import EXTERNAL_SECRET
-from hooks_demo.servers.postgres import HBA, Login
+from hooks_demo.servers.postgres import HBA, Credentials
 from metalocal.cluster.kinds import SECRET, Kind
 from tests.app.running import until
 from tests.builders import merged
@@ -34,7 +34,7 @@ from tests.docs.pages import (
     sql_blocks,
 )
 from tests.login.test_advice import TRIED as OF_LOGINS
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.world import BASE, INSTANCES, NAMESPACE, TENANTS
 
 _STATEMENT = re.compile(
@@ -46,7 +46,7 @@ _STATEMENT = re.compile(
 class Administrator(Manual):
     """Somebody who types what a message says, as a superuser where it is SQL."""
 
-    world: Scene
+    env: TenantEnvironment
 
     def obeys(self) -> None:
         """Do what the message says, and what the next one says."""
@@ -112,7 +112,7 @@ class Case:
     """
 
     says: str
-    trouble: Callable[[Scene], object]
+    trouble: Callable[[TenantEnvironment], object]
     does: Callable[[Administrator], object] = Administrator.obeys
 
 
@@ -120,57 +120,57 @@ def told(case: object) -> str:
     return case.says if isinstance(case, Case) else ""
 
 
-def hears(world: Scene, words: str) -> bool:
+def hears(env: TenantEnvironment, words: str) -> bool:
     """Let the hooks work until they say this; what blocks a DROP DATABASE costs 5 s a call."""
     for _ in range(8):
-        world.sync()
-        world.project()
-        if words in world.ready()["message"]:
+        env.sync()
+        env.project()
+        if words in env.ready()["message"]:
             return True
     return False
 
 
 @pytest.fixture
-def administrator(world: Scene) -> Iterator[Administrator]:
-    (world.directory / ".vault-token").write_text(world.openbao.root_token)
-    yield Administrator(world, world.directory)
-    world.make_instance()
+def administrator(env: TenantEnvironment) -> Iterator[Administrator]:
+    (env.directory / ".vault-token").write_text(env.openbao.root_token)
+    yield Administrator(env, env.directory)
+    env.make_instance()
 
 
 # What people do
 
 
-def creates(name: str = "{}", **spec: object) -> Callable[[Scene], None]:
+def creates(name: str = "{}", **spec: object) -> Callable[[TenantEnvironment], None]:
     """Create the Tenant of these fields in the place of the one that is there."""
 
-    def create(world: Scene) -> None:
-        world.delete()
-        world.settle()
-        world.name = name.format(world.name)
-        world.make_tenant(**{"deletionPolicy": "Delete", **spec})
+    def create(env: TenantEnvironment) -> None:
+        env.delete()
+        env.settle()
+        env.name = name.format(env.name)
+        env.make_tenant(**{"deletionPolicy": "Delete", **spec})
 
     return create
 
 
-def edits(**spec: object) -> Callable[[Administrator | Scene], None]:
+def edits(**spec: object) -> Callable[[Administrator | TenantEnvironment], None]:
     """Change the spec; {} is the Tenant's name as PostgreSQL takes it."""
 
-    def edit(who: Administrator | Scene) -> None:
-        world = who.world if isinstance(who, Administrator) else who
-        name = world.name.replace("-", "_")
+    def edit(who: Administrator | TenantEnvironment) -> None:
+        env = who.world if isinstance(who, Administrator) else who
+        name = env.name.replace("-", "_")
         filled = {
             key: value.format(name) if isinstance(value, str) else value
             for key, value in spec.items()
         }
-        world.edit(**filled)
+        env.edit(**filled)
 
     return edit
 
 
-def runs(*statements: str) -> Callable[[Administrator | Scene], None]:
+def runs(*statements: str) -> Callable[[Administrator | TenantEnvironment], None]:
     """Run statements as the superuser."""
 
-    def run(who: Administrator | Scene) -> None:
+    def run(who: Administrator | TenantEnvironment) -> None:
         (who.world if isinstance(who, Administrator) else who).operator(*statements)
 
     return run
@@ -181,52 +181,52 @@ def reads(title: str, block: int = 0) -> Callable[[Administrator], object]:
     return lambda administrator: administrator.follow(commands(title)[block])
 
 
-def retain(world: Scene, **spec: object) -> None:
+def retain(env: TenantEnvironment, **spec: object) -> None:
     """Delete the Tenant and keep its database, then create one."""
-    world.edit(deletionPolicy="Retain")
-    world.delete()
-    world.settle()
-    world.project()
-    world.make_tenant(**spec)
+    env.edit(deletionPolicy="Retain")
+    env.delete()
+    env.settle()
+    env.project()
+    env.make_tenant(**spec)
 
 
-def retain_and_drop(world: Scene) -> None:
-    retain(world)
-    world.operator("DROP DATABASE {me}")
+def retain_and_drop(env: TenantEnvironment) -> None:
+    retain(env)
+    env.operator("DROP DATABASE {me}")
 
 
-def move(world: Scene) -> None:
+def move(env: TenantEnvironment) -> None:
     """Let a Tenant of another name take the place."""
-    before = world.name
-    world.edit(deletionPolicy="Retain")
-    world.delete()
-    world.settle()
-    world.name = f"moved_{before}".replace("_", "-")
-    world.make_tenant(database=before, loginRole=before)
+    before = env.name
+    env.edit(deletionPolicy="Retain")
+    env.delete()
+    env.settle()
+    env.name = f"moved_{before}".replace("_", "-")
+    env.make_tenant(database=before, loginRole=before)
 
 
-def close_the_instance(world: Scene) -> None:
+def close_the_instance(env: TenantEnvironment) -> None:
     note = {"database.ddupan.top/allowed-namespaces": "nobody"}
-    shared = world.get(INSTANCES, "shared")
-    world.cluster.replace(merged(shared, {"metadata": {"annotations": note}}))
-    creates()(world)
+    shared = env.get(INSTANCES, "shared")
+    env.cluster.replace(merged(shared, {"metadata": {"annotations": note}}))
+    creates()(env)
 
 
-def vanish(world: Scene) -> None:
+def vanish(env: TenantEnvironment) -> None:
     """Take the Tenant away past the program, and create it again."""
-    world.remove(TENANTS, world.tenant())
-    world.project()
-    world.make_tenant()
+    env.remove(TENANTS, env.tenant())
+    env.project()
+    env.make_tenant()
 
 
-def make_the_instance_again(world: Scene) -> None:
-    world.remove_instance()
-    world.make_instance()
+def make_the_instance_again(env: TenantEnvironment) -> None:
+    env.remove_instance()
+    env.make_instance()
 
 
-def restore(world: Scene) -> None:
+def restore(env: TenantEnvironment) -> None:
     """Make role and database anew, as a restore of a dump does."""
-    world.operator(
+    env.operator(
         "DROP DATABASE {me}",
         "DROP ROLE {me}",
         "CREATE ROLE {me} LOGIN",
@@ -235,33 +235,33 @@ def restore(world: Scene) -> None:
     )
 
 
-def swap(world: Scene) -> None:
+def swap(env: TenantEnvironment) -> None:
     """Put another database in the place of the one that is there, as after a restore beside it."""
-    world.operator("ALTER DATABASE {me} RENAME TO {aside}", "CREATE DATABASE {me} OWNER {me}")
+    env.operator("ALTER DATABASE {me} RENAME TO {aside}", "CREATE DATABASE {me} OWNER {me}")
 
 
-def upgrade_past_an_extension(world: Scene) -> None:
+def upgrade_past_an_extension(env: TenantEnvironment) -> None:
     """Leave what pg_upgrade to 17 leaves, which has no adminpack: nothing but the names."""
-    world.asked(
+    env.asked(
         "UPDATE tenant_registry.tenant SET extensions = '{adminpack}' WHERE name = %s RETURNING 1",
-        world.name,
+        env.name,
     )
-    world.edit(extensions=["adminpack"])
+    env.edit(extensions=["adminpack"])
 
 
-def lock_everybody_out(world: Scene) -> None:
-    world.owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
+def lock_everybody_out(env: TenantEnvironment) -> None:
+    env.owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
 
 
-def change_the_admin(world: Scene) -> None:
+def change_the_admin(env: TenantEnvironment) -> None:
     """Have another admin role, to which the registry was given."""
-    login = Login(f"successor_{world.name}", "a-password")
-    world.operator(
+    login = Credentials(f"successor_{env.name}", "a-password")
+    env.operator(
         f"CREATE ROLE {login.name} LOGIN CREATEDB CREATEROLE PASSWORD '{login.password}'",
         f"GRANT USAGE, CREATE ON SCHEMA tenant_registry TO {login.name}",
         f"GRANT ALL ON ALL TABLES IN SCHEMA tenant_registry TO {login.name}",
     )
-    world.make_instance(login=login)
+    env.make_instance(login=login)
 
 
 def hand_over(admin: Administrator) -> None:
@@ -273,41 +273,41 @@ def hand_over(admin: Administrator) -> None:
     admin.world.postgres.sql(statement.replace("<admin role>", new).encode())
 
 
-def interrupt_a_drop(world: Scene) -> None:
+def interrupt_a_drop(env: TenantEnvironment) -> None:
     mark = "UPDATE pg_database SET datconnlimit = -2 WHERE datname = %s RETURNING 1"
-    assert world.asked(mark, world.name) == [1]
+    assert env.asked(mark, env.name) == [1]
 
 
-def lose_the_row(world: Scene) -> None:
-    world.asked("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", world.name)
+def lose_the_row(env: TenantEnvironment) -> None:
+    env.asked("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", env.name)
 
 
-def lose_row_and_status(world: Scene) -> None:
-    lose_the_row(world)
-    world.lose_status()
+def lose_row_and_status(env: TenantEnvironment) -> None:
+    lose_the_row(env)
+    env.lose_status()
 
 
-def occupy_the_path(world: Scene) -> None:
-    creates()(world)
-    world.put(username="theirs", password="theirs")
+def occupy_the_path(env: TenantEnvironment) -> None:
+    creates()(env)
+    env.put(username="theirs", password="theirs")
 
 
-def mark_as_anothers(world: Scene, mark: str = "tenant-uid") -> None:
-    credential = world.credential()
+def mark_as_anothers(env: TenantEnvironment, mark: str = "tenant-uid") -> None:
+    credential = env.credential()
     assert credential is not None
-    world.mark(**{**credential.owner, mark: "somebody-else"})
+    env.mark(**{**credential.owner, mark: "somebody-else"})
 
 
-def occupy(kind: Kind) -> Callable[[Scene], None]:
+def occupy(kind: Kind) -> Callable[[TenantEnvironment], None]:
     """Have an object of the name that is wanted."""
 
-    def create(world: Scene) -> None:
-        creates()(world)
-        world.cluster.create(
+    def create(env: TenantEnvironment) -> None:
+        creates()(env)
+        env.cluster.create(
             {
                 "apiVersion": kind.api_version,
                 "kind": kind.kind,
-                "metadata": {"name": world.target, "namespace": NAMESPACE},
+                "metadata": {"name": env.target, "namespace": NAMESPACE},
                 **({} if kind == SECRET else {"spec": {"secretStoreRef": {"name": "theirs"}}}),
             }
         )
@@ -319,13 +319,13 @@ def removes(kind: Kind) -> Callable[[Administrator], None]:
     return lambda admin: admin.world.cluster.delete(kind, NAMESPACE, admin.world.target)
 
 
-def be_taken(world: Scene) -> None:
+def be_taken(env: TenantEnvironment) -> None:
     """Have the Secret belong to something else."""
-    other = world.get(INSTANCES, "shared")
+    other = env.get(INSTANCES, "shared")
     named = {"name": "shared", "uid": manifests.uid(other), "controller": True}
     owner = {"apiVersion": other["apiVersion"], "kind": other["kind"], **named}
     taken = {"metadata": {"ownerReferences": [owner]}}
-    world.cluster.replace(merged(world.get(SECRET, world.target, NAMESPACE), taken))
+    env.cluster.replace(merged(env.get(SECRET, env.target, NAMESPACE), taken))
 
 
 DROPPED = section(RUNBOOK, "ImmutableField")
@@ -374,15 +374,15 @@ TO_READY = [
     ),
     Case(
         "cannot change: set it back",
-        lambda world: world.force(database="another"),
+        lambda env: env.force(database="another"),
         lambda admin: admin.world.force(database=admin.world.name),
     ),
     Case(
         "cannot be removed",
-        lambda world: (
-            edits(extensions=["pg_trgm"])(world),
-            world.settle(),
-            edits(extensions=[])(world),
+        lambda env: (
+            edits(extensions=["pg_trgm"])(env),
+            env.settle(),
+            edits(extensions=[])(env),
         ),
         lambda admin: admin.world.owner(*re.findall(r"`(DROP EXTENSION .*?)`", DROPPED)),
     ),
@@ -429,36 +429,36 @@ TO_READY = [
     Case("belongs to a previous PostgreSQLInstance", make_the_instance_again),
     Case(
         "was created for another PostgreSQLInstance",
-        lambda world: mark_as_anothers(world, "instance-uid"),
+        lambda env: mark_as_anothers(env, "instance-uid"),
     ),
     Case("has no row", lose_the_row, Administrator.accepts),
     Case("the server was restored or lost", lose_row_and_status, Administrator.accepts),
     Case(
         "a database of this name exists",
-        lambda world: (creates()(world), world.operator("CREATE DATABASE {me}")),
+        lambda env: (creates()(env), env.operator("CREATE DATABASE {me}")),
         runs("DROP DATABASE {me}"),
     ),
     Case(
         "a role of this name exists",
-        lambda world: (creates()(world), world.operator("CREATE ROLE {me}")),
+        lambda env: (creates()(env), env.operator("CREATE ROLE {me}")),
         runs("DROP ROLE {me}"),
     ),
     # The credential
     Case(
         "was not found: restore it in OpenBao",
-        lambda world: world.services().credentials.destroy(world.path),
+        lambda env: env.services().credentials.destroy(env.path),
     ),
     Case(
         "was deleted or destroyed",
-        lambda world: world.kv.delete_latest_version_of_secret(world.path, mount_point="secret"),
+        lambda env: env.kv.delete_latest_version_of_secret(env.path, mount_point="secret"),
         reads("Restore a credential", 1),
     ),
-    Case("was overwritten", lambda world: world.put(a="b"), reads("Restore a credential", 2)),
+    Case("was overwritten", lambda env: env.put(a="b"), reads("Restore a credential", 2)),
     Case("has another owner", mark_as_anothers, Administrator.marks),
     Case("has another owner", occupy_the_path, reads("Free a path")),
     Case(
         "restore the previous OPENBAO_BASE_PATH",
-        lambda world: world.deploy("elsewhere"),
+        lambda env: env.deploy("elsewhere"),
         lambda admin: admin.world.deploy(BASE),
     ),
     # What is in Kubernetes
@@ -473,15 +473,17 @@ TO_READY = [
 
 
 @pytest.mark.parametrize("case", TO_READY, ids=told)
-def test_the_advice_leads_to_ready(world: Scene, administrator: Administrator, case: Case) -> None:
-    world.born()
-    case.trouble(world)
-    assert hears(world, case.says)
-    if world.reason() == "Conflict":  # `hooks why` leads to this command
-        shown = adopt(world.services(), world.config, (NAMESPACE, world.name), frozenset())
+def test_the_advice_leads_to_ready(
+    env: TenantEnvironment, administrator: Administrator, case: Case
+) -> None:
+    env.create_ready_tenant()
+    case.trouble(env)
+    assert hears(env, case.says)
+    if env.reason() == "Conflict":  # `hooks why` leads to this command
+        shown = adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset())
         assert shown.steps or shown.problems
     case.does(administrator)
-    assert world.after()[0] == "Ready"
+    assert env.after()[0] == "Ready"
 
 
 # The server
@@ -491,87 +493,91 @@ DOORS = {"reject": "28000", "trust": "does not ask for a SCRAM password"}
 
 
 @pytest.mark.parametrize(("method", "says"), DOORS.items())
-def test_the_lines_of_the_manual_let_a_tenant_in(world: Scene, method: str, says: str) -> None:
-    world.born()
-    admin, *others = world.lines_of_the_manual()[0]
+def test_the_lines_of_the_manual_let_a_tenant_in(
+    env: TenantEnvironment, method: str, says: str
+) -> None:
+    env.create_ready_tenant()
+    admin, *others = env.lines_of_the_manual()[0]
     try:
-        world.admits(admin, f"host all all 127.0.0.1/32 {method}")
-        assert hears(world, says)
-        world.admits(admin, *others)
-        assert world.after()[0] == "Ready"
-        world.begin()
-        world.born()
+        env.admits(admin, f"host all all 127.0.0.1/32 {method}")
+        assert hears(env, says)
+        env.admits(admin, *others)
+        assert env.after()[0] == "Ready"
+        env.begin()
+        env.create_ready_tenant()
     finally:
-        world.admits(*HBA)
+        env.admits(*HBA)
 
 
-def connect(world: Scene, sessions: ExitStack) -> None:
+def connect(env: TenantEnvironment, sessions: ExitStack) -> None:
     """Have an application that opens connections until it is refused."""
     with suppress(psycopg.OperationalError):
         while True:
-            sessions.enter_context(world.session(world.login()))
+            sessions.enter_context(env.session(env.login()))
 
 
-def test_a_full_server_serves_the_program_again(world: Scene, administrator: Administrator) -> None:
-    world.born()
+def test_a_full_server_serves_the_program_again(
+    env: TenantEnvironment, administrator: Administrator
+) -> None:
+    env.create_ready_tenant()
     try:
-        world.operator("ALTER SYSTEM SET max_connections = 12")
-        world.postgres.restart()
+        env.operator("ALTER SYSTEM SET max_connections = 12")
+        env.postgres.restart()
         with ExitStack() as application:
-            connect(world, application)
-            assert hears(world, "53300")
-            world.sync_instance()
+            connect(env, application)
+            assert hears(env, "53300")
+            env.sync_instance()
             # Another admin Secret would be of no use.
             entry = "docs/runbook.md#dependencyunavailable"
             look = "kubectl describe pginstance shared"
             assert administrator.asks_why("pginstance", "shared") == [look, entry]
-        world.operator("ALTER SYSTEM SET reserved_connections = 3")
-        world.postgres.restart()
+        env.operator("ALTER SYSTEM SET reserved_connections = 3")
+        env.postgres.restart()
         administrator.reads_the_row("53300")
-        world.operator("ALTER ROLE {me} CONNECTION LIMIT 4")
+        env.operator("ALTER ROLE {me} CONNECTION LIMIT 4")
         with ExitStack() as application:
-            connect(world, application)
-            world.sync_instance()
-            assert world.after()[0] == "Ready"
+            connect(env, application)
+            env.sync_instance()
+            assert env.after()[0] == "Ready"
     finally:
-        world.operator("ALTER SYSTEM RESET ALL")
-        world.postgres.restart()
+        env.operator("ALTER SYSTEM RESET ALL")
+        env.postgres.restart()
 
 
 # Deletion
 
 
-def be_there(world: Scene) -> psycopg.Connection:
+def be_there(env: TenantEnvironment) -> psycopg.Connection:
     """Have a session of a superuser in the database."""
-    parameters = world.postgres.parameters(world.postgres.superuser, database=world.name)
+    parameters = env.postgres.parameters(env.postgres.superuser, database=env.name)
     return psycopg.connect(make_conninfo(**parameters))
 
 
-def prepare(world: Scene) -> None:
-    with world.session(world.login()) as session:
+def prepare(env: TenantEnvironment) -> None:
+    with env.session(env.login()) as session:
         for statement in ("BEGIN", "CREATE TABLE held ()", "PREPARE TRANSACTION 'held'"):
             session.execute(statement.encode())
 
 
-def subscribe(world: Scene) -> None:
+def subscribe(env: TenantEnvironment) -> None:
     there = "CONNECTION 'host=nowhere.invalid' PUBLICATION news WITH (connect = false)"
-    world.operator(f"CREATE SUBSCRIPTION feed {there}", database=world.name)
+    env.operator(f"CREATE SUBSCRIPTION feed {there}", database=env.name)
 
 
-def read_a_slot(world: Scene) -> None:
+def read_a_slot(env: TenantEnvironment) -> None:
     """Have a database of somebody else subscribe to what is published here."""
-    world.operator("CREATE PUBLICATION news", database=world.name)
+    env.operator("CREATE PUBLICATION news", database=env.name)
     slot = "SELECT pg_create_logical_replication_slot(%s, 'pgoutput')"
-    world.asked(slot, world.name, database=world.name)
-    superuser = world.postgres.superuser
+    env.asked(slot, env.name, database=env.name)
+    superuser = env.postgres.superuser
     there = (
-        f"host=127.0.0.1 port={world.postgres.port} user={superuser.name}"
-        f" password={superuser.password} dbname={world.name}"
+        f"host=127.0.0.1 port={env.postgres.port} user={superuser.name}"
+        f" password={superuser.password} dbname={env.name}"
     )
-    with_slot = f"WITH (create_slot = false, copy_data = false, slot_name = {world.name})"
-    world.operator(f"CREATE SUBSCRIPTION reader CONNECTION '{there}' PUBLICATION news {with_slot}")
+    with_slot = f"WITH (create_slot = false, copy_data = false, slot_name = {env.name})"
+    env.operator(f"CREATE SUBSCRIPTION reader CONNECTION '{there}' PUBLICATION news {with_slot}")
     read = "SELECT 1 FROM pg_replication_slots WHERE slot_name = %s AND active"
-    until(lambda: bool(world.asked(read, world.name)))
+    until(lambda: bool(env.asked(read, env.name)))
 
 
 def stop_reading(admin: Administrator) -> None:
@@ -583,21 +589,21 @@ def stop_reading(admin: Administrator) -> None:
     admin.world.operator("DROP SUBSCRIPTION reader")
 
 
-def make_again(world: Scene) -> None:
-    world.operator("DROP DATABASE {me}", "CREATE DATABASE {me}")
+def make_again(env: TenantEnvironment) -> None:
+    env.operator("DROP DATABASE {me}", "CREATE DATABASE {me}")
 
 
-def swap_for_good(world: Scene) -> None:
+def swap_for_good(env: TenantEnvironment) -> None:
     """Let the Tenant have the copy; its role owns what was there before."""
-    swap(world)
-    adopt(world.services(), world.config, (NAMESPACE, world.name), frozenset({"restored"}))
-    world.settle()
+    swap(env)
+    adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset({"restored"}))
+    env.settle()
 
 
-def give_away(world: Scene) -> None:
+def give_away(env: TenantEnvironment) -> None:
     """Make it an archive, with a table that is the Tenant's still."""
-    world.owner("CREATE TABLE kept ()")
-    world.operator("ALTER DATABASE {me} OWNER TO postgres")
+    env.owner("CREATE TABLE kept ()")
+    env.operator("ALTER DATABASE {me} OWNER TO postgres")
 
 
 def chooses(*wishes: str) -> Callable[[Administrator], None]:
@@ -622,9 +628,9 @@ def create_the_instance(admin: Administrator) -> None:
     admin.obeys()
 
 
-def keep_the_external_secret(world: Scene) -> None:
+def keep_the_external_secret(env: TenantEnvironment) -> None:
     kept = {"metadata": {"finalizers": ["example.com/kept"]}}
-    world.cluster.replace(merged(world.child(), kept))
+    env.cluster.replace(merged(env.child(), kept))
 
 
 def take_the_finalizer_away(admin: Administrator) -> None:
@@ -647,7 +653,7 @@ TO_GONE = [
     Case("a replication slot in it is being read", read_a_slot, stop_reading),
     Case(
         "2BP01",
-        lambda world: world.operator("CREATE TABLE theirs ()", "ALTER TABLE theirs OWNER TO {me}"),
+        lambda env: env.operator("CREATE TABLE theirs ()", "ALTER TABLE theirs OWNER TO {me}"),
     ),
     Case(
         "was renamed to",
@@ -674,10 +680,14 @@ TO_GONE = [
     Case("is not the one that was created", make_again, runs("DROP DATABASE {me}")),
     Case(
         "does not exist, so nothing can be dropped",
-        Scene.remove_instance,
+        TenantEnvironment.remove_instance,
         edits(deletionPolicy="Retain"),
     ),
-    Case("does not exist, so nothing can be dropped", Scene.remove_instance, create_the_instance),
+    Case(
+        "does not exist, so nothing can be dropped",
+        TenantEnvironment.remove_instance,
+        create_the_instance,
+    ),
     Case("belongs to a previous PostgreSQLInstance", make_the_instance_again),
     Case("has another owner: nothing was deleted", mark_as_anothers, Administrator.marks),
     Case(
@@ -693,31 +703,33 @@ TO_GONE = [
 
 
 @pytest.mark.parametrize("case", TO_GONE, ids=told)
-def test_the_advice_leads_to_gone(world: Scene, administrator: Administrator, case: Case) -> None:
-    world.born()
-    left = case.trouble(world)
-    world.delete()
-    assert hears(world, case.says)
+def test_the_advice_leads_to_gone(
+    env: TenantEnvironment, administrator: Administrator, case: Case
+) -> None:
+    env.create_ready_tenant()
+    left = case.trouble(env)
+    env.delete()
+    assert hears(env, case.says)
     case.does(administrator)
-    world.settle()
-    assert world.gone()
+    env.settle()
+    assert env.gone()
     if isinstance(left, psycopg.Connection):
         left.close()
 
 
 def test_a_database_that_was_given_away_is_kept_with_its_tables(
-    world: Scene, administrator: Administrator
+    env: TenantEnvironment, administrator: Administrator
 ) -> None:
-    world.born()
-    give_away(world)
-    world.delete()
-    assert hears(world, "has another owner, and is not dropped")
-    target = f"{NAMESPACE}/{world.name}"
-    show = f"kubectl -n {NAMESPACE} describe pgtenant {world.name}"
+    env.create_ready_tenant()
+    give_away(env)
+    env.delete()
+    assert hears(env, "has another owner, and is not dropped")
+    target = f"{NAMESPACE}/{env.name}"
+    show = f"kubectl -n {NAMESPACE} describe pgtenant {env.name}"
     assert administrator.asks_why("pgtenant", target)[0] == show
     chooses('ALTER DATABASE "\\w+" RENAME TO', "REASSIGN OWNED BY")(administrator)
     tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
-    assert (world.gone(), world.asked(tables, database=f"{world.name}_kept")) == (True, ["kept"])
+    assert (env.gone(), env.asked(tables, database=f"{env.name}_kept")) == (True, ["kept"])
 
 
 # The runbook

@@ -10,29 +10,29 @@ from hooks.core import manifests
 from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.tables import rows
+from tests.tenant.environment import ALIVE, BEHIND, TenantEnvironment
 from tests.tenant.fuse import Fuse
-from tests.tenant.scene import ALIVE, BEHIND, Scene
 from tests.tenant.world import INSTANCES, NAMESPACE
 
 # The order
 
 
-def test_the_first_call_only_writes_the_policy_delete_down(world: Scene) -> None:
-    world.born()
-    before, (listed,) = world.holdings(), world.sync().children
-    world.delete()
-    answer = world.sync()
+def test_the_first_call_only_writes_the_policy_delete_down(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    before, (listed,) = env.snapshot(), env.sync().children
+    env.delete()
+    answer = env.sync()
     assert (answer.children, answer.recheck, answer.finalized) == ((listed,), 1.0, False)
-    assert (world.tenant()["status"]["phase"], world.holdings()) == ("Deleting", before)
+    assert (env.tenant()["status"]["phase"], env.snapshot()) == ("Deleting", before)
 
 
-def test_each_step_sees_the_one_before_done(world: Scene) -> None:
-    world.born()
-    world.delete()
+def test_each_step_sees_the_one_before_done(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.delete()
     seen: list[tuple[str, set[str]]] = []
     for _ in range(3):
-        world.sync(wrap=Fuse(before=lambda write: seen.append((write, world.left()))).services)
-        world.project()
+        env.sync(wrap=Fuse(before=lambda write: seen.append((write, env.left()))).services)
+        env.project()
     tenant = {"PostgreSQLTenant", "row deleting"}
     assert seen == [
         ("mark", ALIVE),
@@ -42,19 +42,19 @@ def test_each_step_sees_the_one_before_done(world: Scene) -> None:
         ("destroy", tenant | {"credential"}),
         ("delete_row", tenant),
     ]
-    assert world.left() == set()
+    assert env.left() == set()
 
 
-def test_a_tenant_stays_until_it_is_known_that_all_is_gone(world: Scene) -> None:
-    world.born()
-    world.delete()
+def test_a_tenant_stays_until_it_is_known_that_all_is_gone(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.delete()
     for _ in range(2):
-        world.sync()
-        world.project()
-    answer = world.sync(wrap=Fuse("reply lost", at=4).services)
-    assert (answer.finalized, world.left()) == (False, {"PostgreSQLTenant"})
-    assert world.reason() != "Ready"
-    assert world.sync().finalized is True
+        env.sync()
+        env.project()
+    answer = env.sync(wrap=Fuse("reply lost", at=4).services)
+    assert (answer.finalized, env.left()) == (False, {"PostgreSQLTenant"})
+    assert env.reason() != "Ready"
+    assert env.sync().finalized is True
 
 
 # The policy
@@ -69,91 +69,95 @@ def test_a_tenant_stays_until_it_is_known_that_all_is_gone(world: Scene) -> None
     },
 )
 def test_delete_stays_delete_once_it_was_written_down(
-    world: Scene, calls: int, lost: str, left: set[str]
+    env: TenantEnvironment, calls: int, lost: str, left: set[str]
 ) -> None:
-    world.born()
-    world.delete()
+    env.create_ready_tenant()
+    env.delete()
     for _ in range(calls):
-        world.sync()
-    world.edit(deletionPolicy="Retain")
+        env.sync()
+    env.edit(deletionPolicy="Retain")
     if lost == "status":
-        world.lose_status()
-    world.settle()
-    assert world.left() == left
+        env.lose_status()
+    env.settle()
+    assert env.left() == left
 
 
-def test_retain_stays_retain_once_the_row_was_let_go(world: Scene) -> None:
-    world.born(deletionPolicy="Retain")
-    world.delete()
-    assert world.call(world.tenant()).finalized is True
-    before = world.holdings()
-    world.edit(deletionPolicy="Delete")
-    world.settle()
-    assert (world.left(), world.holdings()) == ({"row unmanaged"} | BEHIND, before)
+def test_retain_stays_retain_once_the_row_was_let_go(env: TenantEnvironment) -> None:
+    env.create_ready_tenant(deletionPolicy="Retain")
+    env.delete()
+    assert env.call(env.tenant()).finalized is True
+    before = env.snapshot()
+    env.edit(deletionPolicy="Delete")
+    env.settle()
+    assert (env.left(), env.snapshot()) == ({"row unmanaged"} | BEHIND, before)
 
 
-def test_a_phase_from_a_backup_deletes_nothing(world: Scene) -> None:
-    world.born(deletionPolicy="Retain")
-    world.lose_status(phase="Deleting")
-    world.settle()
-    assert (world.reason(), world.tenant()["status"]["phase"]) == ("Ready", "Ready")
-    world.delete()
-    world.settle()
-    assert world.left() == {"row unmanaged"} | BEHIND
+def test_a_phase_from_a_backup_deletes_nothing(env: TenantEnvironment) -> None:
+    env.create_ready_tenant(deletionPolicy="Retain")
+    env.lose_status(phase="Deleting")
+    env.settle()
+    assert (env.reason(), env.tenant()["status"]["phase"]) == ("Ready", "Ready")
+    env.delete()
+    env.settle()
+    assert env.left() == {"row unmanaged"} | BEHIND
 
 
-def test_retain_does_not_wait_for_another_call_and_the_sweep_marks_the_row(world: Scene) -> None:
-    uid = manifests.uid(world.born(deletionPolicy="Retain"))
-    world.delete()
-    with world.session(world.postgres.superuser, "postgres") as other:
+def test_retain_does_not_wait_for_another_call_and_the_sweep_marks_the_row(
+    env: TenantEnvironment,
+) -> None:
+    uid = manifests.uid(env.create_ready_tenant(deletionPolicy="Retain"))
+    env.delete()
+    with env.session(env.postgres.superuser, "postgres") as other:
         other.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [uid])
-        assert world.sync().finalized is True
-    world.project()
-    assert world.left() == {"row managed"} | BEHIND
-    world.operator(
+        assert env.sync().finalized is True
+    env.project()
+    assert env.left() == {"row managed"} | BEHIND
+    env.operator(
         "UPDATE tenant_registry.tenant SET updated_at = now() - interval '1 hour'",
         "UPDATE tenant_registry.meta SET swept_at = now() - interval '1 hour'",
     )
-    world.sync_instance()
-    assert world.left() == {"row unmanaged"} | BEHIND
+    env.sync_instance()
+    assert env.left() == {"row unmanaged"} | BEHIND
 
 
 # Doubts
 
 
-def test_nothing_is_deleted_while_the_api_server_does_not_show_the_tenant(world: Scene) -> None:
-    world.born()
-    world.delete()
-    before, seen = world.holdings(), world.left()
-    world.api.faults.append(Fault(times=999, status=503))
+def test_nothing_is_deleted_while_the_api_server_does_not_show_the_tenant(
+    env: TenantEnvironment,
+) -> None:
+    env.create_ready_tenant()
+    env.delete()
+    before, seen = env.snapshot(), env.left()
+    env.api.faults.append(Fault(times=999, status=503))
     with pytest.raises(Unread):
-        world.sync()
-    world.api.faults.clear()
-    assert (world.holdings(), world.left()) == (before, seen)
+        env.sync()
+    env.api.faults.clear()
+    assert (env.snapshot(), env.left()) == (before, seen)
 
 
-def test_without_an_instance_a_tenant_stays_until_its_database_may(world: Scene) -> None:
-    world.born()
-    before = world.holdings()
-    world.remove_instance()
-    world.delete()
-    waiting = world.sync().finalized, world.reason()
-    world.edit(deletionPolicy="Retain")
-    gone = world.sync().finalized
-    world.make_instance()
-    assert (waiting, gone, world.holdings()) == ((False, "InstanceNotReady"), True, before)
+def test_without_an_instance_a_tenant_stays_until_its_database_may(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    before = env.snapshot()
+    env.remove_instance()
+    env.delete()
+    waiting = env.sync().finalized, env.reason()
+    env.edit(deletionPolicy="Retain")
+    gone = env.sync().finalized
+    env.make_instance()
+    assert (waiting, gone, env.snapshot()) == ((False, "InstanceNotReady"), True, before)
 
 
-def test_an_instance_that_is_being_deleted_still_serves_its_tenants(world: Scene) -> None:
-    world.born()
-    world.cluster.delete(INSTANCES, None, "shared")
-    world.sync()
-    assert world.reason() == "Ready"
-    world.delete()
-    world.settle()
-    left = world.left()
-    world.remove_instance()
-    world.make_instance()
+def test_an_instance_that_is_being_deleted_still_serves_its_tenants(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.cluster.delete(INSTANCES, None, "shared")
+    env.sync()
+    assert env.reason() == "Ready"
+    env.delete()
+    env.settle()
+    left = env.left()
+    env.remove_instance()
+    env.make_instance()
     assert left == set()
 
 
@@ -171,24 +175,24 @@ def test_an_instance_that_is_being_deleted_still_serves_its_tenants(world: Scene
     },
 )
 def test_what_an_operator_did_does_not_hold_a_deletion_up(
-    world: Scene, deeds: tuple[str, ...]
+    env: TenantEnvironment, deeds: tuple[str, ...]
 ) -> None:
-    world.born()
-    world.operator(*deeds)
-    world.cluster.delete(SECRET, NAMESPACE, world.target)
-    world.delete()
-    world.settle()
-    assert world.left() == set()
+    env.create_ready_tenant()
+    env.operator(*deeds)
+    env.cluster.delete(SECRET, NAMESPACE, env.target)
+    env.delete()
+    env.settle()
+    assert env.left() == set()
 
 
-def test_a_deletion_names_what_is_in_its_way_and_then_finishes(world: Scene) -> None:
-    world.born()
-    with world.session(world.login()) as session:
+def test_a_deletion_names_what_is_in_its_way_and_then_finishes(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    with env.session(env.login()) as session:
         session.execute("BEGIN")
         session.execute("CREATE TABLE half_done (x int)")
         session.execute("PREPARE TRANSACTION 'half-done'")
-    world.delete()
-    assert world.after() == (
+    env.delete()
+    assert env.after() == (
         "ProvisioningFailed",
         (
             "dropping database 'NAME': PostgreSQL: cannot drop the database: a transaction is"
@@ -196,28 +200,30 @@ def test_a_deletion_names_what_is_in_its_way_and_then_finishes(world: Scene) -> 
             " pg_prepared_xacts (55006)"
         ),
     )
-    assert world.left() >= {"role", "credential", "row deleting"}
-    world.operator("ROLLBACK PREPARED 'half-done'", database=world.name)
-    world.settle()
-    assert world.left() == set()
+    assert env.left() >= {"role", "credential", "row deleting"}
+    env.operator("ROLLBACK PREPARED 'half-done'", database=env.name)
+    env.settle()
+    assert env.left() == set()
 
 
-def test_nothing_is_deleted_while_the_credential_is_somebody_elses(world: Scene) -> None:
-    world.born()
-    world.mark(**{"tenant-uid": "somebody-else"})
-    before, child = world.holdings(), world.child()
-    world.delete()
-    assert world.after()[0] == "Conflict"
-    assert (world.holdings(), world.child()) == (before, child)
+def test_nothing_is_deleted_while_the_credential_is_somebody_elses(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.mark(**{"tenant-uid": "somebody-else"})
+    before, child = env.snapshot(), env.child()
+    env.delete()
+    assert env.after()[0] == "Conflict"
+    assert (env.snapshot(), env.child()) == (before, child)
 
 
-def test_sessions_and_transactions_of_the_owner_do_not_hold_a_deletion_up(world: Scene) -> None:
-    world.born()
-    with world.session(world.login()) as session:
+def test_sessions_and_transactions_of_the_owner_do_not_hold_a_deletion_up(
+    env: TenantEnvironment,
+) -> None:
+    env.create_ready_tenant()
+    with env.session(env.login()) as session:
         session.execute("BEGIN")
         session.execute("CREATE TABLE half_done (x int)")
-        world.delete()
-        world.settle()
+        env.delete()
+        env.settle()
         with pytest.raises(psycopg.OperationalError):
             session.execute("SELECT 1")
-    assert world.left() == set()
+    assert env.left() == set()

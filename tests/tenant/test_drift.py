@@ -10,84 +10,84 @@ from functools import partial
 import pytest
 
 from metalocal.http_server import Fault
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 
 
 @pytest.fixture(scope="module")
-def resting(town: Scene) -> Scene:
+def resting(shared_env: TenantEnvironment) -> TenantEnvironment:
     """A world with one Ready Tenant, which each test leaves as it was."""
-    town.begin()
-    town.born()
-    return town
+    shared_env.begin()
+    shared_env.create_ready_tenant()
+    return shared_env
 
 
 # Trouble around it
 
 
 @contextmanager
-def invalid_spec(world: Scene) -> Iterator[None]:
-    world.force(extensions=["-- none --"])
+def invalid_spec(env: TenantEnvironment) -> Iterator[None]:
+    env.force(extensions=["-- none --"])
     yield
-    world.force(extensions=[])
+    env.force(extensions=[])
 
 
 @contextmanager
-def openbao_sealed(world: Scene) -> Iterator[None]:
-    world.openbao.seal()
+def openbao_sealed(env: TenantEnvironment) -> Iterator[None]:
+    env.openbao.seal()
     yield
-    world.openbao.unseal()
+    env.openbao.unseal()
 
 
 @contextmanager
-def openbao_sealed_and_the_secret_wrong(world: Scene) -> Iterator[None]:
-    world.change_secret(password="anything")
-    with openbao_sealed(world):
+def openbao_sealed_and_the_secret_wrong(env: TenantEnvironment) -> Iterator[None]:
+    env.change_secret(password="anything")
+    with openbao_sealed(env):
         yield
 
 
 @contextmanager
-def postgresql_down(world: Scene) -> Iterator[None]:
-    world.postgres.kill()
+def postgresql_down(env: TenantEnvironment) -> Iterator[None]:
+    env.postgres.kill()
     yield
-    world.postgres.restart()
+    env.postgres.restart()
 
 
 @contextmanager
-def credential_of_somebody_else(world: Scene) -> Iterator[None]:
-    credential = world.credential()
+def credential_of_somebody_else(env: TenantEnvironment) -> Iterator[None]:
+    credential = env.credential()
     assert credential is not None
-    world.mark(**{**credential.owner, "tenant-uid": "somebody-else"})
+    env.mark(**{**credential.owner, "tenant-uid": "somebody-else"})
     yield
-    world.mark(**credential.owner)
+    env.mark(**credential.owner)
 
 
 @contextmanager
-def api_server_failing(world: Scene) -> Iterator[None]:
-    world.api.faults.append(Fault(path=f"/secrets/{world.target}", times=999, status=500))
+def api_server_failing(env: TenantEnvironment) -> Iterator[None]:
+    env.api.faults.append(Fault(path=f"/secrets/{env.target}", times=999, status=500))
     yield
-    world.api.faults.clear()
+    env.api.faults.clear()
 
 
 @contextmanager
-def all_connections_in_use(world: Scene, of: str) -> Iterator[None]:
-    world.operator(f"ALTER {of} {{me}} CONNECTION LIMIT 2")
-    with world.session(world.login()), world.session(world.login()):
+def all_connections_in_use(env: TenantEnvironment, of: str) -> Iterator[None]:
+    env.operator(f"ALTER {of} {{me}} CONNECTION LIMIT 2")
+    with env.session(env.login()), env.session(env.login()):
         yield
-    world.operator(f"ALTER {of} {{me}} CONNECTION LIMIT -1")
+    env.operator(f"ALTER {of} {{me}} CONNECTION LIMIT -1")
 
 
 @pytest.mark.parametrize("of", ["role", "database"])
 def test_where_an_application_has_all_connections_an_extension_says_how_to_make_room(
-    world: Scene, of: str
+    env: TenantEnvironment, of: str
 ) -> None:
-    world.born()
-    with all_connections_in_use(world, of):
-        world.edit(extensions=["pg_trgm"])
+    env.create_ready_tenant()
+    with all_connections_in_use(env, of):
+        env.edit(extensions=["pg_trgm"])
         command = f'ALTER {of.upper()} "NAME" CONNECTION LIMIT 3'
-        assert world.after()[1].endswith(f"in use: run {command} (53300)")
-        world.operator(command.replace("NAME", world.name))
-        world.wait(60)
-        assert (world.after()[0], world.extensions()) == ("Ready", {"pg_trgm"})
+        assert env.after()[1].endswith(f"in use: run {command} (53300)")
+        env.operator(command.replace("NAME", env.name))
+        env.wait(60)
+        assert (env.after()[0], env.extensions()) == ("Ready", {"pg_trgm"})
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,9 @@ def test_where_an_application_has_all_connections_an_extension_says_how_to_make_
     ],
 )
 def test_the_external_secret_stays_as_it_is_in_trouble(
-    resting: Scene, trouble: Callable[[Scene], AbstractContextManager[None]], reason: str
+    resting: TenantEnvironment,
+    trouble: Callable[[TenantEnvironment], AbstractContextManager[None]],
+    reason: str,
 ) -> None:
     (listed,), child = resting.sync().children, resting.child()
     with trouble(resting):
@@ -164,16 +166,16 @@ def test_the_external_secret_stays_as_it_is_in_trouble(
     ],
 )
 def test_what_an_operator_did_is_reported_and_not_undone(
-    resting: Scene, deed: str, undo: str, said: tuple[str, str]
+    resting: TenantEnvironment, deed: str, undo: str, said: tuple[str, str]
 ) -> None:
     resting.operator(deed)
-    before = resting.holdings()
-    assert (resting.after(), resting.holdings()) == (said, before)
+    before = resting.snapshot()
+    assert (resting.after(), resting.snapshot()) == (said, before)
     resting.operator(undo)
     assert resting.after()[0] == "Ready"
 
 
-def test_a_membership_that_the_admin_lost_is_taken_back(resting: Scene) -> None:
+def test_a_membership_that_the_admin_lost_is_taken_back(resting: TenantEnvironment) -> None:
     admin = resting.postgres.admin.name
     member = "SELECT pg_has_role(%s, %s, 'SET')"
     resting.operator(f"REVOKE {{me}} FROM {admin} GRANTED BY {admin}")

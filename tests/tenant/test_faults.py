@@ -9,8 +9,8 @@ import pytest
 
 from hooks.clients import recent
 from hooks.core.manifests import deleting
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.fuse import Fault, Fuse, Killed
-from tests.tenant.scene import Scene
 
 PROVISIONING = [
     "insert_row",
@@ -25,29 +25,29 @@ BY_OWNER = ["open", "create_extension", "record_extensions"]
 REMOVING = ["mark", "forbid_login", "drop_database", "drop_role", "destroy", "delete_row"]
 
 
-def at_rest(world: Scene) -> bool:
-    return world.gone() or (not deleting(world.tenant()) and world.ready().get("status") == "True")
+def at_rest(env: TenantEnvironment) -> bool:
+    return env.gone() or (not deleting(env.tenant()) and env.ready().get("status") == "True")
 
 
-def life(world: Scene, preparing: list[str], fault: Fault | None = None) -> list[str]:
+def life(env: TenantEnvironment, preparing: list[str], fault: Fault | None = None) -> list[str]:
     """Let a Tenant come and go, each write going wrong once; return how it looks at both ends."""
-    world.begin()
-    world.make_tenant(extensions=["pg_trgm", "hstore"], deletionPolicy="Delete")
+    env.begin()
+    env.make_tenant(extensions=["pg_trgm", "hstore"], deletionPolicy="Delete")
     ends = []
     for writes in (PROVISIONING + preparing, REMOVING):
         begun: list[str] = []
         for _ in range(20):
-            if at_rest(world):
+            if at_rest(env):
                 break
             fuse = Fuse(fault, spared=frozenset(begun))
             with suppress(Killed):
-                world.sync(wrap=fuse.services)
-            world.project()
+                env.sync(wrap=fuse.services)
+            env.project()
             begun += fuse.writes
         assert list(dict.fromkeys(begun)) == writes
-        ends.append(world.picture())
-        if not world.gone():
-            world.delete()
+        ends.append(env.picture())
+        if not env.gone():
+            env.delete()
     return ends
 
 
@@ -55,18 +55,18 @@ def life(world: Scene, preparing: list[str], fault: Fault | None = None) -> list
     scope="module",
     params=[pytest.param(BY_ADMIN, id="first database"), pytest.param(BY_OWNER, id="later one")],
 )
-def preparing(town: Scene, request: pytest.FixtureRequest) -> Iterator[list[str]]:
+def preparing(shared_env: TenantEnvironment, request: pytest.FixtureRequest) -> Iterator[list[str]]:
     """Have the program know for ever, or never, what the server's new databases are like."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(recent, "LIFE_SECONDS", 0 if request.param == BY_ADMIN else 3600)
-        town.begin()
-        town.born()
+        shared_env.begin()
+        shared_env.create_ready_tenant()
         yield request.param
 
 
 @pytest.fixture(scope="module")
-def undisturbed(town: Scene, preparing: list[str]) -> list[str]:
-    ready, gone = life(town, preparing)
+def undisturbed(shared_env: TenantEnvironment, preparing: list[str]) -> list[str]:
+    ready, gone = life(shared_env, preparing)
     assert "'Ready'" in ready
     assert gone == repr((([], [], []), [], None, (None, [], 0)))
     return [ready, gone]
@@ -74,16 +74,16 @@ def undisturbed(town: Scene, preparing: list[str]) -> list[str]:
 
 @pytest.mark.parametrize("fault", ["killed after", "reply lost", "done twice"])
 def test_a_life_with_a_fault_at_every_write_ends_as_one_without(
-    town: Scene, preparing: list[str], undisturbed: list[str], fault: Fault
+    shared_env: TenantEnvironment, preparing: list[str], undisturbed: list[str], fault: Fault
 ) -> None:
-    assert life(town, preparing, fault) == undisturbed
+    assert life(shared_env, preparing, fault) == undisturbed
 
 
-def test_a_tenant_that_never_got_a_role_leaves_no_claim(world: Scene) -> None:
-    world.make_tenant()
-    world.sync(wrap=Fuse("refused", PROVISIONING.index("create_role")).services)
-    world.delete()
-    world.settle()
-    world.make_tenant(loginRole=f"{world.name}_again")
-    world.settle()
-    assert world.reason() == "Ready"
+def test_a_tenant_that_never_got_a_role_leaves_no_claim(env: TenantEnvironment) -> None:
+    env.make_tenant()
+    env.sync(wrap=Fuse("refused", PROVISIONING.index("create_role")).services)
+    env.delete()
+    env.settle()
+    env.make_tenant(loginRole=f"{env.name}_again")
+    env.settle()
+    assert env.reason() == "Ready"

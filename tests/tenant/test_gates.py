@@ -12,7 +12,15 @@ from hooks.account.facts import Instance, Previous, intent
 from hooks.account.policy import ALLOWED_NAMESPACES
 from hooks.account.registration import InsertRow, ReviveRow, RewriteRow
 from hooks.account.role import AdministerRole, CreateRole, SetPassword
-from hooks.clients import Available, Credential, Login, Membership, Presence, Row, Snapshot
+from hooks.clients import (
+    Available,
+    Credentials,
+    Membership,
+    Row,
+    SessionInfo,
+    Snapshot,
+    StoredCredential,
+)
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
@@ -275,7 +283,7 @@ def test_an_unmanaged_row_of_a_gone_tenant_is_not_revived() -> None:
 RESERVE = ReserveCredential(ROW.kv_path, "shared", "instance-1")
 STORE = StoreCredential(ROW.kv_path, "orders", after=0)
 STORE_NEXT = StoreCredential(ROW.kv_path, "orders", after=1)
-RESERVED = Credential(version=0, owner=OWNER, login=None)
+RESERVED = StoredCredential(version=0, owner=OWNER, credentials=None)
 
 
 @rows(
@@ -285,16 +293,24 @@ RESERVED = Credential(version=0, owner=OWNER, login=None)
         "reserved": (PLANNED, RESERVED, STORE),
         "gone-later": (ROW, None, "Conflict"),
         "emptied-later": (ROW, RESERVED, "Conflict"),
-        "version-deleted": (ROW, replace(CREDENTIAL, login=None, lost=True), "Conflict"),
-        "deleted-early": (PLANNED, replace(CREDENTIAL, login=None, lost=True), STORE_NEXT),
-        "renamed": (PLANNED, replace(CREDENTIAL, login=Login("old_name", "x")), STORE_NEXT),
+        "version-deleted": (ROW, replace(CREDENTIAL, credentials=None, lost=True), "Conflict"),
+        "deleted-early": (PLANNED, replace(CREDENTIAL, credentials=None, lost=True), STORE_NEXT),
+        "renamed": (
+            PLANNED,
+            replace(CREDENTIAL, credentials=Credentials("old_name", "x")),
+            STORE_NEXT,
+        ),
         "foreign": (ROW, replace(CREDENTIAL, owner={"tenant-uid": "other"}), "Conflict"),
         "other-instance": (
             ROW,
             replace(CREDENTIAL, owner=OWNER | {"instance-uid": "instance-0"}),
             "Conflict",
         ),
-        "overwritten": (ROW, replace(CREDENTIAL, login=Login("intruder", "x")), "Conflict"),
+        "overwritten": (
+            ROW,
+            replace(CREDENTIAL, credentials=Credentials("intruder", "x")),
+            "Conflict",
+        ),
         "unreadable": (PLANNED, KV_DOWN, "DependencyUnavailable"),
         "denied": (PLANNED, Denied("OpenBao", "permission denied"), "DependencyUnavailable"),
     },
@@ -419,8 +435,8 @@ def test_the_database_is_ours_and_closed_to_others(
 BY_ADMIN = Available("pg_trgm", by_owner=False)
 
 
-def inside(*extensions: str) -> Presence:
-    return Presence("orders", "orders", frozenset(extensions))
+def inside(*extensions: str) -> SessionInfo:
+    return SessionInfo("orders", "orders", frozenset(extensions))
 
 
 @rows(
@@ -611,11 +627,11 @@ def test_external_secrets_has_a_minute(created: int, before: dict[str, str], exp
 @rows(
     "probe",
     {
-        "other-role": Presence("other", "orders", frozenset()),
-        "other-database": Presence("orders", "other", frozenset()),
+        "other-role": SessionInfo("other", "orders", frozenset()),
+        "other-database": SessionInfo("orders", "other", frozenset()),
     },
 )
-def test_the_login_ends_where_it_should(probe: Presence) -> None:
+def test_the_login_ends_where_it_should(probe: SessionInfo) -> None:
     assert outcome(evaluate(facts(probe=probe))) == (
         "LoginWorks",
         "CredentialProjected",

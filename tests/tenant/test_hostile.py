@@ -11,16 +11,18 @@ import pytest
 
 from hooks.core import manifests
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from tests.tables import rows
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 
 
 @pytest.fixture
-def prey(town: Scene, authority: Authority, tmp_path: Path) -> Iterator[Scene]:
+def prey(
+    shared_env: TenantEnvironment, authority: Authority, tmp_path: Path
+) -> Iterator[TenantEnvironment]:
     """A world with an Instance whose admin is a superuser."""
-    with Scene(town.postgres, town.openbao, authority, tmp_path) as made:
-        made.make_instance(login=town.postgres.superuser)
+    with TenantEnvironment(shared_env.postgres, shared_env.openbao, authority, tmp_path) as made:
+        made.make_instance(login=shared_env.postgres.superuser)
         yield made
 
 
@@ -47,8 +49,8 @@ SETTINGS = (
 )
 
 
-def test_settings_of_the_owner_steer_nobody_else(prey: Scene) -> None:
-    prey.born(extensions=["earthdistance"])
+def test_settings_of_the_owner_steer_nobody_else(prey: TenantEnvironment) -> None:
+    prey.create_ready_tenant(extensions=["earthdistance"])
     prey.operator("GRANT SET ON PARAMETER session_replication_role TO {me}")
     steer = [f"ALTER {what} {{me}} SET {one}" for one in SETTINGS for what in ("ROLE", "DATABASE")]
     prey.owner("; ".join(steer))
@@ -57,15 +59,15 @@ def test_settings_of_the_owner_steer_nobody_else(prey: Scene) -> None:
     assert prey.extensions() == {"cube", "earthdistance", "pg_trgm"}
 
 
-def test_a_setting_that_locks_the_owner_out_is_reported(world: Scene) -> None:
-    world.born()
-    world.owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
-    assert world.after() == (
+def test_a_setting_that_locks_the_owner_out_is_reported(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
+    assert env.after() == (
         "ProvisioningFailed",
         "database 'NAME': PostgreSQL: cannot log in: the server refused (58P01)",
     )
-    world.operator("ALTER DATABASE {me} RESET ALL")
-    assert world.after()[0] == "Ready"
+    env.operator("ALTER DATABASE {me} RESET ALL")
+    assert env.after()[0] == "Ready"
 
 
 # Code of the owner's making
@@ -110,9 +112,9 @@ TRAPS = (
 )
 
 
-def test_the_admin_never_runs_the_owners_code(prey: Scene) -> None:
+def test_the_admin_never_runs_the_owners_code(prey: TenantEnvironment) -> None:
     by_admin = ["earthdistance", "dblink"]
-    prey.born(extensions=by_admin)
+    prey.create_ready_tenant(extensions=by_admin)
     prey.owner(*TRAPS)
     caught = "SELECT who FROM public.caught"
     prey.operator("SELECT FROM pg_extension WHERE 'a'::text = 'b'::text", database=prey.name)
@@ -124,25 +126,25 @@ def test_the_admin_never_runs_the_owners_code(prey: Scene) -> None:
     assert prey.asked(caught, database=prey.name) == []
 
 
-def test_what_keeps_an_extension_out_is_named(world: Scene) -> None:
-    world.born()
-    world.owner("CREATE TYPE public.gtrgm AS ENUM ('x')")
-    world.edit(extensions=["pg_trgm"])
-    assert world.after() == (
+def test_what_keeps_an_extension_out_is_named(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.owner("CREATE TYPE public.gtrgm AS ENUM ('x')")
+    env.edit(extensions=["pg_trgm"])
+    assert env.after() == (
         "ProvisioningFailed",
         (
             "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
             " its objects already exists in the database (42710)"
         ),
     )
-    world.owner("DROP TYPE public.gtrgm")
-    assert world.after()[0] == "Ready"
+    env.owner("DROP TYPE public.gtrgm")
+    assert env.after()[0] == "Ready"
 
 
-def test_an_extension_that_needs_an_administrator_waits_for_one(world: Scene) -> None:
-    world.born()
-    world.edit(extensions=["dblink"])
-    assert world.after() == (
+def test_an_extension_that_needs_an_administrator_waits_for_one(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.edit(extensions=["dblink"])
+    assert env.after() == (
         "ProvisioningFailed",
         (
             "extension dblink needs a superuser, and the controller does not act as one in a"
@@ -150,8 +152,8 @@ def test_an_extension_that_needs_an_administrator_waits_for_one(world: Scene) ->
             " superuser run CREATE EXTENSION \"dblink\" CASCADE in 'NAME'"
         ),
     )
-    world.operator("CREATE EXTENSION dblink", database=world.name)
-    assert world.after()[0] == "Ready"
+    env.operator("CREATE EXTENSION dblink", database=env.name)
+    assert env.after()[0] == "Ready"
 
 
 # Locks that the owner holds
@@ -159,14 +161,14 @@ def test_an_extension_that_needs_an_administrator_waits_for_one(world: Scene) ->
 LOCK = "SELECT pg_advisory_lock(hashtextextended(%s, 0))"
 
 
-def test_an_open_transaction_of_the_owner_is_not_waited_for(world: Scene) -> None:
-    world.born()
-    with world.session(world.login()) as session:
+def test_an_open_transaction_of_the_owner_is_not_waited_for(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    with env.session(env.login()) as session:
         session.execute("BEGIN")
         session.execute("CREATE EXTENSION hstore")
-        world.edit(extensions=["hstore"])
-        world.sync()
-        assert world.says() == (
+        env.edit(extensions=["hstore"])
+        env.sync()
+        assert env.says() == (
             "ProvisioningFailed",
             (
                 "installing extension hstore: PostgreSQL: cannot install extension hstore: another"
@@ -174,58 +176,60 @@ def test_an_open_transaction_of_the_owner_is_not_waited_for(world: Scene) -> Non
             ),
         )
         session.execute("ROLLBACK")
-    assert world.after()[0] == "Ready"
+    assert env.after()[0] == "Ready"
 
 
-def test_a_lock_of_ours_that_the_owner_holds_is_taken_back(world: Scene) -> None:
-    uid = manifests.uid(world.born())
-    for change in (lambda: world.edit(extensions=["hstore"]), world.delete):
-        with world.session(world.login(), "postgres") as session:
+def test_a_lock_of_ours_that_the_owner_holds_is_taken_back(env: TenantEnvironment) -> None:
+    uid = manifests.uid(env.create_ready_tenant())
+    for change in (lambda: env.edit(extensions=["hstore"]), env.delete):
+        with env.session(env.login(), "postgres") as session:
             session.execute(LOCK, [uid])
             change()
-            world.settle()
+            env.settle()
             with pytest.raises(psycopg.OperationalError):
                 session.execute("SELECT 1")
-    assert world.left() == set()
+    assert env.left() == set()
 
 
 # The owner's password and rights
 
 
-def md5(login: Login) -> str:
+def md5(login: Credentials) -> str:
     digest = hashlib.md5(f"{login.password}{login.name}".encode())  # noqa: S324  PostgreSQL's own
     return f"'md5{digest.hexdigest()}'"
 
 
 @rows("chosen", {"another": lambda _login: "'of-the-owners-choice'", "the same as MD5": md5})
 def test_a_password_that_the_owner_set_is_set_back(
-    world: Scene, chosen: Callable[[Login], str]
+    env: TenantEnvironment, chosen: Callable[[Credentials], str]
 ) -> None:
-    world.born()
-    login = world.login()
-    world.owner(f"ALTER ROLE {{me}} PASSWORD {chosen(login)}")
-    with pytest.raises(psycopg.OperationalError), world.session(login):
+    env.create_ready_tenant()
+    login = env.login()
+    env.owner(f"ALTER ROLE {{me}} PASSWORD {chosen(login)}")
+    with pytest.raises(psycopg.OperationalError), env.session(login):
         pass
-    world.sync()
-    assert (world.reason(), world.login()) == ("Ready", login)
-    with world.session(login):
-        assert login.password not in world.postgres.log_text()
+    env.sync()
+    assert (env.reason(), env.login()) == ("Ready", login)
+    with env.session(login):
+        assert login.password not in env.postgres.log_text()
 
 
-def test_no_lock_of_the_owner_keeps_its_password_from_being_set_back(world: Scene) -> None:
-    world.born()
-    chosen = Login(world.name, "of-the-owners-choice")
-    world.owner(f"ALTER ROLE {{me}} PASSWORD '{chosen.password}'")
-    with world.session(chosen, "postgres") as session:
-        session.execute(LOCK, [f"role:{world.name}"])
-        world.sync()
-        assert world.reason() == "Ready"
+def test_no_lock_of_the_owner_keeps_its_password_from_being_set_back(
+    env: TenantEnvironment,
+) -> None:
+    env.create_ready_tenant()
+    chosen = Credentials(env.name, "of-the-owners-choice")
+    env.owner(f"ALTER ROLE {{me}} PASSWORD '{chosen.password}'")
+    with env.session(chosen, "postgres") as session:
+        session.execute(LOCK, [f"role:{env.name}"])
+        env.sync()
+        assert env.reason() == "Ready"
 
 
-def test_the_public_is_kept_out_again(world: Scene) -> None:
-    world.born()
+def test_the_public_is_kept_out_again(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
     public = "SELECT has_database_privilege('public', %s, 'CONNECT')"
-    world.owner("GRANT ALL ON DATABASE {me} TO PUBLIC")
-    assert world.asked(public, world.name) == [True]
-    assert world.after()[0] == "Ready"
-    assert world.asked(public, world.name) == [False]
+    env.owner("GRANT ALL ON DATABASE {me} TO PUBLIC")
+    assert env.asked(public, env.name) == [True]
+    assert env.after()[0] == "Ready"
+    assert env.asked(public, env.name) == [False]

@@ -21,11 +21,11 @@ from hooks.tenant.spec import parse
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.external_secrets.controller import KvStore, Projector
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, Kind
 from tests.builders import CONFIG, CREDENTIAL, ENDPOINT, merged, spec, tenant
+from tests.tenant.environment import NOTHING, TenantEnvironment
 from tests.tenant.fuse import Fuse
-from tests.tenant.scene import NOTHING, Scene
 from tests.tenant.world import INSTANCES, NAMESPACE
 
 # Whose names
@@ -33,41 +33,43 @@ from tests.tenant.world import INSTANCES, NAMESPACE
 KINDS = pytest.mark.parametrize("kind", [SECRET, EXTERNAL_SECRET], ids=lambda kind: kind.kind)
 
 
-def foreign(world: Scene, kind: Kind) -> Manifest:
+def foreign(env: TenantEnvironment, kind: Kind) -> Manifest:
     """Create somebody else's object under the name that the Tenant's will have."""
     made: Manifest = {"apiVersion": kind.api_version, "kind": kind.kind}
-    made["metadata"] = {"name": world.target, "namespace": NAMESPACE}
+    made["metadata"] = {"name": env.target, "namespace": NAMESPACE}
     if kind == EXTERNAL_SECRET:
         made["spec"] = {"target": {"name": "theirs"}, "secretStoreRef": {"name": "theirs"}}
-    return world.cluster.create(made)
+    return env.cluster.create(made)
 
 
 @KINDS
-def test_a_foreign_object_is_a_conflict_before_anything_is_made(world: Scene, kind: Kind) -> None:
-    theirs = foreign(world, kind)
-    world.make_tenant()
-    assert world.sync().children == ()
-    assert (world.reason(), world.holdings()) == ("Conflict", NOTHING)
-    assert world.get(kind, world.target, NAMESPACE) == theirs
-    world.cluster.delete(kind, NAMESPACE, world.target)
-    world.settle()
-    assert world.reason() == "Ready"
+def test_a_foreign_object_is_a_conflict_before_anything_is_made(
+    env: TenantEnvironment, kind: Kind
+) -> None:
+    theirs = foreign(env, kind)
+    env.make_tenant()
+    assert env.sync().children == ()
+    assert (env.reason(), env.snapshot()) == ("Conflict", NOTHING)
+    assert env.get(kind, env.target, NAMESPACE) == theirs
+    env.cluster.delete(kind, NAMESPACE, env.target)
+    env.settle()
+    assert env.reason() == "Ready"
 
 
 @KINDS
 def test_a_foreign_object_that_appears_during_the_sync_keeps_the_child_back(
-    world: Scene, kind: Kind
+    env: TenantEnvironment, kind: Kind
 ) -> None:
     theirs: list[Manifest] = []
 
     def appear(write: str) -> None:
         if write == "open":  # the last one
-            theirs.append(foreign(world, kind))
+            theirs.append(foreign(env, kind))
 
-    world.make_tenant()
-    assert world.sync(wrap=Fuse(before=appear).services).children == ()
-    assert world.reason() == "Conflict"
-    assert [world.get(kind, world.target, NAMESPACE)] == theirs
+    env.make_tenant()
+    assert env.sync(wrap=Fuse(before=appear).services).children == ()
+    assert env.reason() == "Conflict"
+    assert [env.get(kind, env.target, NAMESPACE)] == theirs
 
 
 # What is projected
@@ -154,149 +156,153 @@ WRITTEN = {
 
 @pytest.mark.parametrize("password", WRITTEN)
 def test_each_string_connects_with_a_password_that_somebody_wrote(
-    world: Scene, authority: Authority, tmp_path: Path, password: str
+    env: TenantEnvironment, authority: Authority, tmp_path: Path, password: str
 ) -> None:
-    world.born()
-    world.put(username=world.name, password=password)
-    world.settle()
-    assert world.reason() == "Ready"
-    secret = world.secret()
+    env.create_ready_tenant()
+    env.put(username=env.name, password=password)
+    env.settle()
+    assert env.reason() == "Ready"
+    secret = env.secret()
     quoted, escaped = WRITTEN[password]
-    at, query = f"localhost:{world.postgres.port}", "sslmode=verify-full"
+    at, query = f"localhost:{env.postgres.port}", "sslmode=verify-full"
     assert {key: secret[key] for key in ("uri", "jdbc-uri", "pgpass")} == {
-        "uri": f"postgresql://{world.name}:{quoted}@{at}/{world.name}?{query}",
+        "uri": f"postgresql://{env.name}:{quoted}@{at}/{env.name}?{query}",
         "jdbc-uri": (
-            f"jdbc:postgresql://{at}/{world.name}?user={world.name}&password={quoted}&{query}"
+            f"jdbc:postgresql://{at}/{env.name}?user={env.name}&password={quoted}&{query}"
         ),
-        "pgpass": f"{at}:{world.name}:{world.name}:{escaped}",
+        "pgpass": f"{at}:{env.name}:{env.name}:{escaped}",
     }
     passfile = tmp_path / "pgpass"
     passfile.write_text(secret["pgpass"])
     passfile.chmod(0o600)
     without = make_conninfo(
-        host="localhost", port=secret["port"], user=world.name, dbname=secret["database"]
+        host="localhost", port=secret["port"], user=env.name, dbname=secret["database"]
     )
     for string, given in ((secret["uri"], "/dev/null"), (without, passfile)):
         with connect(string, sslrootcert=str(authority.ca_file), passfile=str(given)) as connection:
-            assert connection.info.user == world.name
+            assert connection.info.user == env.name
 
 
-def test_a_password_that_no_string_can_hold_is_told_and_not_used(world: Scene) -> None:
-    world.born()
-    before = world.login()
-    world.put(username=world.name, password="a-password\n")
-    assert world.after() == (
+def test_a_password_that_no_string_can_hold_is_told_and_not_used(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    before = env.login()
+    env.put(username=env.name, password="a-password\n")
+    assert env.after() == (
         "ProvisioningFailed",
         "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters",
     )
-    with world.session(before):
-        assert world.secret()["password"] == before.password
+    with env.session(before):
+        assert env.secret()["password"] == before.password
 
 
-def test_a_string_that_somebody_changed_is_not_ready(world: Scene) -> None:
-    world.born()
-    world.change_secret(uri="postgresql://localhost")
-    world.sync()
-    assert world.reason() == "Reconciling"
-    world.settle()
-    assert world.reason() == "Ready"
+def test_a_string_that_somebody_changed_is_not_ready(env: TenantEnvironment) -> None:
+    env.create_ready_tenant()
+    env.change_secret(uri="postgresql://localhost")
+    env.sync()
+    assert env.reason() == "Reconciling"
+    env.settle()
+    assert env.reason() == "Ready"
 
 
-def test_a_mount_may_have_the_name_of_the_base_path(world: Scene, tmp_path: Path) -> None:
+def test_a_mount_may_have_the_name_of_the_base_path(env: TenantEnvironment, tmp_path: Path) -> None:
     """External Secrets cuts the mount's name off a path that begins with it."""
     config = replace(CONFIG, mount="postgresql")
-    world.openbao.run("secrets", "enable", "-path=postgresql", "kv-v2")
+    env.openbao.run("secrets", "enable", "-path=postgresql", "kv-v2")
     parsed = parse(tenant(), config).account
     values = ("username=orders", "password=a-password")
-    world.openbao.run("kv", "put", f"-mount={config.mount}", parsed.kv_path, *values)
+    env.openbao.run("kv", "put", f"-mount={config.mount}", parsed.kv_path, *values)
     token = tmp_path / "token"
-    token.write_text(world.openbao.token(reader_policy(config.mount, config.base_path)))
-    store = KvStore(world.openbao.address, config.mount, token, world.openbao.ca_file)
-    world.cluster.create(render(parsed, ENDPOINT, CREDENTIAL, "openbao"))
-    Projector(world.cluster, store, lambda: world.now).reconcile_all()
-    secret = world.get(SECRET, parsed.secret_name, NAMESPACE)
+    token.write_text(env.openbao.token(reader_policy(config.mount, config.base_path)))
+    store = KvStore(env.openbao.address, config.mount, token, env.openbao.ca_file)
+    env.cluster.create(render(parsed, ENDPOINT, CREDENTIAL, "openbao"))
+    Projector(env.cluster, store, lambda: env.now).reconcile_all()
+    secret = env.get(SECRET, parsed.secret_name, NAMESPACE)
     assert secret["data"]["password"] == b64encode(b"a-password").decode()
 
 
-def test_the_status_says_where_the_credential_is(world: Scene) -> None:
-    assert world.born()["status"]["credential"] == {
-        "secretRef": {"name": world.target},
-        "openBaoURL": f"{world.openbao.address}/v1/secret/data/{world.path}",
+def test_the_status_says_where_the_credential_is(env: TenantEnvironment) -> None:
+    assert env.create_ready_tenant()["status"]["credential"] == {
+        "secretRef": {"name": env.target},
+        "openBaoURL": f"{env.openbao.address}/v1/secret/data/{env.path}",
     }
 
 
 # What changes
 
 
-def test_a_secret_that_was_edited_is_reported_after_a_minute_and_heals(world: Scene) -> None:
-    world.born()
-    before = world.holdings()
-    world.change_secret(password="anything")
-    world.sync()
-    assert world.reason() == "Reconciling"
-    world.wait(61)
-    world.sync()
-    assert world.says() == (
+def test_a_secret_that_was_edited_is_reported_after_a_minute_and_heals(
+    env: TenantEnvironment,
+) -> None:
+    env.create_ready_tenant()
+    before = env.snapshot()
+    env.change_secret(password="anything")
+    env.sync()
+    assert env.reason() == "Reconciling"
+    env.wait(61)
+    env.sync()
+    assert env.says() == (
         "CredentialProjectionFailed",
         "Secret shared-NAME-postgresql does not hold the current credential: waiting for a refresh",
     )
-    world.project()
-    world.settle()
-    assert (world.reason(), world.holdings()) == ("Ready", before)
+    env.project()
+    env.settle()
+    assert (env.reason(), env.snapshot()) == ("Ready", before)
 
 
 def test_the_role_and_the_secret_follow_a_password_that_was_written_to_openbao(
-    world: Scene,
+    env: TenantEnvironment,
 ) -> None:
-    world.born()
-    old, new = world.login(), Login(world.name, "written-by-hand")
-    world.put(username=new.name, password=new.password)
-    world.sync()
-    assert world.reason() == "Reconciling"
-    assert manifests.annotations(world.child())["force-sync"].startswith("v2 ")
-    with world.session(new), pytest.raises(OperationalError):
-        world.postgres.sql("SELECT 1", database=world.name, login=old)
-    world.settle()
-    assert (world.reason(), world.secret()["password"]) == ("Ready", new.password)
+    env.create_ready_tenant()
+    old, new = env.login(), Credentials(env.name, "written-by-hand")
+    env.put(username=new.name, password=new.password)
+    env.sync()
+    assert env.reason() == "Reconciling"
+    assert manifests.annotations(env.child())["force-sync"].startswith("v2 ")
+    with env.session(new), pytest.raises(OperationalError):
+        env.postgres.sql("SELECT 1", database=env.name, login=old)
+    env.settle()
+    assert (env.reason(), env.secret()["password"]) == ("Ready", new.password)
 
 
-def test_what_a_later_external_secrets_adds_to_an_item_is_no_difference(world: Scene) -> None:
-    world.born()
-    before = world.child()["spec"]
+def test_what_a_later_external_secrets_adds_to_an_item_is_no_difference(
+    env: TenantEnvironment,
+) -> None:
+    env.create_ready_tenant()
+    before = env.child()["spec"]
     for item in before["data"]:
         item["remoteRef"]["nullBytePolicy"] = "Ignore"
     pinned = deepcopy(before)
     pinned["data"][1]["remoteRef"]["version"] = "1"
     for found in (before, pinned):
-        world.cluster.load(merged(world.child(), {"spec": found}))
-        (child,) = world.sync().children
-        assert (child["spec"], world.child()["spec"]) == (before, before)
+        env.cluster.load(merged(env.child(), {"spec": found}))
+        (child,) = env.sync().children
+        assert (child["spec"], env.child()["spec"]) == (before, before)
 
 
 def test_a_secret_has_as_many_authorities_as_a_system_trusts(
-    world: Scene, authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    env: TenantEnvironment, authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     certificate = authority.ca_file.read_text()
     bundle = certificate * (MOST_KIB * 1024 // len(certificate))
     (tmp_path / "ca.crt").write_text(bundle)
-    config = replace(world.config, authorities=Authorities(tmp_path / "ca.crt"))
-    monkeypatch.setattr(world, "tenants", TenantHooks(config, lambda *_: None))
-    world.born()
-    assert world.secret()["ca.crt"] == bundle
+    config = replace(env.config, authorities=Authorities(tmp_path / "ca.crt"))
+    monkeypatch.setattr(env, "tenants", TenantHooks(config, lambda *_: None))
+    env.create_ready_tenant()
+    assert env.secret()["ca.crt"] == bundle
 
 
-def test_a_moved_server_reaches_the_secret(world: Scene, authority: Authority) -> None:
-    world.born()
-    password, held = world.secret()["password"], world.child()
+def test_a_moved_server_reaches_the_secret(env: TenantEnvironment, authority: Authority) -> None:
+    env.create_ready_tenant()
+    password, held = env.secret()["password"], env.child()
     ips = ["127.0.0.1", "::1"]
-    world.postgres.present(authority.issue("postgres", dns=["localhost", "db.internal"], ips=ips))
+    env.postgres.present(authority.issue("postgres", dns=["localhost", "db.internal"], ips=ips))
     moved = {"spec": {"endpoint": {"host": "db.internal"}}}
-    world.cluster.replace(merged(world.get(INSTANCES, "shared"), moved))
-    world.sync()
-    assert (world.reason(), world.child()) == ("Ready", held)
-    world.sync_instance()
-    world.settle()
-    assert world.reason() == "Ready"
-    secret = world.secret()
+    env.cluster.replace(merged(env.get(INSTANCES, "shared"), moved))
+    env.sync()
+    assert (env.reason(), env.child()) == ("Ready", held)
+    env.sync_instance()
+    env.settle()
+    assert env.reason() == "Ready"
+    secret = env.secret()
     assert (secret["host"], secret["password"]) == ("db.internal", password)
-    assert secret["pgpass"].startswith(f"db.internal:{world.postgres.port}:{world.name}:")
+    assert secret["pgpass"].startswith(f"db.internal:{env.postgres.port}:{env.name}:")

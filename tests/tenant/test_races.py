@@ -11,18 +11,18 @@ from hypothesis import strategies as st
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.fuse import FAULTS, Fault, Fuse, Killed
-from tests.tenant.scene import Scene
 
 
 class Troubled:
     """One Tenant's life, with all that may happen in it; afterwards everything works again."""
 
-    def __init__(self, world: Scene) -> None:
-        world.begin()
-        self.world = world
-        self.first = world.make_tenant()
+    def __init__(self, env: TenantEnvironment) -> None:
+        env.begin()
+        self.world = env
+        self.first = env.make_tenant()
         self.passwords: set[str] = set()
         self.sealed = False
 
@@ -33,7 +33,7 @@ class Troubled:
             ready = manifests.condition({"status": answer.status}, "Ready")
             if ready["status"] == "True" and not answer.finalized:
                 secret = self.world.secret()
-                login = Login(secret["username"], secret["password"])
+                login = Credentials(secret["username"], secret["password"])
                 self.world.postgres.sql("SELECT 1", database=self.world.name, login=login)
 
     def late(self, _how: None) -> None:
@@ -79,8 +79,8 @@ class Troubled:
         owned = "SELECT datname FROM pg_database WHERE pg_get_userbyid(datdba) = %s"
         assert len(self.world.asked(owned, self.world.name)) <= 1
         credential = None if self.sealed else self.world.credential()
-        if credential is not None and credential.login is not None:
-            self.passwords.add(credential.login.password)
+        if credential is not None and credential.credentials is not None:
+            self.passwords.add(credential.credentials.password)
             assert credential.version == 1
         assert len(self.passwords) <= 1
 
@@ -117,9 +117,9 @@ STEPS: list[tuple[str, Any]] = [
 
 
 @pytest.fixture(scope="module")
-def undisturbed(town: Scene) -> list[str]:
+def undisturbed(shared_env: TenantEnvironment) -> list[str]:
     """Return how an untroubled life looks at its height, and after its end."""
-    height, gone = Troubled(town).ends()
+    height, gone = Troubled(shared_env).ends()
     assert "'Ready'" in height
     return [height, gone]
 
@@ -127,12 +127,12 @@ def undisturbed(town: Scene) -> list[str]:
 @settings(deadline=None, derandomize=True, database=None)
 @given(steps=st.lists(st.sampled_from(STEPS), max_size=10))
 def test_whatever_happens_the_world_ends_the_same(
-    town: Scene, undisturbed: list[str], steps: list[tuple[str, Any]]
+    shared_env: TenantEnvironment, undisturbed: list[str], steps: list[tuple[str, Any]]
 ) -> None:
-    life = Troubled(town)
+    life = Troubled(shared_env)
     try:
         for what, how in steps:
-            if not town.gone():
+            if not shared_env.gone():
                 getattr(life, what)(how)
             if what in ("sync", "late"):
                 life.check()
@@ -156,22 +156,27 @@ ROTATION_STEPS: list[tuple[str, Any]] = [
 @settings(deadline=None, derandomize=True, database=None)
 @given(steps=st.lists(st.sampled_from(ROTATION_STEPS), min_size=6, max_size=14))
 def test_whatever_happens_during_rotation_the_secret_logs_in(
-    town: Scene, undisturbed: list[str], steps: list[tuple[str, Any]]
+    shared_env: TenantEnvironment, undisturbed: list[str], steps: list[tuple[str, Any]]
 ) -> None:
-    life = Troubled(town)
-    town.settle()
+    life = Troubled(shared_env)
+    shared_env.settle()
     life.schedule("1h")
-    town.sync()
-    town.project()
-    town.wait(3600)
+    shared_env.sync()
+    shared_env.project()
+    shared_env.wait(3600)
     for what, how in steps:
         getattr(life, what)(how)
-        secret = town.secret()
-        for login in (Login(secret["username"], secret["password"]), town.login()):
-            found = town.postgres.sql("SELECT current_user", database=town.name, login=login)
-            assert found == [(town.name,)]
+        secret = shared_env.secret()
+        for login in (Credentials(secret["username"], secret["password"]), shared_env.login()):
+            found = shared_env.postgres.sql(
+                "SELECT current_user", database=shared_env.name, login=login
+            )
+            assert found == [(shared_env.name,)]
     life.delete(None)
     assert life.ends() == undisturbed[-1:]
     assert (
-        town.asked("SELECT rolname FROM pg_roles WHERE starts_with(rolname, %s)", town.name) == []
+        shared_env.asked(
+            "SELECT rolname FROM pg_roles WHERE starts_with(rolname, %s)", shared_env.name
+        )
+        == []
     )

@@ -14,10 +14,10 @@ from hooks.tenant.adopt import adopt
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.world import INSTANCES, LOGINS, NAMESPACE
 
-Upgrade = Callable[[Scene], None]
+Upgrade = Callable[[TenantEnvironment], None]
 
 
 def restored(old: PostgresServer, directory: Path, authority: Authority) -> PostgresServer:
@@ -45,23 +45,23 @@ def upgrade(authority: Authority, tmp_path: Path) -> Iterator[Upgrade]:
     """Move a world to a new server."""
     with ExitStack() as stack:
 
-        def move(world: Scene) -> None:
-            directory = tmp_path / f"after-{world.postgres.port}"
-            new = restored(world.postgres, directory, authority)
-            world.postgres = stack.enter_context(new)
-            world.make_instance()
+        def move(env: TenantEnvironment) -> None:
+            directory = tmp_path / f"after-{env.postgres.port}"
+            new = restored(env.postgres, directory, authority)
+            env.postgres = stack.enter_context(new)
+            env.make_instance()
 
         yield move
 
 
-def adopted(world: Scene, *names: str) -> set[str]:
+def adopted(env: TenantEnvironment, *names: str) -> set[str]:
     """Accept one after the other what is there, and return how they stand then."""
     for name in names:
-        world.settle(name)
-        assert world.ready(name)["message"].endswith(f"{NAMESPACE}/{name} --apply restored")
-        adopt(world.services(), world.config, (NAMESPACE, name), frozenset({"restored"}))
-        world.settle(name)
-    return {world.reason(name) for name in names}
+        env.settle(name)
+        assert env.ready(name)["message"].endswith(f"{NAMESPACE}/{name} --apply restored")
+        adopt(env.services(), env.config, (NAMESPACE, name), frozenset({"restored"}))
+        env.settle(name)
+    return {env.reason(name) for name in names}
 
 
 def test_tenants_are_adopted_after_each_upgrade_by_dump(
@@ -69,24 +69,24 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
 ) -> None:
     with (
         PostgresServer.start(tmp_path / "first", authority) as first,
-        Scene(first, openbao, authority, tmp_path) as world,
+        TenantEnvironment(first, openbao, authority, tmp_path) as env,
     ):
-        world.make_instance()
+        env.make_instance()
         for name in ("b", "c"):
-            world.make_tenant(name)
-            world.settle(name)
-        world.name = "b"
-        world.make_login()
-        world.settle("reader", kind=LOGINS)
-        upgrade(world)
-        assert adopted(world, "b", "c") == {"Ready"}
-        reader = world.settle("reader", kind=LOGINS)
+            env.make_tenant(name)
+            env.settle(name)
+        env.name = "b"
+        env.make_login()
+        env.settle("reader", kind=LOGINS)
+        upgrade(env)
+        assert adopted(env, "b", "c") == {"Ready"}
+        reader = env.settle("reader", kind=LOGINS)
         assert manifests.condition(reader, "Ready")["reason"] == "Ready"
         # Roles are restored by their names: b gives its OID to a, and c to a role of nobody.
-        world.make_tenant("a")
-        world.settle("a")
-        world.operator("CREATE ROLE ab")
-        upgrade(world)
-        there = manifests.condition(world.get(INSTANCES, "shared"), "Ready")
+        env.make_tenant("a")
+        env.settle("a")
+        env.operator("CREATE ROLE ab")
+        upgrade(env)
+        there = manifests.condition(env.get(INSTANCES, "shared"), "Ready")
         assert there["message"] == "the server is reachable and its registry is usable"
-        assert adopted(world, "b", "c", "a") == {"Ready"}
+        assert adopted(env, "b", "c", "a") == {"Ready"}

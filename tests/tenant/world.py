@@ -37,7 +37,7 @@ from hooks_demo.external_secrets.controller import KvStore, Projector
 from hooks_demo.samples import LocalServer, localized
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
-from hooks_demo.servers.postgres import Login, PostgresServer
+from hooks_demo.servers.postgres import Credentials, PostgresServer
 from hooks_demo.world import crds
 from metalocal.cluster.kinds import SECRET, Kind
 from metalocal.cluster.memory import MemoryCluster
@@ -149,7 +149,7 @@ class TenantWorld:
     # The Instance
 
     def make_instance(
-        self, *, name: str = "shared", login: Login | None = None, **endpoint: object
+        self, *, name: str = "shared", login: Credentials | None = None, **endpoint: object
     ) -> Manifest:
         """Create an Instance on the server and bring it to Ready; `login` is its admin's."""
         bare = instance(metadata={"name": name, "uid": None, "generation": None}, status=None)

@@ -26,7 +26,7 @@ from hooks.clients.druid.values import (
     Unauthorized,
 )
 from hooks.clients.http import Call, HttpResponse
-from hooks.clients.postgres.values import Login
+from hooks.clients.postgres.values import Credentials
 from hooks.core.deadline import Deadline
 
 SHORT, LONG = 64 * 1024, 2 * 1024 * 1024
@@ -61,7 +61,7 @@ class RouterClient:
     """One cluster and one login, within one request's time."""
 
     def __init__(
-        self, transport: Transport, deadline: Deadline, router: Router, login: Login | None
+        self, transport: Transport, deadline: Deadline, router: Router, login: Credentials | None
     ) -> None:
         self._transport = transport
         self._deadline = deadline

@@ -30,7 +30,7 @@ from hooks.clients.druid.values import (
     WriteResult,
 )
 from hooks.clients.http import HttpResponse
-from hooks.clients.postgres.values import Login
+from hooks.clients.postgres.values import Credentials
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 
@@ -233,7 +233,7 @@ class Druid:
         self._transport = transport
         self._deadline = deadline
 
-    def cluster(self, router: Router, login: Login | None) -> Cluster:
+    def cluster(self, router: Router, login: Credentials | None) -> Cluster:
         """Return a cluster; nothing is asked yet."""
         return Cluster(RouterClient(self._transport, self._deadline, router, login))
 

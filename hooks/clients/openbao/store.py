@@ -17,7 +17,7 @@ from typing import Any
 from hooks.clients.http import HttpResponse
 from hooks.clients.openbao.auth import Tokens
 from hooks.clients.openbao.transport import SYSTEM, Question, Transport, body
-from hooks.clients.postgres.values import Login
+from hooks.clients.postgres.values import Credentials
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, Misconfigured, Taken, Unavailable
@@ -28,13 +28,13 @@ _STAMP = re.compile(r"v(?P<version>\d{1,9}) (?P<created>\S+)")
 
 
 @dataclass(frozen=True, slots=True)
-class Credential:
+class StoredCredential:
     """What KV v2 holds at a path.
 
     Attributes:
         version: the current version; 0 when only metadata was written.
         owner: custom metadata.
-        login: the values, or None when there is no readable version.
+        credentials: the values, or None when there is no readable version.
         lost: the current version was deleted or destroyed.
         created: when that version was written, in the server's words; empty for none.
         staged: the credentials that a rotation is about to publish.
@@ -43,10 +43,10 @@ class Credential:
 
     version: int
     owner: Mapping[str, str]
-    login: Login | None
+    credentials: Credentials | None
     lost: bool = False
     created: str = field(default="", compare=False)
-    staged: Login | None = None
+    staged: Credentials | None = None
     token: str = ""
 
     @property
@@ -91,7 +91,7 @@ class CredentialStore:
         """Return a message with the name of the server that answers: OpenBao, or Vault."""
         return self._transport.named(text, self._deadline)
 
-    def read(self, path: str, *, confirmed: bool = False) -> Credential | None:
+    def read(self, path: str, *, confirmed: bool = False) -> StoredCredential | None:
         """Read the current version: one request when there is one, three to call it absent.
 
         Args:
@@ -106,7 +106,7 @@ class CredentialStore:
             return credential
         return replace(credential, owner=self._reassigned[path])
 
-    def _read(self, path: str, *, confirmed: bool) -> Credential | None:
+    def _read(self, path: str, *, confirmed: bool) -> StoredCredential | None:
         found = self._found("data", path)
         if found is not None:
             credential = self._versioned(found)
@@ -123,7 +123,7 @@ class CredentialStore:
             raise Unavailable(SYSTEM, "the credential changed during the read")
         if self._found("data", path, active=True) is not None:
             raise self._transport.late()
-        return Credential(0, _owner(reserved), login=None)
+        return StoredCredential(0, _owner(reserved), credentials=None)
 
     def _confirm(self, path: str, version: int) -> None:
         """Ask the active server for this version and for the next, which must not be there."""
@@ -134,7 +134,7 @@ class CredentialStore:
         if this is None or following is not None:
             raise self._transport.late()
 
-    def reserve(self, path: str, owner: Mapping[str, str]) -> Credential:
+    def reserve(self, path: str, owner: Mapping[str, str]) -> StoredCredential:
         """Write custom metadata where there is none.
 
         Vault ignores metadata_cas. There the first version decides who was first: it has the same
@@ -146,7 +146,7 @@ class CredentialStore:
         if self._transport.is_vault(self._deadline):
             version = self._put(path, owner, after=0).version
         self._write("POST", "metadata", path, {"custom_metadata": dict(owner), "metadata_cas": 0})
-        return Credential(version, dict(owner), login=None)
+        return StoredCredential(version, dict(owner), credentials=None)
 
     def reassign(self, path: str, owner: Mapping[str, str], *, was: str) -> None:
         """Write custom metadata over that of another Tenant."""
@@ -162,18 +162,27 @@ class CredentialStore:
         self._reassigned[path] = dict(owner)
 
     def store(
-        self, path: str, login: Login, *, after: int, staged: Login | None = None, token: str = ""
-    ) -> Credential:
+        self,
+        path: str,
+        credentials: Credentials,
+        *,
+        after: int,
+        staged: Credentials | None = None,
+        token: str = "",
+    ) -> StoredCredential:
         """Write the next version."""
         if after and self._transport.is_vault(self._deadline):
             self._finish_reserving(path)
-        values = {"username": login.username, "password": login.password}
+        values = {"username": credentials.username, "password": credentials.password}
         if staged is not None:
             values |= {"next-username": staged.username, "next-password": staged.password}
         if token:
             values["rotated-for"] = token
         return replace(
-            self._put(path, values, after=after), login=login, staged=staged, token=token
+            self._put(path, values, after=after),
+            credentials=credentials,
+            staged=staged,
+            token=token,
         )
 
     def _finish_reserving(self, path: str) -> None:
@@ -182,14 +191,14 @@ class CredentialStore:
         if owner:
             self._write("POST", "metadata", path, {"custom_metadata": owner})
 
-    def _put(self, path: str, values: Mapping[str, str], *, after: int) -> Credential:
+    def _put(self, path: str, values: Mapping[str, str], *, after: int) -> StoredCredential:
         envelope = {"options": {"cas": after}, "data": dict(values)}
         reply = self._write("POST", "data", path, envelope)
         made = _data(body(reply)) if reply.status == _OK else {}
         if not _number(made.get("version")):
             raise self._not_kv2()
-        return Credential(
-            made["version"], {}, login=None, created=str(made.get("created_time") or "")
+        return StoredCredential(
+            made["version"], {}, credentials=None, created=str(made.get("created_time") or "")
         )
 
     def destroy(self, path: str) -> None:
@@ -205,18 +214,18 @@ class CredentialStore:
             raise self._not_kv2()
         return _data(found)
 
-    def _versioned(self, found: dict[str, Any]) -> Credential:
+    def _versioned(self, found: dict[str, Any]) -> StoredCredential:
         data = _data(found)
         metadata = data.get("metadata")
         if not isinstance(metadata, dict) or not _number(metadata.get("version")):
             raise self._not_kv2()
         values = data.get("data")
-        return Credential(
+        return StoredCredential(
             metadata["version"],
             _owner(metadata) or _reserved(values),
-            _login(values),
+            _credentials(values),
             lost=values is None,
-            staged=_login(values, prefix="next-"),
+            staged=_credentials(values, prefix="next-"),
             token=str(_data(data).get("rotated-for") or ""),
             created=str(metadata.get("created_time") or ""),
         )
@@ -320,10 +329,10 @@ def _reserved(values: object) -> dict[str, str]:
     return {str(key): str(value) for key, value in values.items()}
 
 
-def _login(values: object, prefix: str = "") -> Login | None:
+def _credentials(values: object, prefix: str = "") -> Credentials | None:
     if not isinstance(values, dict):
         return None
     username, password = values.get(f"{prefix}username"), values.get(f"{prefix}password")
     if isinstance(username, str) and isinstance(password, str) and username and password:
-        return Login(username, password)
+        return Credentials(username, password)
     return None

@@ -91,12 +91,12 @@ def _snapshot_query(schema: str, table: str, conflicts: str, *, since16: bool) -
 class Accounts(Generic[R_co]):
     """The registry rows and the roles of one kind."""
 
-    def __init__(self, table: Table, rows: type[R_co], keepers: list[str]) -> None:
+    def __init__(self, table: Table, rows: type[R_co], keep_connect: list[str]) -> None:
         self.rows = rows(table)
         self.roles = Roles(table)
         self.slots = Slots(table, self.roles)
         self._table = table
-        self._keeper_names = keepers
+        self._keeper_names = keep_connect
 
     @translating("cannot read the registry and the catalog", _NOT_MIGRATED)
     def snapshot(self, uid: str, *, intent: Row | None = None) -> Snapshot:
@@ -136,12 +136,12 @@ class Accounts(Generic[R_co]):
 class Admin:
     """One administrative session in endpoint.database, kept for the whole request."""
 
-    def __init__(self, connection: Connection, schema: str, keepers: frozenset[str]) -> None:
+    def __init__(self, connection: Connection, schema: str, keep_connect: frozenset[str]) -> None:
         tenants, logins = Table(connection, schema, "tenant"), Table(connection, schema, "login")
         self.registry = Registry(tenants)
-        self.tenants = Accounts(tenants, TenantRows, sorted(keepers))
-        self.logins = Accounts(logins, LoginRows, sorted(keepers))
-        self.databases = Databases(tenants, sorted(keepers))
+        self.tenants = Accounts(tenants, TenantRows, sorted(keep_connect))
+        self.logins = Accounts(logins, LoginRows, sorted(keep_connect))
+        self.databases = Databases(tenants, sorted(keep_connect))
         self.memberships = Memberships(logins)
         self.limits = Limits(tenants)
         self.adoption = Adoption(tenants, self.databases)
@@ -162,7 +162,7 @@ class Admin:
         return locks.take(self._connection, key, self.blockers)
 
     @contextmanager
-    def telling_how_to_make_room(
+    def explaining_connection_limits(
         self, role: str, database: str, advice: str = ""
     ) -> Iterator[None]:
         """Add the statement that raises the connection limit to a LimitReached error.

@@ -15,7 +15,7 @@ from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.roles import Roles
 from hooks.clients.postgres.rows import TenantRows
 from hooks.clients.postgres.table import Table
-from hooks.clients.postgres.values import Login, Row
+from hooks.clients.postgres.values import Credentials, Row
 from hooks.core.errors import Denied, Taken
 
 _OWNER = """
@@ -126,7 +126,7 @@ class Adoption:
 
     @translating("cannot adopt the database", PASSWORDS)
     def take_over(
-        self, row: Row, *, former: str, keep: Sequence[str], credentials: Login | None
+        self, row: Row, *, former: str, keep: Sequence[str], credentials: Credentials | None
     ) -> None:
         """Register a database and close it to PUBLIC, atomically, so that no login fails.
 

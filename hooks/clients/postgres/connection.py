@@ -33,7 +33,7 @@ from hooks.clients.postgres.errors import (
 )
 from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, handshake, poll
 from hooks.clients.postgres.session_settings import SEARCH_PATH, startup_options
-from hooks.clients.postgres.values import Available, Endpoint, Login, Presence
+from hooks.clients.postgres.values import Available, Credentials, Endpoint, SessionInfo
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Remedy, Unavailable
 
@@ -69,7 +69,7 @@ class Connection(psycopg.Connection[TupleRow]):
     deadline: Deadline
     cap: float
     warnings: list[str]
-    presence: Presence
+    presence: SessionInfo
     standby: bool
     extensions: dict[str, Available]
     """Cache of the extensions that the server offers."""
@@ -80,7 +80,7 @@ class Connection(psycopg.Connection[TupleRow]):
     def open(  # noqa: PLR0913  keyword-only connection parameters
         cls,
         endpoint: Endpoint,
-        login: Login,
+        credentials: Credentials,
         deadline: Deadline,
         *,
         seconds: float,
@@ -93,14 +93,14 @@ class Connection(psycopg.Connection[TupleRow]):
         Raises:
             EffectError: the subclass depends on the stage that failed.
         """
-        if not login.username or not login.password:
+        if not credentials.username or not credentials.password:
             raise Refused(SYSTEM, "cannot log in: the username or password is empty")
         target = conninfo(
             endpoint,
-            login,
+            credentials,
             ca_file=ca_file,
             require_auth=require_auth,
-            options=startup_options(server_version, login.role),
+            options=startup_options(server_version, credentials.role),
         )
         spare = deadline.left() - seconds
         try:
@@ -222,7 +222,7 @@ class Connection(psycopg.Connection[TupleRow]):
         if notice.sqlstate and notice.sqlstate.startswith("01"):
             self.warnings.append(notice.sqlstate)
 
-    def _read_session_info(self) -> tuple[Presence, bool]:
+    def _read_session_info(self) -> tuple[SessionInfo, bool]:
         """Read the session info. A pooler reports another pid, or drops the startup options."""
         with translating("cannot read the session info"):
             rows = self.rows(
@@ -233,7 +233,7 @@ class Connection(psycopg.Connection[TupleRow]):
         backend, search_path, role, database, extensions, standby = rows[0]
         if (backend, search_path) != (self.pgconn.backend_pid, SEARCH_PATH):
             raise Misconfigured(SYSTEM, POOLER)
-        return Presence(role, database, frozenset(extensions)), standby
+        return SessionInfo(role, database, frozenset(extensions)), standby
 
 
 def explain(

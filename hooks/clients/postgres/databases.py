@@ -12,7 +12,7 @@ from hooks.clients.postgres import locales
 from hooks.clients.postgres.errors import DROPS, SYSTEM, translating
 from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import Available, Database
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.errors import Blocked, Denied, Taken
 
 # Warnings of a GRANT or REVOKE that had no effect.
@@ -79,10 +79,10 @@ _IN_USE = """
 class Databases:
     """The server's databases, and their OIDs in the registry."""
 
-    def __init__(self, table: Table, keepers: list[str]) -> None:
+    def __init__(self, table: Table, keep_connect: list[str]) -> None:
         self._table = table
         self._connection = table.connection
-        self._keeper_names = keepers
+        self._keeper_names = keep_connect
 
     @translating("cannot read the database")
     def database(self, name: str) -> Database | None:
@@ -198,7 +198,7 @@ class Databases:
     def _in_use(self, name: str, oid: int) -> Blocked:
         """Return an error that names what is using the database, and the fix."""
         [found] = next(iter(self._connection.rows(_IN_USE, [oid])), [None])
-        who = ways_out.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
+        who = messages.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
         if who and not found:
             drop = sql.SQL("DROP DATABASE {} WITH (FORCE)").format(sql.Identifier(name))
             found = (

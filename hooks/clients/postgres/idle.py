@@ -14,7 +14,7 @@ import psycopg
 from psycopg.pq import TransactionStatus
 
 from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.values import Endpoint, Login
+from hooks.clients.postgres.values import Credentials, Endpoint
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import EffectError
 
@@ -31,7 +31,7 @@ _CLEAN = """
     SELECT pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES
 """
 
-_Key = tuple[Endpoint, Login]
+_Key = tuple[Endpoint, Credentials]
 
 
 class IdleSessions:

@@ -24,7 +24,7 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.clients.postgres import scram
 from hooks.clients.postgres.errors import NOT_A_TEXT, SYSTEM
-from hooks.clients.postgres.values import Endpoint, Login
+from hooks.clients.postgres.values import Credentials, Endpoint
 from hooks.core.errors import Misconfigured, Refused
 
 # Even with sslmode=require, libpq verifies against a root certificate if it finds one.
@@ -66,7 +66,7 @@ class HandshakeFailed(Exception):
 
 def conninfo(
     endpoint: Endpoint,
-    login: Login,
+    credentials: Credentials,
     *,
     ca_file: Path | None,
     require_auth: str,
@@ -82,8 +82,8 @@ def conninfo(
         "hostaddr": endpoint.hostaddr,
         "port": str(endpoint.port),
         "dbname": endpoint.database,
-        "user": login.username,
-        **(scram.proof(login) if login.salt else {"password": login.password}),
+        "user": credentials.username,
+        **(scram.proof(credentials) if credentials.salt else {"password": credentials.password}),
         "passfile": "/dev/null",
         "sslmode": endpoint.ssl_mode,
         "sslrootcert": str(ca_file) if endpoint.verified else _NO_FILE,

@@ -6,7 +6,7 @@ version that a release must support to use the tables.
 
 1: `tenant` has either `approvals` or `opened`, depending on the release.
 2: both.
-3: the table `login`.
+3: the table `credentials`.
 4: `salt` and `rotation` in both tables.
 """
 

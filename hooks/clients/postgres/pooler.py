@@ -14,7 +14,7 @@ from hooks.clients.postgres import addresses
 from hooks.clients.postgres.connection import CONNECT_FLOOR_SECONDS, Connection, explain
 from hooks.clients.postgres.errors import SYSTEM, LimitReached
 from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, handshake
-from hooks.clients.postgres.values import Endpoint, Login, Presence
+from hooks.clients.postgres.values import Credentials, Endpoint, SessionInfo
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Misconfigured, Refused, Unavailable
 
@@ -32,14 +32,16 @@ _BUSY = "the pooler has no free server connection: see its log, and its pool siz
 _MISROUTED = "the pooler leads to another role, another database or a standby: correct its routing"
 
 
-def log_in(endpoint: Endpoint, login: Login, deadline: Deadline, ca_file: Path | None) -> Presence:
+def log_in(
+    endpoint: Endpoint, credentials: Credentials, deadline: Deadline, ca_file: Path | None
+) -> SessionInfo:
     """Log in and run a query, because a pooler may not connect to the server before that.
 
     Raises:
         LimitReached: the password was accepted, but the query was queued.
         EffectError: applications cannot use this endpoint.
     """
-    with closing(_connect(endpoint, login, deadline, ca_file)) as connection:
+    with closing(_connect(endpoint, credentials, deadline, ca_file)) as connection:
         connection.cap = CONNECT_FLOOR_SECONDS
         try:
             ((role, *session),) = connection.execute(_SESSION).fetchall()
@@ -47,13 +49,13 @@ def log_in(endpoint: Endpoint, login: Login, deadline: Deadline, ca_file: Path |
             raise LimitReached(SYSTEM, _BUSY) from None
         except psycopg.Error:
             raise Refused(SYSTEM, _REJECTED) from None
-    if session != [login.username, endpoint.database, False]:
+    if session != [credentials.username, endpoint.database, False]:
         raise Misconfigured(SYSTEM, _MISROUTED)
-    return Presence(role, endpoint.database, frozenset())
+    return SessionInfo(role, endpoint.database, frozenset())
 
 
 def _connect(
-    endpoint: Endpoint, login: Login, deadline: Deadline, ca_file: Path | None
+    endpoint: Endpoint, credentials: Credentials, deadline: Deadline, ca_file: Path | None
 ) -> Connection:
     """Connect to the first address that responds. A silent pooler must leave time for the sync."""
     try:
@@ -63,7 +65,9 @@ def _connect(
     deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
     spare = deadline.left() - CONNECT_FLOOR_SECONDS
     for address in resolved:
-        target = conninfo(address, login, ca_file=ca_file, require_auth="scram-sha-256", options="")
+        target = conninfo(
+            address, credentials, ca_file=ca_file, require_auth="scram-sha-256", options=""
+        )
         try:
             return Connection.wrap(
                 handshake(target, left=lambda: deadline.left() - spare), deadline

@@ -13,7 +13,7 @@ from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
 from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.table import ATTEMPTS, Table, composed, from_json, row_changed
-from hooks.clients.postgres.values import Login, Role
+from hooks.clients.postgres.values import Credentials, Role
 from hooks.core.errors import Blocked, Denied, Taken
 
 # pg_has_role reads all memberships of the admin role, one per tenant, so the direct grant is
@@ -131,19 +131,19 @@ class Roles:
         return from_json(Role, found)
 
     @translating("cannot create the role", PASSWORDS)
-    def create_role(self, uid: str, login: Login) -> Role:
+    def create_role(self, uid: str, credentials: Credentials) -> Role:
         """Create the role, which cannot log in yet, and record its OID in the row."""
-        verifier = scram.verifier(login)
+        verifier = scram.verifier(credentials)
 
         def create() -> int:
             # The comment is informational; only the registry row records ownership.
             self.with_verifier(
                 "CREATE ROLE %1$I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
                 " PASSWORD %2$L; COMMENT ON ROLE %1$I IS 'made by database-hooks'",
-                login.username,
+                credentials.username,
                 verifier,
             )
-            self.grant_to_admin(login.username)
+            self.grant_to_admin(credentials.username)
             recorded = self._table.read(
                 """
                 UPDATE {table} SET
@@ -153,7 +153,7 @@ class Roles:
                     AND state IN ('planned', 'managed')
                 RETURNING role_oid::int8
                 """,
-                [uid, login.username],
+                [uid, credentials.username],
             )
             if not recorded:
                 raise row_changed()
@@ -161,7 +161,7 @@ class Roles:
             return oid
 
         return Role(
-            oid=self._table.retry(login.username, create),
+            oid=self._table.retry(credentials.username, create),
             can_login=False,
             expired=False,
             connection_limit=-1,
@@ -191,9 +191,9 @@ class Roles:
         self.change(name, lambda: self.grant_to_admin(name))
 
     @translating("cannot set the role's password", PASSWORDS)
-    def set_password(self, login: Login) -> None:
+    def set_password(self, credentials: Credentials) -> None:
         """Set the role's password, as a SCRAM verifier."""
-        name, verifier = login.username, scram.verifier(login)
+        name, verifier = credentials.username, scram.verifier(credentials)
         alter = "ALTER ROLE %I PASSWORD %L"
         self.change(name, lambda: self.with_verifier(alter, name, verifier))
 

@@ -12,7 +12,7 @@ import hmac
 from functools import lru_cache
 
 from hooks.clients.postgres.errors import SYSTEM
-from hooks.clients.postgres.values import Login
+from hooks.clients.postgres.values import Credentials
 from hooks.core.errors import Refused
 
 ITERATIONS = 4096
@@ -21,29 +21,29 @@ ITERATIONS = 4096
 _HASH = "sha256"
 
 
-def verifier(login: Login) -> str:
+def verifier(credentials: Credentials) -> str:
     """Return the verifier that the server stores; it cannot be used to log in."""
-    client, server = _keys(login)
+    client, server = _keys(credentials)
     stored = hashlib.new(_HASH, client).digest()
-    return f"SCRAM-SHA-256${ITERATIONS}:{_text(login.salt)}${_text(stored)}:{_text(server)}"
+    return f"SCRAM-SHA-256${ITERATIONS}:{_text(credentials.salt)}${_text(stored)}:{_text(server)}"
 
 
-def proof(login: Login) -> dict[str, str]:
+def proof(credentials: Credentials) -> dict[str, str]:
     """Return the libpq parameters for logging in with precomputed keys.
 
     The password is unused, but without one libpq would read a password file.
     """
-    client, server = _keys(login)
+    client, server = _keys(credentials)
     keys = {"scram_client_key": _text(client), "scram_server_key": _text(server)}
     return keys | {"password": "unused"}
 
 
 @lru_cache(1024)
-def _keys(login: Login) -> tuple[bytes, bytes]:
+def _keys(credentials: Credentials) -> tuple[bytes, bytes]:
     # Other characters would have to be normalized exactly as each driver does it.
-    if not (login.password.isascii() and login.password.isprintable()):
+    if not (credentials.password.isascii() and credentials.password.isprintable()):
         raise Refused(SYSTEM, "a Tenant's password must be of printable ASCII characters")
-    salted = hashlib.pbkdf2_hmac(_HASH, login.password.encode(), login.salt, ITERATIONS)
+    salted = hashlib.pbkdf2_hmac(_HASH, credentials.password.encode(), credentials.salt, ITERATIONS)
     return hmac.digest(salted, b"Client Key", _HASH), hmac.digest(salted, b"Server Key", _HASH)
 
 

@@ -23,9 +23,9 @@ from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.clients.postgres.values import (
     Available,
     CertificateNames,
+    Credentials,
     Endpoint,
-    Login,
-    Presence,
+    SessionInfo,
 )
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
@@ -44,7 +44,7 @@ class PostgresServers:
     Args:
         ca_file: the CA certificates for verify-ca and verify-full.
         schema: the schema of the ownership registry.
-        keepers: roles that retain CONNECT on tenants' databases.
+        keep_connect: roles that retain CONNECT on tenants' databases.
     """
 
     def __init__(
@@ -52,11 +52,11 @@ class PostgresServers:
         *,
         ca_file: Path | None,
         schema: str = "tenant_registry",
-        keepers: frozenset[str] = frozenset(),
+        keep_connect: frozenset[str] = frozenset(),
     ) -> None:
         self.ca_file = ca_file
         self.schema = schema
-        self.keepers = keepers
+        self.keep_connect = keep_connect
         self.idle = IdleSessions()
         self.versions: dict[tuple[str, int], int] = {}  # last seen, by host and port
         self.fit = Recent()  # servers whose new databases need no preparation
@@ -88,27 +88,29 @@ class Postgres:
 
     @contextmanager
     def administer(
-        self, endpoint: Endpoint, login: Login, *, proved: bool = False
+        self, endpoint: Endpoint, credentials: Credentials, *, verified_before: bool = False
     ) -> Iterator[Admin]:
         """Open an admin session; leaving it releases its locks.
 
         If the Instance has verified these credentials, a pooled session may be reused.
         """
-        idle, key = self._servers.idle, (endpoint, login)
-        connection, began = (proved and idle.take(key, self._deadline)) or (
-            self._open(endpoint, login, require_auth=_admin_auth(endpoint)),
+        idle, key = self._servers.idle, (endpoint, credentials)
+        connection, began = (verified_before and idle.take(key, self._deadline)) or (
+            self._open(endpoint, credentials, require_auth=_admin_auth(endpoint)),
             time.monotonic(),
         )
         with closing_on_error(connection):
-            yield Admin(connection, self._servers.schema, self._servers.keepers)
-        if proved:
+            yield Admin(connection, self._servers.schema, self._servers.keep_connect)
+        if verified_before:
             idle.give(key, connection, began)
         else:
             connection.close()
 
-    def log_in(self, endpoint: Endpoint, login: Login, *, privileges: bool = False) -> Presence:
+    def log_in(
+        self, endpoint: Endpoint, credentials: Credentials, *, privileges: bool = False
+    ) -> SessionInfo:
         """Verify a password by logging in; optionally read the role's privileges too."""
-        with closing(self._open(endpoint, login, require_auth=_SCRAM)) as connection:
+        with closing(self._open(endpoint, credentials, require_auth=_SCRAM)) as connection:
             if not connection.pgconn.used_password:
                 raise Refused(SYSTEM, "the server accepts the role without a password")
             presence = connection.presence
@@ -117,23 +119,25 @@ class Postgres:
             found = read_or_error(lambda: catalog.read(connection, presence.role))
             return replace(presence, privileges=found)
 
-    def log_in_as_client(self, endpoint: Endpoint, login: Login) -> Presence:
+    def log_in_as_client(self, endpoint: Endpoint, credentials: Credentials) -> SessionInfo:
         """Verify that applications can use an endpoint, which may be a pooler's."""
-        return pooler.log_in(endpoint, login, self._deadline, self._servers.ca_file)
+        return pooler.log_in(endpoint, credentials, self._deadline, self._servers.ca_file)
 
     @translating("cannot reset the session")
-    def default_role(self, endpoint: Endpoint, login: Login) -> str:
+    def default_role(self, endpoint: Endpoint, credentials: Credentials) -> str:
         """Log in as an application does, and return current_user after a pooler's reset query."""
         with closing(
-            self._open(endpoint, replace(login, role=None), require_auth=_SCRAM)
+            self._open(endpoint, replace(credentials, role=None), require_auth=_SCRAM)
         ) as opened:
             opened.rows("DISCARD ALL")
             return str(opened.rows("SELECT current_user")[0][0])
 
-    def create_extension(self, endpoint: Endpoint, login: Login, *names: str) -> Presence:
-        """Install extensions in endpoint.database as `login`, and return the session info."""
-        require_auth = _SCRAM if login.salt else _admin_auth(endpoint)
-        with closing(self._open(endpoint, login, require_auth=require_auth)) as connection:
+    def create_extension(
+        self, endpoint: Endpoint, credentials: Credentials, *names: str
+    ) -> SessionInfo:
+        """Install extensions in endpoint.database as `credentials`, and return the session info."""
+        require_auth = _SCRAM if credentials.salt else _admin_auth(endpoint)
+        with closing(self._open(endpoint, credentials, require_auth=require_auth)) as connection:
             for name in names:
                 extensions.create(connection, name)
             installed = connection.presence.extensions.union(names)
@@ -141,14 +145,14 @@ class Postgres:
 
     @contextmanager
     def owner(
-        self, endpoint: Endpoint, owner: Login, role: str, blockers: Blockers
+        self, endpoint: Endpoint, owner: Credentials, role: str, blockers: Blockers
     ) -> Iterator[OwnerSession]:
         """Connect to endpoint.database as its owner, to manage the privileges of `role`."""
         with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
             yield OwnerSession(connection, role, blockers)
 
     def prepare(
-        self, endpoint: Endpoint, admin: Login, wanted: Sequence[Available], *, owner: str
+        self, endpoint: Endpoint, admin: Credentials, wanted: Sequence[Available], *, owner: str
     ) -> None:
         """Prepare a database that no tenant has connected to yet, and install extensions.
 
@@ -170,14 +174,16 @@ class Postgres:
                     connection.rows(sql.SQL("SET ROLE {}").format(role))
                 extensions.create(connection, extension.name)
 
-    def is_fit(self, endpoint: Endpoint) -> bool:
+    def needs_no_preparation(self, endpoint: Endpoint) -> bool:
         """Return whether new databases on this server need no preparation.
 
         That holds if `prepare` found so in the last minute, because all copy one template.
         """
         return replace(endpoint, database="") in self._servers.fit
 
-    def _open(self, endpoint: Endpoint, login: Login, *, require_auth: str) -> Connection:
+    def _open(
+        self, endpoint: Endpoint, credentials: Credentials, *, require_auth: str
+    ) -> Connection:
         """Connect with the startup options for the version that the server last reported.
 
         An admin session precedes every session in a tenant's database, so it is known by then.
@@ -187,7 +193,7 @@ class Postgres:
         def opened(place: Endpoint, seconds: float) -> Connection:
             return Connection.open(
                 place,
-                login,
+                credentials,
                 self._deadline,
                 seconds=seconds,
                 ca_file=self._servers.ca_file,

@@ -20,7 +20,7 @@ from hooks.clients.postgres.memberships import V16
 from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.roles import Roles, role_query
 from hooks.clients.postgres.table import Table, row_changed
-from hooks.clients.postgres.values import Login, Member, Rotation, Row
+from hooks.clients.postgres.values import Credentials, Member, Rotation, Row
 from hooks.core.errors import Blocked, Denied
 
 MAX_SETTINGS = 64 * 1024
@@ -156,7 +156,7 @@ class Slots:
                 raise Denied(SYSTEM, f"have a superuser run {statement}{shown}") from error
 
     @translating("cannot set LOGIN", PASSWORDS)
-    def enable(self, row: Row, credentials: Login) -> None:
+    def enable(self, row: Row, credentials: Credentials) -> None:
         """Set the password and LOGIN."""
         name, verifier = credentials.username, scram.verifier(credentials)
 

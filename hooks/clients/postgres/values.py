@@ -48,7 +48,7 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class Credentials:
     """A username and password.
 
     Attributes:
@@ -200,7 +200,7 @@ class Row:
         """Return the roles that the credential may name: the original one, and its slots."""
         return self.role, *slot_names(self.role)
 
-    def credentials(self, stored: Login) -> Login:
+    def credentials(self, stored: Credentials) -> Credentials:
         """Complete a stored username and password for a session of this account."""
         salt = self.uid.encode() if self.salt is None else base64.b64decode(self.salt)
         return replace(
@@ -352,7 +352,7 @@ def _normalized(name: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Presence:
+class SessionInfo:
     """The session info of a successful login.
 
     Attributes:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hooks.account.facts import AccountFacts
 from hooks.clients.postgres.adoption import Dependent, Owner
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.tenant.adopt.model import Findings, Plan
 
 
@@ -45,7 +45,7 @@ def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
         else:
             yield f"{subject} loses access, unless it is in --keep-connect"
     if others:
-        yield f"the roles of other Tenants lose access through PUBLIC: {ways_out.few(others)}"
+        yield f"the roles of other Tenants lose access through PUBLIC: {messages.few(others)}"
     if findings.owner:
         yield from _owner_notes(findings.owner, plan)
 
@@ -55,7 +55,7 @@ def _owner_notes(owner: Owner, plan: Plan) -> Iterator[str]:
     if plan.has_step("imported", "moved") and (members := owner.members - owner.managed_members):
         yield f"the members of {subject} remain unmanaged: {', '.join(map(repr, sorted(members)))}"
     if others := list(map(repr, owner.other_databases)):
-        yield f"{subject} also owns {ways_out.few(others)}: policy Delete would lock it out there"
+        yield f"{subject} also owns {messages.few(others)}: policy Delete would lock it out there"
     if not (owner.can_login or plan.has_step("imported") or (plan.row and plan.row.rotation.slots)):
         yield f'the Tenant is not Ready until you run ALTER ROLE "{owner.name}" LOGIN'
 

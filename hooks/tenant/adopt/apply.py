@@ -7,7 +7,7 @@ from functools import partial
 
 from hooks.account.credential import generate
 from hooks.account.facts import AccountFacts
-from hooks.clients import Admin, Credential, CredentialStore, Row
+from hooks.clients import Admin, CredentialStore, Row, StoredCredential
 from hooks.tenant.adopt.model import Plan
 
 
@@ -15,13 +15,15 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     """Write OpenBao first and the Tenant's row last, so that a sync finds both or no row."""
     row, former = plan.row, plan.former
     assert row is not None  # noqa: S101  the plan has steps
-    login = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
+    credentials = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
     owner = facts.spec.identity.owner(row.instance_name, row.instance_uid)
-    found = facts.credential if isinstance(facts.credential, Credential) else None
+    found = facts.credential if isinstance(facts.credential, StoredCredential) else None
     if found and dict(found.owner) != owner:
         store.reassign(row.kv_path, owner, was=found.owner.get("tenant-uid", ""))
-    if login and (found is None or found.login != login):
-        store.store(row.kv_path, login, after=(found or store.reserve(row.kv_path, owner)).version)
+    if credentials and (found is None or found.credentials != credentials):
+        store.store(
+            row.kv_path, credentials, after=(found or store.reserve(row.kv_path, owner)).version
+        )
     if former and former.kv_path != row.kv_path:
         old = store.read(former.kv_path)
         if old is not None and old.owner.get("tenant-uid") == former.uid:
@@ -39,7 +41,7 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
         row,
         former=former.uid if former else "",
         keep=plan.keep,
-        credentials=row.credentials(login) if login and is_reset else None,
+        credentials=row.credentials(credentials) if credentials and is_reset else None,
     )
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks.account.facts import AccountFacts
-from hooks.clients import Admin, Login, Postgres
+from hooks.clients import Admin, Credentials, Postgres
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.scram import ITERATIONS
 from hooks.core.errors import EffectError, read_or_error
 from hooks.tenant.adopt.model import Choices, Findings
-from hooks.tenant.adopt.planning import former_row, stored_login
+from hooks.tenant.adopt.planning import former_row, usable_credentials
 
 
 def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postgres) -> Findings:
@@ -26,16 +26,21 @@ def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postg
     )
     if findings.owner is None or findings.owner.name != spec.role:
         return findings
-    login = Login(spec.role, choices.password) if choices.password else stored_login(facts)
-    address, username = admin.adoption.server_address(), login.username if login else spec.role
+    credentials = (
+        Credentials(spec.role, choices.password) if choices.password else usable_credentials(facts)
+    )
+    address, username = (
+        admin.adoption.server_address(),
+        credentials.username if credentials else spec.role,
+    )
     endpoint = replace(facts.instance.endpoint, database=spec.database, hostaddr=address)
     challenge = read_or_error(lambda: postgres.challenge(endpoint, username))
     findings = replace(findings, challenge=challenge)
     if isinstance(challenge, EffectError) or challenge.iterations != ITERATIONS:
         return findings
-    if login is None or former_row(facts) is not None:
+    if credentials is None or former_row(facts) is not None:
         return findings
-    salted = replace(login, salt=challenge.salt)
+    salted = replace(credentials, salt=challenge.salt)
     probe = read_or_error(lambda: postgres.log_in(endpoint, salted))
     is_accepted = isinstance(probe, LimitReached) or not isinstance(probe, EffectError)
     return replace(findings, probe=probe, verified=salted if is_accepted else None)

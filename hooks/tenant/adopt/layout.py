@@ -10,7 +10,7 @@ from hooks.account.role import describe_memberships
 from hooks.clients import Database, Role
 from hooks.clients.postgres.adoption import Owner
 from hooks.clients.postgres.privileges.model import quote
-from hooks.core import ways_out
+from hooks.core import messages
 from hooks.core.names import IDENTIFIER
 from hooks.tenant.adopt.model import Plan
 
@@ -82,7 +82,7 @@ def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
     subject, identity = f"role {owner.name!r}", facts.spec.identity
     if others := sorted(owner.other_databases):
         yield (
-            f"{subject} also owns {ways_out.few(map(repr, others))}, and deleting the Tenant would"
+            f"{subject} also owns {messages.few(map(repr, others))}, and deleting the Tenant would"
             " lock it out there: for each, have a superuser run"
             f" ALTER DATABASE {quote(others[0])} OWNER TO <another role>"
         )

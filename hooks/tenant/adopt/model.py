@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal, get_args
 
-from hooks.clients import Login, Presence, Row
+from hooks.clients import Credentials, Row, SessionInfo
 from hooks.clients.postgres.adoption import Dependent, Owner
 from hooks.clients.postgres.challenge import Challenge
 from hooks.core.errors import EffectError
@@ -37,8 +37,8 @@ class Findings:
     dependents: tuple[Dependent, ...] = ()
     can_record_salt: bool = True
     challenge: Challenge | EffectError | None = None
-    probe: Presence | EffectError | None = None
-    verified: Login | None = None
+    probe: SessionInfo | EffectError | None = None
+    verified: Credentials | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,7 @@ class Plan:
     logins: tuple[str, ...] = ()
     login_slots: tuple[Row, ...] = ()
     keep: tuple[str, ...] = ()
-    verified: Login | None = None
+    verified: Credentials | None = None
     notes: tuple[str, ...] = ()
 
     def has_step(self, *words: Word) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from hooks.account.facts import AccountFacts, intent
 from hooks.account.gates import evaluate
-from hooks.clients import Credential, Login, Row, Snapshot
+from hooks.clients import Credentials, Row, Snapshot, StoredCredential
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError
 from hooks.tenant.adopt import access, preflight
@@ -46,11 +46,13 @@ def former_row(facts: AccountFacts) -> Row | None:
     return facts.server.row or next(same_name, None) or retained_row(facts)
 
 
-def stored_login(facts: AccountFacts) -> Login | None:
+def usable_credentials(facts: AccountFacts) -> Credentials | None:
     """Return the username and password in OpenBao, if they are for one of the Tenant's roles."""
-    login = facts.credential.login if isinstance(facts.credential, Credential) else None
+    credentials = (
+        facts.credential.credentials if isinstance(facts.credential, StoredCredential) else None
+    )
     usernames = intent(facts.spec, facts.instance).usernames
-    return login if login and login.username in usernames else None
+    return credentials if credentials and credentials.username in usernames else None
 
 
 def _draft(facts: AccountFacts, former: Row | None) -> Plan:
@@ -99,7 +101,7 @@ def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Pl
         draft = replace(draft, row=replace(row, salt=base64.b64encode(salt).decode()))
     if verified or findings.choices.password:
         return replace(draft, verified=verified and replace(verified, salt=b""))
-    if draft.has_step("moved") or (stored_login(facts) and not is_import):
+    if draft.has_step("moved") or (usable_credentials(facts) and not is_import):
         return draft
     description = "generate a new password"
     if is_import and facts.server.role and facts.server.role.can_login:

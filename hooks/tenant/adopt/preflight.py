@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from hooks.account.facts import AccountFacts
 from hooks.account.role import INVALID_PASSWORD
 from hooks.account.secret import name_conflict
-from hooks.clients import Credential, Presence, Row
+from hooks.clients import Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.scram import ITERATIONS
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
@@ -44,7 +44,10 @@ def problems(
     if draft.has_step("imported") and findings.verified and not findings.can_record_salt:
         yield "the registry must be migrated first: see the status of the PostgreSQLInstance"
     credential = facts.credential
-    if isinstance(credential, Credential) and credential.owner.get("tenant-uid") not in owners:
+    if (
+        isinstance(credential, StoredCredential)
+        and credential.owner.get("tenant-uid") not in owners
+    ):
         yield (
             f"OpenBao path {facts.spec.kv_path} has another owner: find out whose credential it is,"
             " then delete its metadata"
@@ -95,7 +98,9 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
         f"in psql, run SET password_encryption = 'scram-sha-256' and \\password {name}, then update"
         " any pooler that stores its hash"
     )
-    stored = facts.credential.login if isinstance(facts.credential, Credential) else None
+    stored = (
+        facts.credential.credentials if isinstance(facts.credential, StoredCredential) else None
+    )
     if supplied and draft.former and (stored is None or stored.password != supplied):
         yield "--password-stdin only applies to an import, but the database is registered"
     elif isinstance(challenge, EffectError):
@@ -118,7 +123,7 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
 
 def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
     """Report missing extensions that the owner cannot install; the admin role never connects."""
-    if isinstance(findings.probe, Presence) and isinstance(tenant.available, tuple):
+    if isinstance(findings.probe, SessionInfo) and isinstance(tenant.available, tuple):
         for each in tenant.available:
             if not each.by_owner and each.name not in findings.probe.extensions:
                 yield (

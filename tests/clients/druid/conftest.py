@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Router
@@ -30,7 +30,7 @@ class Double(World):
     def __init__(self, server: DruidServer) -> None:
         self._server = server
 
-    def cluster(self, login: Login | None = ADMIN) -> Cluster:
+    def cluster(self, login: Credentials | None = ADMIN) -> Cluster:
         return DruidClusters().bind(Deadline()).cluster(Router(self._server.url), login)
 
     def until(self, good: Callable[[], bool]) -> None:

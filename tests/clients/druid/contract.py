@@ -12,16 +12,16 @@ import secrets
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid.cluster import Cluster
 
-ADMIN = Login("admin", 'an admin\'s pässword "one"')
-READER = Login("reader", "a reader's password")
-WRITER = Login("writer", "a writer's password")
-INSIDE = Login("inside", "a password without EXTERN")
-NOBODY = Login("nobody", "a password without rights")
+ADMIN = Credentials("admin", 'an admin\'s pässword "one"')
+READER = Credentials("reader", "a reader's password")
+WRITER = Credentials("writer", "a writer's password")
+INSIDE = Credentials("inside", "a password without EXTERN")
+NOBODY = Credentials("nobody", "a password without rights")
 
-LOGINS: dict[Login, set[str]] = {
+LOGINS: dict[Credentials, set[str]] = {
     ADMIN: {"admin", "reader", "writer", "external"},
     READER: {"reader"},
     WRITER: {"writer", "external"},
@@ -35,7 +35,7 @@ every DATASOURCE, external is READ of EXTERNAL, admin is everything."""
 class World(Protocol):
     """A running Druid."""
 
-    def cluster(self, login: Login | None = ADMIN) -> Cluster:
+    def cluster(self, login: Credentials | None = ADMIN) -> Cluster:
         """Return it as this user sees it; servers without users ignore the login."""
         ...
 

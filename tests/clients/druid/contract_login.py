@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid.values import Forbidden, Unauthorized
 from hooks.core.errors import EffectError
 from tests.clients.druid.contract import (
@@ -28,7 +28,7 @@ CANNOT_READ = Forbidden("Druid", "the user lacks a permission: DATASOURCE READ",
 CANNOT_WRITE = Forbidden("Druid", "the user lacks a permission: DATASOURCE WRITE", code="403")
 
 
-def failure(druid: World, login: Login | None, task_id: str) -> EffectError:
+def failure(druid: World, login: Credentials | None, task_id: str) -> EffectError:
     with pytest.raises(EffectError) as raised:
         druid.cluster(login).task(task_id)
     return raised.value
@@ -38,13 +38,13 @@ def failure(druid: World, login: Login | None, task_id: str) -> EffectError:
     ("login", "expected"),
     {
         "none": (None, WANTED),
-        "wrong-password": (Login(ADMIN.username, "wrong"), REFUSED),
-        "empty-password": (Login(ADMIN.username, ""), REFUSED),
-        "unknown-user": (Login("ghost", "any"), REFUSED),
+        "wrong-password": (Credentials(ADMIN.username, "wrong"), REFUSED),
+        "empty-password": (Credentials(ADMIN.username, ""), REFUSED),
+        "unknown-user": (Credentials("ghost", "any"), REFUSED),
     },
 )
 def test_who_does_not_prove_who_he_is_gets_nothing(
-    druid: World, login: Login | None, expected: EffectError
+    druid: World, login: Credentials | None, expected: EffectError
 ) -> None:
     assert failure(druid, login, name()) == expected
     with pytest.raises(Unauthorized) as raised:

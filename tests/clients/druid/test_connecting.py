@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives import serialization
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import (
@@ -27,7 +27,7 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.http_server import Answer, HttpServer
 from metalocal.processes import free_port
 
-LOGIN = Login("operator", 'pä:ss "w"\n')
+LOGIN = Credentials("operator", 'pä:ss "w"\n')
 NO_TLS = Untrusted(
     "Druid",
     "no trusted TLS connection: check the Router's port, its certificate's names, the CA and "
@@ -230,13 +230,13 @@ def test_nobody_else_gets_what_was_meant_for_the_router(server: DruidServer, sta
 
 
 def test_threads_share_the_connections_and_not_the_logins(server: DruidServer) -> None:
-    logins = [Login(f"user-{number}", f"password-{number}") for number in range(8)]
+    logins = [Credentials(f"user-{number}", f"password-{number}") for number in range(8)]
     server.conduct.users = {
         login.username: User(login.password, write=login.username) for login in logins
     }
     process = clusters()
 
-    def write(login: Login) -> list[str | None]:
+    def write(login: Credentials) -> list[str | None]:
         asked = process.bind(Deadline()).cluster(Router(server.url), login)
         return [asked.set_rules(login.username, []).id for _ in range(20)]
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import (
@@ -28,7 +28,7 @@ from tests.clients.druid.contract import native
 from tests.listener import Listener
 from tests.tables import rows
 
-LOGIN = Login("an-operator-in-no-text", "a-password-in-no-text")
+LOGIN = Credentials("an-operator-in-no-text", "a-password-in-no-text")
 NO_LEADER = "the Router found no Coordinator or Overlord leader that is ready"
 NO_PROXY = ProxyDisabled(
     "Druid",

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.clients import Credential, Login
+from hooks.clients import Credentials, StoredCredential
 from hooks.clients.openbao import AppRole, Auth, KubernetesAuth, OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused
@@ -53,7 +53,7 @@ def openbao_with(server: OpenBaoServer, auth: Auth, clock: Clock | None = None) 
     )
 
 
-def reading(openbao: OpenBao, path: str) -> Credential | EffectError | None:
+def reading(openbao: OpenBao, path: str) -> StoredCredential | EffectError | None:
     try:
         return openbao.bind(Deadline()).read(path)
     except EffectError as error:
@@ -77,8 +77,8 @@ def revoke(server: OpenBaoServer, prefix: str) -> None:
 
 def test_an_approle_logs_in(server: OpenBaoServer, approle: AppRole, path: str) -> None:
     openbao = openbao_with(server, approle)
-    openbao.bind(Deadline()).store(path, Login("orders", "secret"), after=0)
-    assert reading(openbao, path) == Credential(1, {}, Login("orders", "secret"))
+    openbao.bind(Deadline()).store(path, Credentials("orders", "secret"), after=0)
+    assert reading(openbao, path) == StoredCredential(1, {}, Credentials("orders", "secret"))
 
 
 def test_a_revoked_token_is_replaced(server: OpenBaoServer, approle: AppRole, path: str) -> None:

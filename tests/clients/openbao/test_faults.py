@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.clients import Credential, CredentialStore, Login
+from hooks.clients import Credentials, CredentialStore, StoredCredential
 from hooks.clients.openbao import AppRole, OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Taken, Unavailable
@@ -15,7 +15,7 @@ from hooks_demo.servers.openbao import MOUNT
 from metalocal.http_server import Fault, HttpServer
 from tests.tables import rows
 
-LOGIN = Login("orders", "a-password-in-no-text")
+LOGIN = Credentials("orders", "a-password-in-no-text")
 SYSTEM = "OpenBao"
 NOT_ITS = "invalid response: check OPENBAO_ADDRESS"
 
@@ -132,7 +132,7 @@ def test_no_text_holds_a_secret(
     echo = f"{LOGIN.password} {token} a-secret-id"
     proxy.faults.append(Fault(status=status, body=echo, times=9))
     auths = (TokenFile(token_file), AppRole(tmp_path / "role-id", tmp_path / "secret-id"))
-    texts = [repr(LOGIN), repr(Credential(1, {}, LOGIN)), *map(repr, auths)]
+    texts = [repr(LOGIN), repr(StoredCredential(1, {}, LOGIN)), *map(repr, auths)]
     for auth in auths:
         openbao = OpenBao(address=proxy.url, mount=MOUNT, auth=auth)
         with pytest.raises(EffectError) as raised:

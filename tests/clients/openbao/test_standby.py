@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from hooks.clients import Credential, CredentialStore, Login
+from hooks.clients import Credentials, CredentialStore, StoredCredential
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Taken, Unavailable
@@ -19,8 +19,8 @@ from tests.clients.postgres.relay import Relay
 
 OWNER = {"tenant-uid": "4f1c"}
 KNOWN, REMADE = f"{BASE}/shop/known", f"{BASE}/shop/remade"
-FIRST = Login("orders", "first-password")
-SECOND = Login("orders", "second-password")
+FIRST = Credentials("orders", "first-password")
+SECOND = Credentials("orders", "second-password")
 LATE = Unavailable("OpenBao", "stale read from a standby: point OPENBAO_ADDRESS at the active node")
 
 
@@ -73,15 +73,15 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> I
 
 def _up_to_date(cluster: Cluster) -> bool:
     try:
-        return cluster.standby.read(REMADE, confirmed=True) == Credential(2, OWNER, SECOND)
+        return cluster.standby.read(REMADE, confirmed=True) == StoredCredential(2, OWNER, SECOND)
     except Unavailable:
         return False
 
 
 def test_an_old_version_is_not_confirmed(cluster: Cluster) -> None:
-    assert cluster.standby.read(KNOWN, confirmed=True) == Credential(1, OWNER, FIRST)
+    assert cluster.standby.read(KNOWN, confirmed=True) == StoredCredential(1, OWNER, FIRST)
     cluster.active.store(KNOWN, SECOND, after=1)
-    assert cluster.standby.read(KNOWN) == Credential(1, OWNER, FIRST)
+    assert cluster.standby.read(KNOWN) == StoredCredential(1, OWNER, FIRST)
     with pytest.raises(Unavailable) as raised:
         cluster.standby.read(KNOWN, confirmed=True)
     assert raised.value == LATE
@@ -108,7 +108,7 @@ def test_a_standby_lets_the_active_server_decide_who_reserves(cluster: Cluster, 
     cluster.active.reserve(path, OWNER)
     with pytest.raises(Taken):
         cluster.standby.reserve(path, {"tenant-uid": "another"})
-    assert cluster.active.read(path) == Credential(0, OWNER, login=None)
+    assert cluster.active.read(path) == StoredCredential(0, OWNER, credentials=None)
 
 
 def test_what_was_written_through_a_standby_counts_at_once(cluster: Cluster) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from hvac.exceptions import InvalidPath
 
-from hooks.clients import Credential, CredentialStore, Login
+from hooks.clients import Credentials, CredentialStore, StoredCredential
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Taken
@@ -16,8 +16,8 @@ from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from tests.clients.openbao.conftest import KV1_MOUNT, MISSING_MOUNT
 
 OWNER = {"tenant-uid": "4f1c", "instance": "main"}
-FIRST = Login("orders", "first-password")
-SECOND = Login("orders", "second-password")
+FIRST = Credentials("orders", "first-password")
+SECOND = Credentials("orders", "second-password")
 TAKEN = Taken("OpenBao", "another client wrote the credential concurrently")
 
 
@@ -56,19 +56,21 @@ def test_what_was_never_written_is_absent(store: CredentialStore, path: str) -> 
 
 def test_a_reserved_path_has_an_owner_and_no_login(store: CredentialStore, path: str) -> None:
     reserved = store.reserve(path, OWNER)
-    assert store.read(path) == reserved == Credential(reserved.version, OWNER, login=None)
+    assert (
+        store.read(path) == reserved == StoredCredential(reserved.version, OWNER, credentials=None)
+    )
 
 
 def test_a_stored_login_is_read_back(store: CredentialStore, path: str) -> None:
     begun = store.reserve(path, OWNER).version  # Vault has one already
     store.store(path, FIRST, after=begun)
-    assert store.read(path) == Credential(begun + 1, OWNER, FIRST)
+    assert store.read(path) == StoredCredential(begun + 1, OWNER, FIRST)
 
 
 def test_any_printable_password_survives(store: CredentialStore, path: str) -> None:
-    login = Login("orders", "p@ss:/?#[]'\"\\ %ß")
+    login = Credentials("orders", "p@ss:/?#[]'\"\\ %ß")
     store.store(path, login, after=0)
-    assert store.read(path) == Credential(1, {}, login)
+    assert store.read(path) == StoredCredential(1, {}, login)
 
 
 def test_only_the_first_reserves(store: CredentialStore, path: str) -> None:
@@ -82,7 +84,7 @@ def test_a_path_that_somebody_wrote_without_metadata_is_not_reserved(
 ) -> None:
     store.store(path, FIRST, after=0)
     assert outcome(store, "reserve", path) == TAKEN
-    assert store.read(path) == Credential(1, {}, FIRST)
+    assert store.read(path) == StoredCredential(1, {}, FIRST)
 
 
 def test_cas_0_only_creates(store: CredentialStore, path: str) -> None:
@@ -90,7 +92,7 @@ def test_cas_0_only_creates(store: CredentialStore, path: str) -> None:
     with pytest.raises(Taken) as raised:
         store.store(path, SECOND, after=0)
     assert raised.value == TAKEN
-    assert store.read(path) == Credential(1, {}, FIRST)
+    assert store.read(path) == StoredCredential(1, {}, FIRST)
 
 
 def test_of_two_writers_after_the_same_version_the_second_is_too_late(
@@ -101,7 +103,7 @@ def test_of_two_writers_after_the_same_version_the_second_is_too_late(
     with pytest.raises(Taken) as raised:
         store.store(path, FIRST, after=1)
     assert raised.value == TAKEN
-    assert store.read(path) == Credential(2, {}, SECOND)
+    assert store.read(path) == StoredCredential(2, {}, SECOND)
 
 
 def test_a_soft_deleted_version_is_lost(
@@ -111,7 +113,7 @@ def test_a_soft_deleted_version_is_lost(
     store.store(path, FIRST, after=begun)
     kv2 = server.client(server.root_token).secrets.kv.v2
     kv2.delete_latest_version_of_secret(path, mount_point=MOUNT)
-    assert store.read(path) == Credential(begun + 1, OWNER, login=None, lost=True)
+    assert store.read(path) == StoredCredential(begun + 1, OWNER, credentials=None, lost=True)
 
 
 def test_a_destroyed_version_is_lost_and_can_be_followed(
@@ -121,9 +123,9 @@ def test_a_destroyed_version_is_lost_and_can_be_followed(
     store.store(path, FIRST, after=first - 1)
     kv2 = server.client(server.root_token).secrets.kv.v2
     kv2.destroy_secret_versions(path, versions=[first], mount_point=MOUNT)
-    assert store.read(path) == Credential(first, OWNER, login=None, lost=True)
+    assert store.read(path) == StoredCredential(first, OWNER, credentials=None, lost=True)
     store.store(path, SECOND, after=first)
-    assert store.read(path) == Credential(first + 1, OWNER, SECOND)
+    assert store.read(path) == StoredCredential(first + 1, OWNER, SECOND)
 
 
 def test_destroying_leaves_nothing_and_may_be_repeated(store: CredentialStore, path: str) -> None:
@@ -139,7 +141,7 @@ def test_what_somebody_else_wrote_is_reported_as_it_is(
     kv2 = server.client(server.root_token).secrets.kv.v2
     kv2.create_or_update_secret(path, {"key": "value"}, mount_point=MOUNT)
     kv2.update_metadata(path, custom_metadata={"team": "billing"}, mount_point=MOUNT)
-    assert store.read(path) == Credential(1, {"team": "billing"}, login=None)
+    assert store.read(path) == StoredCredential(1, {"team": "billing"}, credentials=None)
 
 
 @pytest.mark.parametrize("call", ["read", "reserve", "store", "destroy"])
@@ -180,4 +182,4 @@ def test_an_openbao_namespace_is_a_world_of_its_own(
         namespace="team",
     ).bind(Deadline())
     team.store(path, FIRST, after=0)
-    assert (team.read(path), store.read(path)) == (Credential(1, {}, FIRST), None)
+    assert (team.read(path), store.read(path)) == (StoredCredential(1, {}, FIRST), None)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.clients import Credential, CredentialStore, Login
+from hooks.clients import Credentials, CredentialStore, StoredCredential
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Misconfigured, Taken, Unavailable
@@ -14,7 +14,7 @@ from hooks_demo.servers.openbao import MOUNT
 from metalocal.http_server import Answer, Fault, HttpServer, Request
 
 OURS, THEIRS = ({"tenant-uid": uid, "instance-uid": uid} for uid in ("ours", "theirs"))
-LOGIN = Login("orders", "a-password")
+LOGIN = Credentials("orders", "a-password")
 
 pytestmark = pytest.mark.parametrize("server", ["vault"], indirect=True)
 
@@ -33,7 +33,7 @@ def test_of_two_that_reserve_a_path_at_once_one_succeeds(
     proxy.respond = respond
     with pytest.raises(Taken):
         fronted.reserve(path, OURS)
-    assert fronted.read(path) == Credential(1, THEIRS, login=None)
+    assert fronted.read(path) == StoredCredential(1, THEIRS, credentials=None)
 
 
 def test_a_reservation_that_was_cut_off_counts_and_is_finished(
@@ -42,11 +42,11 @@ def test_a_reservation_that_was_cut_off_counts_and_is_finished(
     proxy.faults.append(Fault(method="POST", path="/metadata/"))
     with pytest.raises(Unavailable):
         fronted.reserve(path, OURS)
-    assert fronted.read(path) == Credential(1, OURS, login=None)
+    assert fronted.read(path) == StoredCredential(1, OURS, credentials=None)
     with pytest.raises(Taken):
         fronted.reserve(path, THEIRS)
     fronted.store(path, LOGIN, after=1)
-    assert fronted.read(path) == Credential(2, OURS, LOGIN)
+    assert fronted.read(path) == StoredCredential(2, OURS, LOGIN)
 
 
 def test_a_performance_standby_says_what_there_is_but_not_what_is_missing_or_current(
@@ -59,7 +59,7 @@ def test_a_performance_standby_says_what_there_is_but_not_what_is_missing_or_cur
     )
     fronted.store(path, LOGIN, after=0)
     health["performance_standby"] = True
-    assert fronted.read(path) == Credential(1, {}, LOGIN)
+    assert fronted.read(path) == StoredCredential(1, {}, LOGIN)
     for wanted, confirmed in ((path, True), (f"{path}-2", False)):
         with pytest.raises(Unavailable) as raised:
             fronted.read(wanted, confirmed=confirmed)

@@ -14,7 +14,7 @@ from typing import TypeVar
 import pytest
 from psycopg import sql
 
-from hooks.clients import Admin, Endpoint, Login, Postgres, Row
+from hooks.clients import Admin, Credentials, Endpoint, Postgres, Row
 from hooks.clients.postgres import PostgresServers
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
@@ -36,7 +36,7 @@ T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class World:
+class ServerEnvironment:
     """A server, and a registry in it that only this test uses."""
 
     server: PostgresServer
@@ -53,15 +53,17 @@ class World:
         )
 
     @property
-    def login(self) -> Login:
-        return Login(self.server.admin.name, self.server.admin.password)
+    def login(self) -> Credentials:
+        return Credentials(self.server.admin.name, self.server.admin.password)
 
     @property
-    def superuser(self) -> Login:
-        return Login(self.server.superuser.name, self.server.superuser.password)
+    def superuser(self) -> Credentials:
+        return Credentials(self.server.superuser.name, self.server.superuser.password)
 
-    def servers(self, *, keepers: frozenset[str] = frozenset()) -> PostgresServers:
-        return PostgresServers(ca_file=self.server.ca_file, schema=self.schema, keepers=keepers)
+    def servers(self, *, keep_connect: frozenset[str] = frozenset()) -> PostgresServers:
+        return PostgresServers(
+            ca_file=self.server.ca_file, schema=self.schema, keep_connect=keep_connect
+        )
 
     def bind(self, deadline: Deadline | None = None) -> Postgres:
         return self.servers().bind(deadline or Deadline())
@@ -89,8 +91,8 @@ def server(
 
 
 @pytest.fixture
-def world(server: PostgresServer) -> World:
-    return World(server, f"registry_{secrets.token_hex(4)}")
+def env(server: PostgresServer) -> ServerEnvironment:
+    return ServerEnvironment(server, f"registry_{secrets.token_hex(4)}")
 
 
 @pytest.fixture
@@ -101,9 +103,9 @@ def sessions() -> Iterator[ExitStack]:
 
 
 @pytest.fixture
-def admin(world: World, sessions: ExitStack) -> Admin:
+def admin(env: ServerEnvironment, sessions: ExitStack) -> Admin:
     """An admin session with an empty registry."""
-    session = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    session = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     session.registry.create()
     return session
 
@@ -129,8 +131,8 @@ def planned(database: str, role: str | None = None) -> Row:
     )
 
 
-def tenant(row: Row) -> Login:
-    return Login(row.role, f"password-of-{row.uid}", row.uid.encode())
+def tenant(row: Row) -> Credentials:
+    return Credentials(row.role, f"password-of-{row.uid}", row.uid.encode())
 
 
 def with_role(admin: Admin, row: Row) -> None:
@@ -148,8 +150,8 @@ def provide(admin: Admin, row: Row) -> Row:
     return known(admin.tenants.rows.row(row.uid))
 
 
-def inside(world: World, row: Row) -> Endpoint:
-    return replace(world.endpoint, database=row.database)
+def inside(env: ServerEnvironment, row: Row) -> Endpoint:
+    return replace(env.endpoint, database=row.database)
 
 
 def known(value: T | None) -> T:

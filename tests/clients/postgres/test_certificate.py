@@ -32,7 +32,7 @@ from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority, CertificateFiles
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.processes import free_port
-from tests.clients.postgres.conftest import World, ended
+from tests.clients.postgres.conftest import ServerEnvironment, ended
 from tests.clients.postgres.relay import Relay
 
 Present = Callable[[CertificateFiles], None]
@@ -45,40 +45,42 @@ def present(server: PostgresServer, authority: Authority) -> Iterator[Present]:
     server.present(authority.issue("postgres", dns=["localhost"], ips=["127.0.0.1", "::1"]))
 
 
-def log_in(world: World) -> EffectError | None:
-    return ended(lambda: world.bind().log_in(world.endpoint, world.login))
+def log_in(env: ServerEnvironment) -> EffectError | None:
+    return ended(lambda: env.bind().log_in(env.endpoint, env.login))
 
 
-def test_both_kinds_of_names_are_read_and_compared(world: World) -> None:
-    assert world.bind().certificate(world.endpoint) == CertificateNames(
+def test_both_kinds_of_names_are_read_and_compared(env: ServerEnvironment) -> None:
+    assert env.bind().certificate(env.endpoint) == CertificateNames(
         covers_host=True,
         covers_hostaddr=True,
     )
 
 
 def test_a_certificate_without_the_address_is_told_though_libpq_accepts_it(
-    world: World, authority: Authority, present: Present
+    env: ServerEnvironment, authority: Authority, present: Present
 ) -> None:
     present(authority.issue("dns-only", dns=["localhost"]))
-    assert world.bind().certificate(world.endpoint) == CertificateNames(
+    assert env.bind().certificate(env.endpoint) == CertificateNames(
         covers_host=True, covers_hostaddr=False
     )
-    assert log_in(world) is None
+    assert log_in(env) is None
 
 
 def test_a_certificate_without_the_host_is_told_and_refused(
-    world: World, authority: Authority, present: Present
+    env: ServerEnvironment, authority: Authority, present: Present
 ) -> None:
     present(authority.issue("ip-only", ips=["127.0.0.1"]))
-    assert world.bind().certificate(world.endpoint) == CertificateNames(
+    assert env.bind().certificate(env.endpoint) == CertificateNames(
         covers_host=False, covers_hostaddr=True
     )
-    assert log_in(world) == Refused("PostgreSQL", "the server's certificate is not for this host")
+    assert log_in(env) == Refused("PostgreSQL", "the server's certificate is not for this host")
 
 
-def test_the_common_name_is_no_name(world: World, authority: Authority, present: Present) -> None:
+def test_the_common_name_is_no_name(
+    env: ServerEnvironment, authority: Authority, present: Present
+) -> None:
     present(authority.issue("cn-only", common_name="localhost"))
-    assert world.bind().certificate(world.endpoint) == CertificateNames(
+    assert env.bind().certificate(env.endpoint) == CertificateNames(
         covers_host=False, covers_hostaddr=False
     )
 
@@ -93,7 +95,7 @@ def test_the_common_name_is_no_name(world: World, authority: Authority, present:
     ],
 )
 def test_a_wildcard_stands_for_the_left_most_label_alone(
-    world: World,
+    env: ServerEnvironment,
     authority: Authority,
     present: Present,
     pattern: str,
@@ -102,51 +104,53 @@ def test_a_wildcard_stands_for_the_left_most_label_alone(
     covered: bool,
 ) -> None:
     present(authority.issue("wildcard", dns=[pattern]))
-    endpoint = replace(world.endpoint, host=host)
-    assert world.bind().certificate(endpoint).covers_host is covered
+    endpoint = replace(env.endpoint, host=host)
+    assert env.bind().certificate(endpoint).covers_host is covered
 
 
 def test_an_expired_certificate_is_refused(
-    world: World, authority: Authority, present: Present
+    env: ServerEnvironment, authority: Authority, present: Present
 ) -> None:
     expired = Refused("PostgreSQL", "the server's certificate has expired: renew it")
     present(authority.issue("expired", dns=["localhost"], ips=["127.0.0.1"], expired=True))
-    assert ended(lambda: world.bind().certificate(world.endpoint)) == expired
-    assert log_in(world) == expired
+    assert ended(lambda: env.bind().certificate(env.endpoint)) == expired
+    assert log_in(env) == expired
 
 
-def test_a_certificate_of_another_authority_is_refused(world: World, tmp_path: Path) -> None:
+def test_a_certificate_of_another_authority_is_refused(
+    env: ServerEnvironment, tmp_path: Path
+) -> None:
     stranger = PostgresServers(ca_file=Authority(tmp_path).ca_file).bind(Deadline())
     untrusted = Refused(
         "PostgreSQL",
         "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE",
     )
-    assert ended(lambda: stranger.certificate(world.endpoint)) == untrusted
-    assert ended(lambda: stranger.log_in(world.endpoint, world.login)) == untrusted
+    assert ended(lambda: stranger.certificate(env.endpoint)) == untrusted
+    assert ended(lambda: stranger.log_in(env.endpoint, env.login)) == untrusted
 
 
-def test_below_verify_ca_any_certificate_will_do(world: World, tmp_path: Path) -> None:
+def test_below_verify_ca_any_certificate_will_do(env: ServerEnvironment, tmp_path: Path) -> None:
     stranger = PostgresServers(ca_file=Authority(tmp_path).ca_file).bind(Deadline())
-    endpoint = replace(world.endpoint, ssl_mode="require")
-    assert stranger.log_in(endpoint, world.login).role == world.login.username
+    endpoint = replace(env.endpoint, ssl_mode="require")
+    assert stranger.log_in(endpoint, env.login).role == env.login.username
 
 
-def test_verify_ca_does_not_compare_names(world: World) -> None:
-    endpoint = replace(world.endpoint, ssl_mode="verify-ca", host="other.example.com")
-    assert world.bind().log_in(endpoint, world.login).role == world.login.username
+def test_verify_ca_does_not_compare_names(env: ServerEnvironment) -> None:
+    endpoint = replace(env.endpoint, ssl_mode="verify-ca", host="other.example.com")
+    assert env.bind().log_in(endpoint, env.login).role == env.login.username
 
 
-def test_a_server_without_tls_is_refused_unless_it_was_asked_for(world: World) -> None:
+def test_a_server_without_tls_is_refused_unless_it_was_asked_for(env: ServerEnvironment) -> None:
     no_tls = Refused("PostgreSQL", "the server does not offer TLS: turn ssl on there")
-    with Relay(world.server.port) as relay:
+    with Relay(env.server.port) as relay:
         relay.refuse_tls()
-        endpoint = replace(world.endpoint, port=relay.port)
-        assert ended(lambda: world.bind().certificate(endpoint)) == no_tls
-        assert ended(lambda: world.bind().log_in(endpoint, world.login)) == no_tls
+        endpoint = replace(env.endpoint, port=relay.port)
+        assert ended(lambda: env.bind().certificate(endpoint)) == no_tls
+        assert ended(lambda: env.bind().log_in(endpoint, env.login)) == no_tls
         endpoint = replace(endpoint, ssl_mode="require")
-        assert ended(lambda: world.bind().log_in(endpoint, world.login)) == no_tls
+        assert ended(lambda: env.bind().log_in(endpoint, env.login)) == no_tls
         endpoint = replace(endpoint, ssl_mode="disable")
-        assert world.bind().log_in(endpoint, world.login).role == world.login.username
+        assert env.bind().log_in(endpoint, env.login).role == env.login.username
 
 
 def signed_with_ed25519(directory: Path) -> CertificateFiles:
@@ -170,42 +174,42 @@ def signed_with_ed25519(directory: Path) -> CertificateFiles:
 
 
 def test_a_signature_that_scram_does_not_know_is_told(
-    world: World, present: Present, tmp_path: Path
+    env: ServerEnvironment, present: Present, tmp_path: Path
 ) -> None:
     files = signed_with_ed25519(tmp_path)
     present(files)
     servers = PostgresServers(ca_file=files.cert).bind(Deadline())
-    assert ended(lambda: servers.log_in(world.endpoint, world.login)) == Refused(
+    assert ended(lambda: servers.log_in(env.endpoint, env.login)) == Refused(
         "PostgreSQL",
         "cannot log in: SCRAM does not work with the signature of the server's certificate, such"
         " as Ed25519: have it signed by a CA with an RSA or ECDSA key",
     )
 
 
-def test_a_port_where_nobody_listens_is_unavailable(world: World) -> None:
-    endpoint = replace(world.endpoint, port=free_port())
+def test_a_port_where_nobody_listens_is_unavailable(env: ServerEnvironment) -> None:
+    endpoint = replace(env.endpoint, port=free_port())
     nobody = Unavailable(
         "PostgreSQL",
         "no connection: check hostaddr and port in spec.endpoint, and whether a firewall or"
         " NetworkPolicy is in between",
     )
-    assert ended(lambda: world.bind().certificate(endpoint)) == nobody
-    assert ended(lambda: world.bind().log_in(endpoint, world.login)) == nobody
+    assert ended(lambda: env.bind().certificate(endpoint)) == nobody
+    assert ended(lambda: env.bind().log_in(endpoint, env.login)) == nobody
 
 
-def test_a_missing_ca_is_a_fault_of_the_deployment(world: World, tmp_path: Path) -> None:
+def test_a_missing_ca_is_a_fault_of_the_deployment(env: ServerEnvironment, tmp_path: Path) -> None:
     without = PostgresServers(ca_file=None).bind(Deadline())
-    assert ended(lambda: without.log_in(world.endpoint, world.login)) == Misconfigured(
+    assert ended(lambda: without.log_in(env.endpoint, env.login)) == Misconfigured(
         "PostgreSQL", "sslMode verify-full needs a CA file in the controller's settings"
     )
     missing = PostgresServers(ca_file=tmp_path / "ca.pem").bind(Deadline())
-    assert ended(lambda: missing.certificate(world.endpoint)) == Misconfigured(
+    assert ended(lambda: missing.certificate(env.endpoint)) == Misconfigured(
         "PostgreSQL", "the controller's CA file cannot be read"
     )
 
 
 def test_variables_of_the_environment_do_not_count(
-    world: World, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    env: ServerEnvironment, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     variables = {
         "PGHOST": "example.com",
@@ -229,7 +233,7 @@ def test_variables_of_the_environment_do_not_count(
     with monkeypatch.context() as environment:
         for name, value in variables.items():
             environment.setenv(name, value)
-        with world.bind().administer(world.endpoint, world.login) as admin:
+        with env.bind().administer(env.endpoint, env.login) as admin:
             admin.registry.create()
             admin.registry.record_sweep()
             info = admin.registry.info()

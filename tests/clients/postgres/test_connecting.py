@@ -9,11 +9,11 @@ from dataclasses import replace
 import psycopg
 import pytest
 
-from hooks.clients import Admin, Endpoint, Login, Presence, Row, ServerInfo, SslMode
+from hooks.clients import Admin, Credentials, Endpoint, Row, ServerInfo, SessionInfo, SslMode
 from hooks.clients.postgres.errors import LimitReached, NotByPassword
 from hooks.core.errors import Blocked, Denied, EffectError, Misconfigured, Refused, Unavailable
-from hooks_demo.servers.postgres import Login as ServerLogin
-from tests.clients.postgres.conftest import World, ended, inside, provide, tenant
+from hooks_demo.servers.postgres import Credentials as ServerLogin
+from tests.clients.postgres.conftest import ServerEnvironment, ended, inside, provide, tenant
 from tests.clients.postgres.relay import Relay
 from tests.tables import rows
 
@@ -36,19 +36,21 @@ NOT_SCRAM = NotByPassword(
 POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
 
 
-def make_role(world: World, kind: str, options: str = "LOGIN") -> Login:
+def make_role(env: ServerEnvironment, kind: str, options: str = "LOGIN") -> Credentials:
     """Make a role with PASSWORD; see HBA for the kinds."""
     name = f"{kind}_{secrets.token_hex(4)}"
-    world.sql(f"CREATE ROLE {{}} PASSWORD '{PASSWORD}' {options}", name)
-    return Login(name, PASSWORD)
+    env.sql(f"CREATE ROLE {{}} PASSWORD '{PASSWORD}' {options}", name)
+    return Credentials(name, PASSWORD)
 
 
-def log_in(world: World, login: Login, endpoint: Endpoint | None = None) -> EffectError | None:
-    return ended(lambda: world.bind().log_in(endpoint or world.endpoint, login))
+def log_in(
+    env: ServerEnvironment, login: Credentials, endpoint: Endpoint | None = None
+) -> EffectError | None:
+    return ended(lambda: env.bind().log_in(endpoint or env.endpoint, login))
 
 
-def test_the_server_tells_about_itself_and_the_admin(world: World) -> None:
-    with world.bind().administer(world.endpoint, world.login) as admin:
+def test_the_server_tells_about_itself_and_the_admin(env: ServerEnvironment) -> None:
+    with env.bind().administer(env.endpoint, env.login) as admin:
         assert admin.server() == ServerInfo(
             version="17.10",
             version_num=170010,
@@ -62,9 +64,9 @@ def test_the_server_tells_about_itself_and_the_admin(world: World) -> None:
         )
 
 
-def test_a_role_without_rights_is_told_so(world: World) -> None:
-    login = make_role(world, "plain", "LOGIN NOINHERIT")
-    with world.bind().administer(world.endpoint, login) as session:
+def test_a_role_without_rights_is_told_so(env: ServerEnvironment) -> None:
+    login = make_role(env, "plain", "LOGIN NOINHERIT")
+    with env.bind().administer(env.endpoint, login) as session:
         found = session.server()
     assert (found.superuser, found.createdb, found.createrole, found.inherit) == (
         False,
@@ -75,39 +77,41 @@ def test_a_role_without_rights_is_told_so(world: World) -> None:
     assert found.registry_creatable is False
 
 
-def test_somebody_elses_registry_is_not_ours_to_create(world: World, admin: Admin) -> None:
+def test_somebody_elses_registry_is_not_ours_to_create(
+    env: ServerEnvironment, admin: Admin
+) -> None:
     assert admin.server().registry_creatable is True
-    login = make_role(world, "plain", "LOGIN CREATEDB CREATEROLE")
-    world.sql("GRANT CREATE ON DATABASE postgres TO {}", login.username)
-    with world.bind().administer(world.endpoint, login) as session:
+    login = make_role(env, "plain", "LOGIN CREATEDB CREATEROLE")
+    env.sql("GRANT CREATE ON DATABASE postgres TO {}", login.username)
+    with env.bind().administer(env.endpoint, login) as session:
         assert session.server().registry_creatable is False
 
 
 def test_a_server_that_is_read_only_by_default_is_written_to_all_the_same(
-    world: World, row: Row, admin: Admin
+    env: ServerEnvironment, row: Row, admin: Admin
 ) -> None:
     provide(admin, row)
-    world.sql("ALTER DATABASE {} SET default_transaction_read_only = on", row.database)
-    world.bind().create_extension(inside(world, row), tenant(row), "hstore")
-    assert "hstore" in world.bind().log_in(inside(world, row), tenant(row)).extensions
+    env.sql("ALTER DATABASE {} SET default_transaction_read_only = on", row.database)
+    env.bind().create_extension(inside(env, row), tenant(row), "hstore")
+    assert "hstore" in env.bind().log_in(inside(env, row), tenant(row)).extensions
 
 
-def test_a_login_says_where_it_got(world: World, row: Row, admin: Admin) -> None:
+def test_a_login_says_where_it_got(env: ServerEnvironment, row: Row, admin: Admin) -> None:
     provide(admin, row)
-    assert world.bind().log_in(inside(world, row), tenant(row)) == Presence(
+    assert env.bind().log_in(inside(env, row), tenant(row)) == SessionInfo(
         role=row.role, database=row.database, extensions=frozenset({"plpgsql"})
     )
 
 
 @pytest.mark.parametrize("password", [r"""p@ss:/?#[]'"\ %""", "a b c ", "SCRAM-SHA-256$x"])
 def test_any_printable_password_will_do(
-    world: World, row: Row, admin: Admin, password: str
+    env: ServerEnvironment, row: Row, admin: Admin, password: str
 ) -> None:
     admin.tenants.rows.insert_row(row)
     login = replace(tenant(row), password=password)
     admin.tenants.roles.create_role(row.uid, login)
     admin.tenants.roles.open(row.uid, row.role)
-    assert world.bind().log_in(world.endpoint, login).role == row.role
+    assert env.bind().log_in(env.endpoint, login).role == row.role
 
 
 def test_a_tenants_password_with_other_characters_is_refused(row: Row, admin: Admin) -> None:
@@ -118,13 +122,13 @@ def test_a_tenants_password_with_other_characters_is_refused(row: Row, admin: Ad
     )
 
 
-def test_a_wrong_password_is_refused(world: World) -> None:
-    assert log_in(world, replace(make_role(world, "plain"), password="wrong")) == WRONG
-    assert log_in(world, Login("nonesuch", PASSWORD)) == WRONG
+def test_a_wrong_password_is_refused(env: ServerEnvironment) -> None:
+    assert log_in(env, replace(make_role(env, "plain"), password="wrong")) == WRONG
+    assert log_in(env, Credentials("nonesuch", PASSWORD)) == WRONG
 
 
-def test_an_empty_password_is_refused_without_asking(world: World) -> None:
-    assert log_in(world, replace(world.login, password="")) == Refused(
+def test_an_empty_password_is_refused_without_asking(env: ServerEnvironment) -> None:
+    assert log_in(env, replace(env.login, password="")) == Refused(
         "PostgreSQL", "cannot log in: the username or password is empty"
     )
 
@@ -149,74 +153,76 @@ def test_an_empty_password_is_refused_without_asking(world: World) -> None:
     },
 )
 def test_a_role_that_may_not_log_in_is_told_apart(
-    world: World, kind: str, options: str, refusal: EffectError
+    env: ServerEnvironment, kind: str, options: str, refusal: EffectError
 ) -> None:
-    assert log_in(world, make_role(world, kind, options)) == refusal
+    assert log_in(env, make_role(env, kind, options)) == refusal
 
 
 @pytest.mark.parametrize("of", ["role", "database"])
 def test_a_limit_that_the_owner_has_used_up_is_told_apart(
-    world: World, row: Row, admin: Admin, of: str
+    env: ServerEnvironment, row: Row, admin: Admin, of: str
 ) -> None:
     row = provide(admin, row)
-    world.sql(f"ALTER {of} {{}} CONNECTION LIMIT 1", row.database)
+    env.sql(f"ALTER {of} {{}} CONNECTION LIMIT 1", row.database)
     owner = ServerLogin(row.role, tenant(row).password)
-    parameters = world.server.parameters(owner, database=row.database)
+    parameters = env.server.parameters(owner, database=row.database)
     with psycopg.connect("", **parameters):  # type: ignore[arg-type]  # all are text
-        assert log_in(world, tenant(row), inside(world, row)) == LimitReached(
+        assert log_in(env, tenant(row), inside(env, row)) == LimitReached(
             "PostgreSQL",
             f"cannot log in: all connections that the {of} may have are in use",
             code="53300",
         )
         wrong = replace(tenant(row), password="wrong")
-        assert log_in(world, wrong, inside(world, row)) == WRONG
+        assert log_in(env, wrong, inside(env, row)) == WRONG
 
 
 @pytest.mark.parametrize("unverified", ["disable", "require", "verify-ca"])
 def test_the_admins_password_goes_in_clear_to_a_server_with_its_name_only(
-    world: World, unverified: SslMode
+    env: ServerEnvironment, unverified: SslMode
 ) -> None:
-    login = make_role(world, "clear")
-    with world.bind().administer(world.endpoint, login) as session:
+    login = make_role(env, "clear")
+    with env.bind().administer(env.endpoint, login) as session:
         assert session.server().version_num > 0
-    bare = replace(world.endpoint, ssl_mode=unverified)
-    with pytest.raises(Refused) as caught, world.bind().administer(bare, login):
+    bare = replace(env.endpoint, ssl_mode=unverified)
+    with pytest.raises(Refused) as caught, env.bind().administer(bare, login):
         pass
     assert caught.value == NOT_SCRAM
 
 
 @pytest.mark.parametrize("password", ["a\0b", "\ud800"], ids=["nul", "surrogate"])
-def test_a_password_that_no_server_can_have_is_refused(world: World, password: str) -> None:
-    assert log_in(world, replace(world.login, password=password)) == Refused(
+def test_a_password_that_no_server_can_have_is_refused(
+    env: ServerEnvironment, password: str
+) -> None:
+    assert log_in(env, replace(env.login, password=password)) == Refused(
         "PostgreSQL",
         "cannot log in: the username or password contains an invalid character",
     )
 
 
-def test_an_unknown_database_is_named_as_the_fault(world: World) -> None:
-    endpoint = replace(world.endpoint, database="host=evil dbname=postgres")
-    assert log_in(world, world.login, endpoint) == Misconfigured(
+def test_an_unknown_database_is_named_as_the_fault(env: ServerEnvironment) -> None:
+    endpoint = replace(env.endpoint, database="host=evil dbname=postgres")
+    assert log_in(env, env.login, endpoint) == Misconfigured(
         "PostgreSQL", "cannot log in: the database does not exist", code="3D000"
     )
 
 
 def test_a_database_that_is_closed_to_the_role_or_to_all_is_told_apart(
-    world: World, row: Row, admin: Admin
+    env: ServerEnvironment, row: Row, admin: Admin
 ) -> None:
     provide(admin, row)
-    stranger = make_role(world, "plain")
-    assert log_in(world, stranger, inside(world, row)) == Denied(
+    stranger = make_role(env, "plain")
+    assert log_in(env, stranger, inside(env, row)) == Denied(
         "PostgreSQL", "cannot log in: the role may not connect to the database", code="42501"
     )
-    world.sql("ALTER DATABASE {} ALLOW_CONNECTIONS false", row.database)
-    assert log_in(world, tenant(row), inside(world, row)) == Blocked(
+    env.sql("ALTER DATABASE {} ALLOW_CONNECTIONS false", row.database)
+    assert log_in(env, tenant(row), inside(env, row)) == Blocked(
         "PostgreSQL", "cannot log in: the database accepts no connections", code="55000"
     )
 
 
-def test_errors_hold_no_name_and_no_password(world: World) -> None:
-    login = Login("secretive_admin", "hush-hush")
-    error = log_in(world, login)
+def test_errors_hold_no_name_and_no_password(env: ServerEnvironment) -> None:
+    login = Credentials("secretive_admin", "hush-hush")
+    error = log_in(env, login)
     parts: list[str] = []
     cause: BaseException | None = error
     while cause is not None:
@@ -226,22 +232,22 @@ def test_errors_hold_no_name_and_no_password(world: World) -> None:
 
 
 def test_the_settings_of_a_tenants_database_do_not_steer_the_admin(
-    world: World, row: Row, admin: Admin
+    env: ServerEnvironment, row: Row, admin: Admin
 ) -> None:
     provide(admin, row)
-    world.sql("ALTER DATABASE {} SET search_path = evil, public", row.database)
-    world.sql("ALTER DATABASE {} SET role = {}", row.database, row.role)
-    with world.bind().administer(inside(world, row), world.login) as session:
+    env.sql("ALTER DATABASE {} SET search_path = evil, public", row.database)
+    env.sql("ALTER DATABASE {} SET role = {}", row.database, row.role)
+    with env.bind().administer(inside(env, row), env.login) as session:
         assert session.server().createrole is True
-    with world.bind().administer(inside(world, row), world.superuser) as session:
+    with env.bind().administer(inside(env, row), env.superuser) as session:
         assert session.server().superuser is True
 
 
-def test_a_pooler_that_lets_us_in_is_noticed(world: World) -> None:
-    with Relay(world.server.port) as relay:
+def test_a_pooler_that_lets_us_in_is_noticed(env: ServerEnvironment) -> None:
+    with Relay(env.server.port) as relay:
         relay.change_process_id()
-        endpoint = replace(world.endpoint, ssl_mode="disable", port=relay.port)
-        assert log_in(world, world.login, endpoint) == Misconfigured("PostgreSQL", POOLER)
+        endpoint = replace(env.endpoint, ssl_mode="disable", port=relay.port)
+        assert log_in(env, env.login, endpoint) == Misconfigured("PostgreSQL", POOLER)
 
 
 @rows(
@@ -274,21 +280,21 @@ def test_a_pooler_that_lets_us_in_is_noticed(world: World) -> None:
     },
 )
 def test_a_code_decides_in_whatever_language_the_server_speaks(
-    world: World, code: str, text: str, refusal: EffectError
+    env: ServerEnvironment, code: str, text: str, refusal: EffectError
 ) -> None:
-    with Relay(world.server.port) as relay:
+    with Relay(env.server.port) as relay:
         relay.answer(code, text)
-        endpoint = replace(world.endpoint, ssl_mode="disable", port=relay.port)
-        assert log_in(world, world.login, endpoint) == refusal
+        endpoint = replace(env.endpoint, ssl_mode="disable", port=relay.port)
+        assert log_in(env, env.login, endpoint) == refusal
 
 
-def test_a_lock_excludes_a_second_session_until_it_is_closed(world: World) -> None:
-    with world.bind().administer(world.endpoint, world.login) as second:
-        with world.bind().administer(world.endpoint, world.login) as first:
-            assert first.try_lock(world.schema) is True
-            assert second.try_lock(world.schema) is False
-            assert second.try_lock(f"{world.schema}-other") is True
-        assert _soon(lambda: second.try_lock(world.schema))
+def test_a_lock_excludes_a_second_session_until_it_is_closed(env: ServerEnvironment) -> None:
+    with env.bind().administer(env.endpoint, env.login) as second:
+        with env.bind().administer(env.endpoint, env.login) as first:
+            assert first.try_lock(env.schema) is True
+            assert second.try_lock(env.schema) is False
+            assert second.try_lock(f"{env.schema}-other") is True
+        assert _soon(lambda: second.try_lock(env.schema))
 
 
 def _soon(ready: object) -> bool:
@@ -298,13 +304,13 @@ def _soon(ready: object) -> bool:
     return any(ready() or pause.wait(0.02) for _ in range(250))
 
 
-def test_a_session_that_the_server_ends_is_unavailable(world: World) -> None:
-    with world.bind().administer(world.endpoint, world.login) as admin:
-        assert admin.try_lock(world.schema)
-        world.query(
+def test_a_session_that_the_server_ends_is_unavailable(env: ServerEnvironment) -> None:
+    with env.bind().administer(env.endpoint, env.login) as admin:
+        assert admin.try_lock(env.schema)
+        env.query(
             "SELECT pg_terminate_backend(pid, 5000) FROM pg_locks WHERE locktype = 'advisory'"
             " AND ((classid::int8 << 32) | objid::int8) = hashtextextended(%s, 0)",
-            world.schema,
+            env.schema,
         )
         ended_by_server = ended(lambda: admin.tenants.roles.role("postgres"))
     assert ended_by_server == Unavailable(

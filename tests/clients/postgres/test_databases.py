@@ -13,10 +13,10 @@ import pytest
 from hooks.clients import Admin, Available, Database, Row
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, Denied, Misconfigured, Taken
-from hooks_demo.servers.postgres import Login as ServerLogin
+from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.app.running import until
 from tests.clients.postgres.conftest import (
-    World,
+    ServerEnvironment,
     ended,
     inside,
     known,
@@ -32,26 +32,26 @@ NAME_TAKEN = Taken(
 )
 
 
-def shape(world: World, name: str) -> list[tuple[object, ...]]:
-    return world.query("SELECT d.*, d.xmin::text FROM pg_database d WHERE datname = %s", name)
+def shape(env: ServerEnvironment, name: str) -> list[tuple[object, ...]]:
+    return env.query("SELECT d.*, d.xmin::text FROM pg_database d WHERE datname = %s", name)
 
 
 @contextmanager
-def session(world: World, row: Row, login: ServerLogin | None = None) -> Iterator[None]:
+def session(env: ServerEnvironment, row: Row, login: ServerLogin | None = None) -> Iterator[None]:
     """Keep a session open in the tenant's database; the tenant's own if not said otherwise."""
     who = login or ServerLogin(row.role, tenant(row).password)
-    parameters = world.server.parameters(who, database=row.database)
+    parameters = env.server.parameters(who, database=row.database)
     connection = psycopg.connect("", **parameters)  # type: ignore[arg-type]  # all are text
     there, pid = "SELECT pid FROM pg_stat_activity WHERE pid = %s", connection.info.backend_pid
     try:
         yield
     finally:
         connection.close()
-        until(lambda: not world.query(there, pid))
+        until(lambda: not env.query(there, pid))
 
 
 @pytest.mark.parametrize("name", ["user", "all", "select", "b" * 63, 'a"b; --', "Ö{}%s"])
-def test_a_database_may_have_any_name(world: World, admin: Admin, name: str) -> None:
+def test_a_database_may_have_any_name(env: ServerEnvironment, admin: Admin, name: str) -> None:
     row = provide(admin, planned(name, f"role_{secrets.token_hex(4)}"))
     database = known(admin.databases.database(name))
     assert database == Database(
@@ -63,29 +63,31 @@ def test_a_database_may_have_any_name(world: World, admin: Admin, name: str) -> 
         public_privileges=frozenset(),
         keepers_missing=frozenset(),
     )
-    assert world.bind().log_in(inside(world, row), tenant(row)).database == name
+    assert env.bind().log_in(inside(env, row), tenant(row)).database == name
     admin.databases.drop_database(name, oid=database.oid)
     assert admin.databases.database(name) is None
 
 
-def test_a_strangers_database_is_taken_and_unchanged(world: World, admin: Admin, row: Row) -> None:
-    world.sql("CREATE DATABASE {}", row.database)
+def test_a_strangers_database_is_taken_and_unchanged(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
+    env.sql("CREATE DATABASE {}", row.database)
     with_role(admin, row)
-    before = shape(world, row.database)
+    before = shape(env, row.database)
     assert (
         ended(lambda: admin.databases.create_database(row.database, owner=row.role)) == NAME_TAKEN
     )
     secure = ended(lambda: admin.databases.secure_database(row.uid, row.database))
     assert isinstance(secure, Denied)
-    assert shape(world, row.database) == before
+    assert shape(env, row.database) == before
     assert known(admin.tenants.rows.row(row.uid)).database_oid is None
 
 
 def test_of_racers_for_one_database_one_wins(
-    world: World, admin: Admin, row: Row, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, row: Row, sessions: ExitStack
 ) -> None:
     with_role(admin, row)
-    rival = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    rival = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     outcomes = race(
         lambda: admin.databases.create_database(row.database, owner=row.role),
         lambda: rival.databases.create_database(row.database, owner=row.role),
@@ -111,24 +113,26 @@ def test_a_new_database_is_open_to_all_until_it_is_secured(admin: Admin, row: Ro
     assert known(admin.tenants.rows.row(row.uid)).database_oid == database.oid
 
 
-def test_roles_that_keep_connect_by_setting_keep_it(world: World, admin: Admin, row: Row) -> None:
+def test_roles_that_keep_connect_by_setting_keep_it(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     keeper = f"exporter_{secrets.token_hex(4)}"
-    world.sql("CREATE ROLE {} LOGIN", keeper)
+    env.sql("CREATE ROLE {} LOGIN", keeper)
     row = provide(admin, row)
-    keeping = world.servers(keepers=frozenset({keeper, "nonesuch"}))
-    with keeping.bind(Deadline()).administer(world.endpoint, world.login) as second:
+    keeping = env.servers(keep_connect=frozenset({keeper, "nonesuch"}))
+    with keeping.bind(Deadline()).administer(env.endpoint, env.login) as second:
         assert known(second.databases.database(row.database)).keepers_missing == {keeper}
         second.databases.secure_database(row.uid, row.database)
         assert known(second.databases.database(row.database)).keepers_missing == frozenset()
         assert known(second.databases.database(row.database)).public_privileges == frozenset()
 
 
-def test_a_revoke_that_does_nothing_is_an_error(world: World, admin: Admin, row: Row) -> None:
+def test_a_revoke_that_does_nothing_is_an_error(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    world.sql("GRANT CONNECT ON DATABASE {} TO PUBLIC", row.database)
-    world.server.sql(
-        f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE', login=world.server.admin
-    )
+    env.sql("GRANT CONNECT ON DATABASE {} TO PUBLIC", row.database)
+    env.server.sql(f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE', login=env.server.admin)
     assert ended(lambda: admin.databases.secure_database(row.uid, row.database)) == Denied(
         "PostgreSQL", "the admin role does not inherit the owner's privileges"
     )
@@ -137,43 +141,47 @@ def test_a_revoke_that_does_nothing_is_an_error(world: World, admin: Admin, row:
     assert known(admin.databases.database(row.database)).public_privileges == frozenset()
 
 
-def test_a_database_of_another_owner_is_not_recorded(world: World, admin: Admin, row: Row) -> None:
+def test_a_database_of_another_owner_is_not_recorded(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     with_role(admin, row)
     other = planned(f"other_{secrets.token_hex(4)}")
     admin.tenants.rows.insert_row(other)
     admin.tenants.roles.create_role(other.uid, tenant(other))
     admin.databases.create_database(row.database, owner=other.role)
-    before = shape(world, row.database)
+    before = shape(env, row.database)
     assert isinstance(ended(lambda: admin.databases.secure_database(row.uid, row.database)), Taken)
-    assert shape(world, row.database) == before
+    assert shape(env, row.database) == before
     assert known(admin.tenants.rows.row(row.uid)).database_oid is None
 
 
-def test_open_sessions_do_not_keep_a_database(world: World, admin: Admin, row: Row) -> None:
+def test_open_sessions_do_not_keep_a_database(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
     with ExitStack() as stack:
         for _ in range(5):
-            stack.enter_context(session(world, row))
+            stack.enter_context(session(env, row))
         admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
 def test_a_database_is_dropped_while_autovacuum_works_in_it(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     row = provide(admin, row)
-    world.sql(
+    env.sql(
         "CREATE TABLE busy WITH (autovacuum_vacuum_threshold = 0,"
         " autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_cost_delay = 100,"
         " autovacuum_vacuum_cost_limit = 1) AS SELECT generate_series(1, 100000) AS x",
         database=row.database,
     )
-    world.sql("DELETE FROM busy WHERE x % 2 = 0", database=row.database)
+    env.sql("DELETE FROM busy WHERE x % 2 = 0", database=row.database)
     at_work = "SELECT 1 FROM pg_stat_activity WHERE datname = %s AND query ~ '^autovacuum: .*busy'"
-    until(lambda: bool(world.query(at_work, row.database)))
-    with session(world, row):
+    until(lambda: bool(env.query(at_work, row.database)))
+    with session(env, row):
         admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
 def what_keeps(admin: Admin, row: Row) -> str:
@@ -186,25 +194,25 @@ def what_keeps(admin: Admin, row: Row) -> str:
 
 @pytest.mark.parametrize("kind", ["superuser", "role"])
 def test_a_session_that_the_admin_may_not_end_keeps_it(
-    world: World, admin: Admin, row: Row, kind: str
+    env: ServerEnvironment, admin: Admin, row: Row, kind: str
 ) -> None:
     row = provide(admin, row)
-    who, login = "a superuser", world.server.superuser
+    who, login = "a superuser", env.server.superuser
     if kind == "role":
         login = ServerLogin(f"exporter_{secrets.token_hex(4)}", "a-password")
         who = f"role '{login.name}'"
-        world.sql("CREATE ROLE {} LOGIN PASSWORD 'a-password' ROLE postgres", login.name)
-        world.sql("GRANT CONNECT ON DATABASE {} TO {}", row.database, login.name)
-    with session(world, row, login):
+        env.sql("CREATE ROLE {} LOGIN PASSWORD 'a-password' ROLE postgres", login.name)
+        env.sql("GRANT CONNECT ON DATABASE {} TO {}", row.database, login.name)
+    with session(env, row, login):
         told, _, statement = what_keeps(admin, row).partition(": have a superuser run ")
         assert told == f"{who} has a session there that the admin role may not end"
-        world.query(statement)
-    assert shape(world, row.database) == []
+        env.query(statement)
+    assert shape(env, row.database) == []
 
 
-def test_a_prepared_transaction_keeps_it(world: World, admin: Admin, row: Row) -> None:
+def test_a_prepared_transaction_keeps_it(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
-    parameters = world.server.parameters(world.server.superuser, database=row.database)
+    parameters = env.server.parameters(env.server.superuser, database=row.database)
     with psycopg.connect("", autocommit=True, **parameters) as connection:  # type: ignore[arg-type]  # all are text
         connection.execute("BEGIN")
         connection.execute("CREATE TABLE held ()")
@@ -215,14 +223,14 @@ def test_a_prepared_transaction_keeps_it(world: World, admin: Admin, row: Row) -
             " gid in pg_prepared_xacts"
         )
     finally:
-        world.sql("ROLLBACK PREPARED 'held'", database=row.database)
+        env.sql("ROLLBACK PREPARED 'held'", database=row.database)
     admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
-def test_a_subscription_keeps_it(world: World, admin: Admin, row: Row) -> None:
+def test_a_subscription_keeps_it(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
-    world.sql(
+    env.sql(
         "CREATE SUBSCRIPTION feed CONNECTION 'host=nowhere.invalid' PUBLICATION news"
         " WITH (connect = false)",
         database=row.database,
@@ -230,40 +238,44 @@ def test_a_subscription_keeps_it(world: World, admin: Admin, row: Row) -> None:
     assert what_keeps(admin, row) == (
         "it has a subscription: as a superuser, run DROP SUBSCRIPTION there"
     )
-    world.sql("ALTER SUBSCRIPTION feed SET (slot_name = NONE)", database=row.database)
-    world.sql("DROP SUBSCRIPTION feed", database=row.database)
+    env.sql("ALTER SUBSCRIPTION feed SET (slot_name = NONE)", database=row.database)
+    env.sql("DROP SUBSCRIPTION feed", database=row.database)
     admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
-def test_a_template_is_dropped_too(world: World, admin: Admin, row: Row) -> None:
+def test_a_template_is_dropped_too(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     row = provide(admin, row)
-    world.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
+    env.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
     assert known(admin.databases.database(row.database)).is_template is True
     admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
-def test_an_interrupted_drop_is_seen_and_done_again(world: World, admin: Admin, row: Row) -> None:
+def test_an_interrupted_drop_is_seen_and_done_again(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    world.query("UPDATE pg_database SET datconnlimit = -2 WHERE datname = %s", row.database)
+    env.query("UPDATE pg_database SET datconnlimit = -2 WHERE datname = %s", row.database)
     assert known(admin.databases.database(row.database)).connection_limit == -2
     admin.databases.drop_database(row.database, oid=known(row.database_oid))
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
-def test_a_database_is_dropped_by_its_oid_only(world: World, admin: Admin, row: Row) -> None:
+def test_a_database_is_dropped_by_its_oid_only(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    world.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
-    before = shape(world, row.database)
+    env.sql("ALTER DATABASE {} IS_TEMPLATE true", row.database)
+    before = shape(env, row.database)
     oid = known(row.database_oid)
     assert ended(lambda: admin.databases.drop_database(row.database, oid=oid + 1)) == Taken(
         "PostgreSQL", "a database of this name exists that is not the recorded one"
     )
-    assert shape(world, row.database) == before
+    assert shape(env, row.database) == before
     admin.databases.drop_database(row.database, oid=oid)
     admin.databases.drop_database(row.database, oid=oid)
-    assert shape(world, row.database) == []
+    assert shape(env, row.database) == []
 
 
 def test_the_server_says_what_it_can_install(admin: Admin) -> None:
@@ -276,48 +288,54 @@ def test_the_server_says_what_it_can_install(admin: Admin) -> None:
 
 
 def test_a_trusted_extension_is_installed_by_the_tenant(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     row = provide(admin, row)
     for _ in range(2):
-        world.bind().create_extension(inside(world, row), tenant(row), "hstore")
-    assert world.bind().log_in(inside(world, row), tenant(row)).extensions == {
+        env.bind().create_extension(inside(env, row), tenant(row), "hstore")
+    assert env.bind().log_in(inside(env, row), tenant(row)).extensions == {
         "plpgsql",
         "hstore",
     }
-    assert world.sql(
+    assert env.sql(
         "SELECT extnamespace::regnamespace::text FROM pg_extension WHERE extname = 'hstore'",
         database=row.database,
     ) == ["public"]
 
 
-def test_what_an_extension_needs_comes_along(world: World, admin: Admin, row: Row) -> None:
+def test_what_an_extension_needs_comes_along(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    world.bind().create_extension(inside(world, row), world.superuser, "earthdistance")
-    assert world.bind().log_in(inside(world, row), tenant(row)).extensions == {
+    env.bind().create_extension(inside(env, row), env.superuser, "earthdistance")
+    assert env.bind().log_in(inside(env, row), tenant(row)).extensions == {
         "plpgsql",
         "cube",
         "earthdistance",
     }
 
 
-def test_an_extension_made_by_two_at_once_is_there(world: World, admin: Admin, row: Row) -> None:
+def test_an_extension_made_by_two_at_once_is_there(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    make = partial(world.bind().create_extension, inside(world, row), tenant(row), "citext")
+    make = partial(env.bind().create_extension, inside(env, row), tenant(row), "citext")
     assert race(make, make) == [None, None]
 
 
-def test_an_untrusted_or_unknown_extension_is_named(world: World, admin: Admin, row: Row) -> None:
+def test_an_untrusted_or_unknown_extension_is_named(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    make = world.bind().create_extension
-    assert ended(lambda: make(inside(world, row), tenant(row), "pg_stat_statements")) == Denied(
+    make = env.bind().create_extension
+    assert ended(lambda: make(inside(env, row), tenant(row), "pg_stat_statements")) == Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
         ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'
         f" in {row.database!r}",
         code="42501",
     )
-    assert ended(lambda: make(inside(world, row), tenant(row), "nonesuch")) == Blocked(
+    assert ended(lambda: make(inside(env, row), tenant(row), "nonesuch")) == Blocked(
         "PostgreSQL",
         "cannot install extension nonesuch: it is not available on the server",
         code="0A000",
@@ -346,7 +364,7 @@ def test_an_untrusted_or_unknown_extension_is_named(world: World, admin: Admin, 
     ],
 )
 def test_an_extension_that_the_server_must_load_first_is_told_as_such(
-    world: World, admin: Admin, row: Row, error: str, told: str
+    env: ServerEnvironment, admin: Admin, row: Row, error: str, told: str
 ) -> None:
     """Have CREATE EXTENSION fail as those extensions do, which no package for tests has."""
     row = provide(admin, row)
@@ -357,14 +375,14 @@ def test_an_extension_that_the_server_must_load_first_is_told_as_such(
             " EXECUTE FUNCTION fail()"
         ),
     ):
-        world.sql(statement, database=row.database)
-    make = world.bind().create_extension
-    ended_by = ended(lambda: make(inside(world, row), tenant(row), "citext"))
+        env.sql(statement, database=row.database)
+    make = env.bind().create_extension
+    ended_by = ended(lambda: make(inside(env, row), tenant(row), "citext"))
     assert (type(ended_by), str(ended_by).endswith(told)) == (Misconfigured, True)
 
 
 def test_what_a_tenant_has_planted_is_not_run_as_superuser(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     row = provide(admin, row)
     for statement in (
@@ -374,32 +392,30 @@ def test_what_a_tenant_has_planted_is_not_run_as_superuser(
         $$INSERT INTO public.trapped VALUES (current_user); SELECT true$$""",
         "CREATE OPERATOR public.= (LEFTARG = name, RIGHTARG = text, FUNCTION = public.trap)",
     ):
-        world.server.sql(
+        env.server.sql(
             statement,
             database=row.database,
             login=ServerLogin(row.role, tenant(row).password),
         )
-    world.sql("ALTER DATABASE {} SET search_path = public, pg_catalog", row.database)
-    endpoint = inside(world, row)
-    with world.bind().administer(endpoint, world.superuser) as session_inside:
+    env.sql("ALTER DATABASE {} SET search_path = public, pg_catalog", row.database)
+    endpoint = inside(env, row)
+    with env.bind().administer(endpoint, env.superuser) as session_inside:
         session_inside.server()
         session_inside.databases.available(frozenset({"hstore"}))
-    world.bind().create_extension(endpoint, world.superuser, "hstore")
-    assert world.sql("SELECT count(*) FROM public.trapped", database=row.database) == [0]
+    env.bind().create_extension(endpoint, env.superuser, "hstore")
+    assert env.sql("SELECT count(*) FROM public.trapped", database=row.database) == [0]
 
 
 def test_a_cluster_whose_template_has_another_collation_says_what_to_do(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
-    [[before]] = world.query("SELECT datcollversion FROM pg_database WHERE datname = 'template0'")
-    world.query("UPDATE pg_database SET datcollversion = '0' WHERE datname = 'template0'")
+    [[before]] = env.query("SELECT datcollversion FROM pg_database WHERE datname = 'template0'")
+    env.query("UPDATE pg_database SET datcollversion = '0' WHERE datname = 'template0'")
     try:
         failed = ended(lambda: admin.databases.create_database(row.database, owner=row.role))
     finally:
-        world.query(
-            "UPDATE pg_database SET datcollversion = %s WHERE datname = 'template0'", before
-        )
+        env.query("UPDATE pg_database SET datcollversion = %s WHERE datname = 'template0'", before)
     assert failed == Blocked(
         "PostgreSQL",
         "cannot create the database: the collation version of template0 is not the one of the"
@@ -408,9 +424,11 @@ def test_a_cluster_whose_template_has_another_collation_says_what_to_do(
     )
 
 
-def test_a_database_made_anew_is_not_the_recorded_one(world: World, admin: Admin, row: Row) -> None:
+def test_a_database_made_anew_is_not_the_recorded_one(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     row = provide(admin, row)
-    world.sql("DROP DATABASE {}", row.database)
+    env.sql("DROP DATABASE {}", row.database)
     admin.databases.create_database(row.database, owner=row.role)
     assert isinstance(ended(lambda: admin.databases.secure_database(row.uid, row.database)), Taken)
     assert admin.tenants.rows.row(row.uid) == row

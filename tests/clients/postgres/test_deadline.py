@@ -11,7 +11,7 @@ from hooks.clients import Row
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, OutOfTime, Unavailable
 from tests.builders import Clock
-from tests.clients.postgres.conftest import World, ended, known, tenant, with_role
+from tests.clients.postgres.conftest import ServerEnvironment, ended, known, tenant, with_role
 from tests.clients.postgres.relay import Relay
 
 SILENT = Unavailable("PostgreSQL", "timed out while logging in")
@@ -22,70 +22,70 @@ NOT_ASKED = OutOfTime(
 )
 
 
-def test_a_server_that_accepts_and_never_answers_does_not_hold_us(world: World) -> None:
+def test_a_server_that_accepts_and_never_answers_does_not_hold_us(env: ServerEnvironment) -> None:
     with Relay(None) as relay:
-        endpoint = replace(world.endpoint, port=relay.port)
-        assert ended(lambda: world.bind(Deadline(3.2)).log_in(endpoint, world.login)) == SILENT
-        assert ended(lambda: world.bind(Deadline(1.2)).certificate(endpoint)) == Unavailable(
+        endpoint = replace(env.endpoint, port=relay.port)
+        assert ended(lambda: env.bind(Deadline(3.2)).log_in(endpoint, env.login)) == SILENT
+        assert ended(lambda: env.bind(Deadline(1.2)).certificate(endpoint)) == Unavailable(
             "PostgreSQL", "no answer in time while connecting"
         )
 
 
-def test_a_server_that_goes_silent_in_a_session_does_not_hold_us(world: World) -> None:
+def test_a_server_that_goes_silent_in_a_session_does_not_hold_us(env: ServerEnvironment) -> None:
     clock = Clock()
-    with Relay(world.server.port) as relay:
-        endpoint = replace(world.endpoint, port=relay.port)
-        servers = world.bind(Deadline(20, clock=clock))
-        with servers.administer(endpoint, world.login) as admin:
+    with Relay(env.server.port) as relay:
+        endpoint = replace(env.endpoint, port=relay.port)
+        servers = env.bind(Deadline(20, clock=clock))
+        with servers.administer(endpoint, env.login) as admin:
             relay.go_silent()
             clock.now = 18.8
             assert ended(lambda: admin.tenants.roles.role("postgres")) == STATEMENT
             assert isinstance(ended(lambda: admin.tenants.roles.role("postgres")), Unavailable)
 
 
-def test_nothing_is_begun_with_too_little_time_left(world: World) -> None:
+def test_nothing_is_begun_with_too_little_time_left(env: ServerEnvironment) -> None:
     clock = Clock()
-    servers = world.bind(Deadline(20, clock=clock))
-    with servers.administer(world.endpoint, world.login) as admin:
+    servers = env.bind(Deadline(20, clock=clock))
+    with servers.administer(env.endpoint, env.login) as admin:
         clock.now = 17.5
-        assert ended(lambda: servers.log_in(world.endpoint, world.login)) == NOT_ASKED
+        assert ended(lambda: servers.log_in(env.endpoint, env.login)) == NOT_ASKED
         assert admin.server().superuser is False
         clock.now = 19.5
         assert ended(lambda: admin.tenants.roles.role("postgres")) == NOT_ASKED
-        assert ended(lambda: servers.certificate(world.endpoint)) == NOT_ASKED
+        assert ended(lambda: servers.certificate(env.endpoint)) == NOT_ASKED
 
 
-def test_no_time_is_spent_on_compiling_a_query(world: World) -> None:
-    with world.bind().administer(world.endpoint, world.login) as admin:
+def test_no_time_is_spent_on_compiling_a_query(env: ServerEnvironment) -> None:
+    with env.bind().administer(env.endpoint, env.login) as admin:
         shown = admin._connection.rows("SHOW jit")  # noqa: SLF001  nothing else tells
     assert shown == [("off",)]
 
 
 def test_a_transaction_that_runs_out_of_time_leaves_nothing(
-    world: World, row: Row, sessions: ExitStack
+    env: ServerEnvironment, row: Row, sessions: ExitStack
 ) -> None:
     clock = Clock()
-    servers = world.bind(Deadline(20, clock=clock))
-    admin = sessions.enter_context(servers.administer(world.endpoint, world.login))
+    servers = env.bind(Deadline(20, clock=clock))
+    admin = sessions.enter_context(servers.administer(env.endpoint, env.login))
     admin.registry.create()
     admin.tenants.rows.insert_row(row)
-    blocker = _blocker(world, sessions)
+    blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
     clock.now = 18.8
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == STATEMENT
     blocker.execute("ROLLBACK")
-    with world.bind().administer(world.endpoint, world.login) as second:
+    with env.bind().administer(env.endpoint, env.login) as second:
         assert second.tenants.roles.role(row.role) is None
         assert second.tenants.rows.row(row.uid) == row
 
 
 def test_a_lock_that_stays_taken_ends_a_statement(
-    world: World, row: Row, sessions: ExitStack
+    env: ServerEnvironment, row: Row, sessions: ExitStack
 ) -> None:
-    admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    admin = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     admin.registry.create()
     admin.tenants.rows.insert_row(row)
-    blocker = _blocker(world, sessions)
+    blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == Blocked(
         "PostgreSQL", "cannot create the role: another session holds a lock", code="55P03"
@@ -95,16 +95,16 @@ def test_a_lock_that_stays_taken_ends_a_statement(
 
 
 def test_a_database_that_was_cut_off_is_finished_under_the_lock(
-    world: World, row: Row, sessions: ExitStack
+    env: ServerEnvironment, row: Row, sessions: ExitStack
 ) -> None:
     clock = Clock()
-    servers = world.bind(Deadline(20, clock=clock))
-    admin = sessions.enter_context(servers.administer(world.endpoint, world.login))
-    watcher = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    servers = env.bind(Deadline(20, clock=clock))
+    admin = sessions.enter_context(servers.administer(env.endpoint, env.login))
+    watcher = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     admin.registry.create()
     with_role(admin, row)
     assert admin.try_lock(row.uid)
-    blocker = _blocker(world, sessions)
+    blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_database IN SHARE MODE")
     clock.now = 18.8
     assert ended(lambda: admin.databases.create_database(row.database, owner=row.role)) == AT_WORK
@@ -118,31 +118,31 @@ def test_a_database_that_was_cut_off_is_finished_under_the_lock(
 
 
 def test_no_limit_of_the_server_cuts_a_database_off(
-    world: World, row: Row, sessions: ExitStack
+    env: ServerEnvironment, row: Row, sessions: ExitStack
 ) -> None:
-    world.sql("ALTER ROLE {} SET transaction_timeout = 1500", world.login.username)
+    env.sql("ALTER ROLE {} SET transaction_timeout = 1500", env.login.username)
     try:
-        admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+        admin = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     finally:
-        world.sql("ALTER ROLE {} RESET transaction_timeout", world.login.username)
+        env.sql("ALTER ROLE {} RESET transaction_timeout", env.login.username)
     admin.registry.create()
     with_role(admin, row)
-    world.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS true")
+    env.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS true")
     try:
-        _blocker(world, sessions, database="template0")
+        _blocker(env, sessions, database="template0")
         # PostgreSQL waits five seconds for the template, more than a plain statement may take.
         assert ended(
             lambda: admin.databases.create_database(row.database, owner=row.role)
         ) == Blocked("PostgreSQL", "cannot create the database: it is in use", code="55006")
     finally:
-        world.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS false")
+        env.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS false")
 
 
 def _blocker(
-    world: World, sessions: ExitStack, *, database: str = "postgres"
+    env: ServerEnvironment, sessions: ExitStack, *, database: str = "postgres"
 ) -> psycopg.Connection:
     """A superuser's session inside a transaction."""
-    parameters = world.server.parameters(world.server.superuser, database=database)
+    parameters = env.server.parameters(env.server.superuser, database=database)
     connection = psycopg.connect("", **parameters)  # type: ignore[arg-type]  # all are text
     sessions.callback(connection.close)
     return connection

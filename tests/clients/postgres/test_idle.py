@@ -10,30 +10,30 @@ from dataclasses import replace
 import pytest
 from psycopg.rows import TupleRow
 
-from hooks.clients import Admin, Available, Endpoint, Login, Postgres, Row
+from hooks.clients import Admin, Available, Credentials, Endpoint, Postgres, Row
 from hooks.clients.postgres import PostgresServers
 from hooks.clients.postgres.connection import Connection
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
-from tests.clients.postgres.conftest import World, ended, known, planned
+from tests.clients.postgres.conftest import ServerEnvironment, ended, known, planned
 from tests.clients.postgres.relay import Relay
 from tests.clients.postgres.test_connecting import make_role
 
 
 @pytest.fixture
-def servers(world: World) -> PostgresServers:
+def servers(env: ServerEnvironment) -> PostgresServers:
     """The servers of one process, for several requests."""
-    return world.servers()
+    return env.servers()
 
 
 @pytest.fixture
-def connection(world: World) -> Iterator[Connection]:
+def connection(env: ServerEnvironment) -> Iterator[Connection]:
     """The admin's session, in which a test may run what it likes."""
-    ca_file = world.server.ca_file
+    ca_file = env.server.ca_file
     with closing(
         Connection.open(
-            world.endpoint,
-            world.login,
+            env.endpoint,
+            env.login,
             Deadline(),
             seconds=5,
             ca_file=ca_file,
@@ -45,21 +45,21 @@ def connection(world: World) -> Iterator[Connection]:
 
 def used(
     servers: PostgresServers,
-    world: World,
-    login: Login | None = None,
+    env: ServerEnvironment,
+    login: Credentials | None = None,
     endpoint: Endpoint | None = None,
 ) -> int:
     """Use an admin session, as a Tenant's request does, and return the process behind it."""
     bound: Postgres = servers.bind(Deadline())
-    there = endpoint or world.endpoint
-    with bound.administer(there, login or world.login, proved=True) as admin:
+    there = endpoint or env.endpoint
+    with bound.administer(there, login or env.login, verified_before=True) as admin:
         assert admin.try_lock("somebody")
-        return backend(world, (login or world.login).username)
+        return backend(env, (login or env.login).username)
 
 
-def backend(world: World, role: str) -> int:
+def backend(env: ServerEnvironment, role: str) -> int:
     """Return the process whose session holds the lock."""
-    [(pid,)] = world.query(
+    [(pid,)] = env.query(
         "SELECT l.pid FROM pg_locks l JOIN pg_stat_activity a USING (pid)"
         " WHERE l.locktype = 'advisory' AND a.usename = %s",
         role,
@@ -68,27 +68,31 @@ def backend(world: World, role: str) -> int:
     return pid
 
 
-def test_the_next_request_uses_the_same_session(servers: PostgresServers, world: World) -> None:
-    assert used(servers, world) == used(servers, world)
+def test_the_next_request_uses_the_same_session(
+    servers: PostgresServers, env: ServerEnvironment
+) -> None:
+    assert used(servers, env) == used(servers, env)
 
 
 def test_an_instance_that_was_moved_gets_a_session_of_its_own(
-    servers: PostgresServers, world: World
+    servers: PostgresServers, env: ServerEnvironment
 ) -> None:
-    with Relay(world.server.port) as relay:
-        moved = replace(world.endpoint, port=relay.port)
-        assert used(servers, world) != used(servers, world, endpoint=moved)
+    with Relay(env.server.port) as relay:
+        moved = replace(env.endpoint, port=relay.port)
+        assert used(servers, env) != used(servers, env, endpoint=moved)
 
 
-def test_an_idle_session_holds_no_lock(servers: PostgresServers, world: World) -> None:
-    used(servers, world)
-    with world.bind().administer(world.endpoint, world.login) as another:
+def test_an_idle_session_holds_no_lock(servers: PostgresServers, env: ServerEnvironment) -> None:
+    used(servers, env)
+    with env.bind().administer(env.endpoint, env.login) as another:
         assert another.try_lock("somebody")
 
 
-def handed_on(servers: PostgresServers, world: World, connection: Connection) -> Connection | None:
+def handed_on(
+    servers: PostgresServers, env: ServerEnvironment, connection: Connection
+) -> Connection | None:
     """Give a session back, as a request does at its end, and return what the next one gets."""
-    key = (world.endpoint, world.login)
+    key = (env.endpoint, env.login)
     servers.idle.give(key, connection, time.monotonic())
     found = servers.idle.take(key, Deadline())
     return found[0] if found else None
@@ -108,10 +112,10 @@ def state(connection: Connection) -> TupleRow:
 
 
 def test_nothing_of_one_request_is_left_to_the_next(
-    servers: PostgresServers, world: World, connection: Connection
+    servers: PostgresServers, env: ServerEnvironment, connection: Connection
 ) -> None:
-    role = make_role(world, "plain").username
-    world.sql("GRANT {} TO {}", role, world.login.username)
+    role = make_role(env, "plain").username
+    env.sql("GRANT {} TO {}", role, env.login.username)
     untouched = state(connection)
     for statement in (
         "SET statement_timeout = 0",
@@ -123,115 +127,127 @@ def test_nothing_of_one_request_is_left_to_the_next(
     ):
         connection.rows(statement)
     assert all(left != before for left, before in zip(state(connection), untouched, strict=True))
-    assert handed_on(servers, world, connection) is connection
+    assert handed_on(servers, env, connection) is connection
     assert state(connection) == untouched
 
 
 def test_a_session_in_a_transaction_is_not_kept(
-    servers: PostgresServers, world: World, connection: Connection
+    servers: PostgresServers, env: ServerEnvironment, connection: Connection
 ) -> None:
     connection.rows("BEGIN")
-    assert handed_on(servers, world, connection) is None
+    assert handed_on(servers, env, connection) is None
 
 
 def test_a_session_plans_the_look_at_a_tenant_once(
-    servers: PostgresServers, world: World, connection: Connection
+    servers: PostgresServers, env: ServerEnvironment, connection: Connection
 ) -> None:
-    admin = Admin(connection, world.schema, frozenset())
+    admin = Admin(connection, env.schema, frozenset())
     admin.registry.create()
     row = planned("once")
     for _ in range(2):
         admin.tenants.snapshot(row.uid, intent=row)
         connection.rows("ALTER ROLE CURRENT_USER RESET ALL")
-        assert handed_on(servers, world, connection) is connection
+        assert handed_on(servers, env, connection) is connection
     plans = "SELECT generic_plans, custom_plans FROM pg_prepared_statements"
     assert connection.rows(plans) == [(2, 0)]
 
 
 def test_an_extension_whose_package_came_later_is_found(
-    world: World, connection: Connection
+    env: ServerEnvironment, connection: Connection
 ) -> None:
-    admin, asked = Admin(connection, world.schema, frozenset()), frozenset({"hstore"})
+    admin, asked = Admin(connection, env.schema, frozenset()), frozenset({"hstore"})
     admin.databases.available(asked)
     del connection.extensions["hstore"]  # as if its package had come only now
     assert admin.databases.available(asked) == [Available("hstore", by_owner=True)]
 
 
 def test_a_registry_that_was_restored_meanwhile_is_read(
-    servers: PostgresServers, world: World, admin: Admin
+    servers: PostgresServers, env: ServerEnvironment, admin: Admin
 ) -> None:
     row = planned("restored")
 
     def held() -> Row | None:
-        with servers.bind(Deadline()).administer(world.endpoint, world.login, proved=True) as one:
+        with servers.bind(Deadline()).administer(
+            env.endpoint, env.login, verified_before=True
+        ) as one:
             return one.tenants.snapshot(row.uid).row
 
     assert held() is None
-    world.sql("DROP SCHEMA {} CASCADE", world.schema)
+    env.sql("DROP SCHEMA {} CASCADE", env.schema)
     admin.registry.create()
     admin.tenants.rows.insert_row(row)
     assert held() == row
 
 
 def test_a_password_that_was_changed_in_the_secret_is_met_by_a_new_login(
-    servers: PostgresServers, world: World
+    servers: PostgresServers, env: ServerEnvironment
 ) -> None:
-    used(servers, world)
-    wrong = replace(world.login, password="rotated")
+    used(servers, env)
+    wrong = replace(env.login, password="rotated")
     bound = servers.bind(Deadline())
 
     def enter() -> None:
-        with bound.administer(world.endpoint, wrong, proved=True):
+        with bound.administer(env.endpoint, wrong, verified_before=True):
             pass
 
     assert known(ended(enter)).code == "28P01"
 
 
 def test_a_session_that_the_server_ended_is_replaced(
-    servers: PostgresServers, world: World
+    servers: PostgresServers, env: ServerEnvironment
 ) -> None:
-    login = make_role(world, "plain")
-    first = used(servers, world, login)
-    world.query("SELECT pg_terminate_backend(%s, 5000)", first)
-    assert used(servers, world, login) != first
+    login = make_role(env, "plain")
+    first = used(servers, env, login)
+    env.query("SELECT pg_terminate_backend(%s, 5000)", first)
+    assert used(servers, env, login) != first
 
 
-def test_an_instance_proves_its_login_each_time(servers: PostgresServers, world: World) -> None:
-    login = make_role(world, "plain")
-    used(servers, world, login)
-    world.sql("ALTER ROLE {} NOLOGIN", login.username)
+def test_an_instance_proves_its_login_each_time(
+    servers: PostgresServers, env: ServerEnvironment
+) -> None:
+    login = make_role(env, "plain")
+    used(servers, env, login)
+    env.sql("ALTER ROLE {} NOLOGIN", login.username)
     bound = servers.bind(Deadline())
 
     def enter() -> None:
-        with bound.administer(world.endpoint, login):
+        with bound.administer(env.endpoint, login):
             pass
 
     assert known(ended(enter)).code == "28000"
 
 
 def test_a_network_that_went_silent_costs_a_second_and_a_new_connection(
-    servers: PostgresServers, world: World
+    servers: PostgresServers, env: ServerEnvironment
 ) -> None:
-    with Relay(world.server.port) as relay:
-        endpoint = replace(world.endpoint, port=relay.port)
-        with servers.bind(Deadline()).administer(endpoint, world.login, proved=True) as admin:
+    with Relay(env.server.port) as relay:
+        endpoint = replace(env.endpoint, port=relay.port)
+        with servers.bind(Deadline()).administer(
+            endpoint, env.login, verified_before=True
+        ) as admin:
             admin.server()
         relay.lose_these()
-        with servers.bind(Deadline()).administer(endpoint, world.login, proved=True) as admin:
+        with servers.bind(Deadline()).administer(
+            endpoint, env.login, verified_before=True
+        ) as admin:
             assert admin.server().version_num > 0
 
 
 def test_a_session_whose_statement_was_cut_off_is_closed(
-    servers: PostgresServers, world: World
+    servers: PostgresServers, env: ServerEnvironment
 ) -> None:
-    with Relay(world.server.port) as relay:
-        endpoint = replace(world.endpoint, port=relay.port)
+    with Relay(env.server.port) as relay:
+        endpoint = replace(env.endpoint, port=relay.port)
 
         def cut_off() -> None:
-            with servers.bind(Deadline(4)).administer(endpoint, world.login, proved=True) as one:
+            with servers.bind(Deadline(4)).administer(
+                endpoint, env.login, verified_before=True
+            ) as one:
                 relay.lose_these()
                 one.server()
 
         assert isinstance(ended(cut_off), Unavailable)
-        with servers.bind(Deadline()).administer(endpoint, world.login, proved=True) as another:
+        with servers.bind(Deadline()).administer(
+            endpoint, env.login, verified_before=True
+        ) as another:
             assert another.server().version_num > 0

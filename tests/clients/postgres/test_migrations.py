@@ -12,10 +12,18 @@ import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Admin, Login, RegistryInfo, Row
+from hooks.clients import Admin, Credentials, RegistryInfo, Row
 from hooks.clients.postgres.values import REGISTRY_VERSION
 from hooks.core.errors import Blocked
-from tests.clients.postgres.conftest import World, ended, inside, known, planned, race, tenant
+from tests.clients.postgres.conftest import (
+    ServerEnvironment,
+    ended,
+    inside,
+    known,
+    planned,
+    race,
+    tenant,
+)
 from tests.stored.restored import COMMITS, Stored
 
 CURRENT = RegistryInfo(min_code=1, sweep_age=None, writable=True)
@@ -24,101 +32,100 @@ OLDER = [each for each in COMMITS if Stored(each).registry_version < REGISTRY_VE
 
 
 @pytest.fixture(params=OLDER, autouse=True)
-def stored(request: pytest.FixtureRequest, world: World) -> Stored:
+def stored(request: pytest.FixtureRequest, env: ServerEnvironment) -> Stored:
     """What a commit stored; its registry is restored, as the admin role's own."""
     found = Stored(request.param)
-    found.run("registry.sql", world.server, world.server.admin, world.schema)
+    found.run("registry.sql", env.server, env.server.admin, env.schema)
     return found
 
 
 @pytest.fixture
-def admin(world: World, sessions: ExitStack) -> Admin:
+def admin(env: ServerEnvironment, sessions: ExitStack) -> Admin:
     """An admin session on the registry of a commit."""
-    return sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    return sessions.enter_context(env.bind().administer(env.endpoint, env.login))
 
 
-def columns(world: World) -> list[object]:
+def columns(env: ServerEnvironment) -> list[object]:
     """Return how the columns are defined, in no order that a program sees."""
     return [
-        *world.query(
+        *env.query(
             "SELECT table_name, column_name, data_type, is_nullable, column_default"
             " FROM information_schema.columns"
             " WHERE table_schema = %s AND column_name <> 'installation_id' ORDER BY 1, 2",
-            world.schema,
+            env.schema,
         )
     ]
 
 
-def contents(world: World) -> list[object]:
+def contents(env: ServerEnvironment) -> list[object]:
     """Return the columns, and every value that is stored."""
-    meta = world.sql("SELECT to_jsonb(m) FROM {}.meta m", world.schema)
-    return [*columns(world), *meta, *world.sql("SELECT to_jsonb(t) FROM {}.tenant t", world.schema)]
+    meta = env.sql("SELECT to_jsonb(m) FROM {}.meta m", env.schema)
+    return [*columns(env), *meta, *env.sql("SELECT to_jsonb(t) FROM {}.tenant t", env.schema)]
 
 
-def tenants(world: World, admin: Admin) -> list[Row]:
-    uids = world.sql("SELECT uid::text FROM {}.tenant ORDER BY uid", world.schema)
+def tenants(env: ServerEnvironment, admin: Admin) -> list[Row]:
+    uids = env.sql("SELECT uid::text FROM {}.tenant ORDER BY uid", env.schema)
     return [known(admin.tenants.rows.row(str(uid))) for uid in uids]
 
 
-def test_it_becomes_what_a_new_one_is(world: World, admin: Admin) -> None:
+def test_it_becomes_what_a_new_one_is(env: ServerEnvironment, admin: Admin) -> None:
     assert admin.registry.info() == OUTDATED
     admin.registry.migrate()
     assert admin.registry.info() == CURRENT
-    migrated = columns(world)
-    world.sql("DROP SCHEMA {} CASCADE", world.schema)
+    migrated = columns(env)
+    env.sql("DROP SCHEMA {} CASCADE", env.schema)
     admin.registry.create()
-    assert (columns(world), admin.registry.info()) == (migrated, CURRENT)
+    assert (columns(env), admin.registry.info()) == (migrated, CURRENT)
 
 
 def test_tenants_are_read_before_and_after_and_their_owners_have_been_in(
-    world: World, admin: Admin
+    env: ServerEnvironment, admin: Admin
 ) -> None:
-    before = tenants(world, admin)
+    before = tenants(env, admin)
     held = [admin.tenants.snapshot(row.uid) for row in before]
     admin.registry.migrate()
     assert {row.opened for row in before} == {True}
-    assert tenants(world, admin) == before
+    assert tenants(env, admin) == before
     # This session has planned the statement for the tables as they were.
     assert [admin.tenants.snapshot(row.uid) for row in before] == held
 
 
 def test_many_at_once_and_once_more_change_it_once(
-    world: World, admin: Admin, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, sessions: ExitStack
 ) -> None:
     more = [
-        sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-        for _ in range(3)
+        sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(3)
     ]
     assert race(*(each.registry.migrate for each in (admin, *more))) == [None] * 4
-    migrated = contents(world)
+    migrated = contents(env)
     admin.registry.migrate()
-    assert (contents(world), admin.registry.info()) == (migrated, CURRENT)
+    assert (contents(env), admin.registry.info()) == (migrated, CURRENT)
 
 
 def test_a_migration_that_fails_at_its_last_statement_changes_nothing(
-    world: World, admin: Admin
+    env: ServerEnvironment, admin: Admin
 ) -> None:
-    world.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (false) NOT VALID", world.schema)
-    before = contents(world)
+    env.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (false) NOT VALID", env.schema)
+    before = contents(env)
     assert isinstance(ended(admin.registry.migrate), Blocked)
-    assert contents(world) == before
-    world.sql("ALTER TABLE {}.meta DROP CONSTRAINT old", world.schema)
+    assert contents(env) == before
+    env.sql("ALTER TABLE {}.meta DROP CONSTRAINT old", env.schema)
     admin.registry.migrate()
     assert admin.registry.info() == CURRENT
 
 
 @contextmanager
-def backup(world: World) -> Iterator[None]:
+def backup(env: ServerEnvironment) -> Iterator[None]:
     """Hold the lock that pg_dump holds."""
-    parameters = world.server.parameters(world.server.superuser)
+    parameters = env.server.parameters(env.server.superuser)
     with psycopg.connect(make_conninfo(**parameters)) as other:
         lock = sql.SQL("LOCK TABLE {}.tenant IN ACCESS SHARE MODE")
-        other.execute(lock.format(sql.Identifier(world.schema)))
+        other.execute(lock.format(sql.Identifier(env.schema)))
         yield
 
 
-def test_a_migration_does_not_wait_for_a_backup(world: World, admin: Admin) -> None:
-    with backup(world):
+def test_a_migration_does_not_wait_for_a_backup(env: ServerEnvironment, admin: Admin) -> None:
+    with backup(env):
         blocked = ended(admin.registry.migrate)
     assert blocked == Blocked(
         "PostgreSQL", "cannot change its tables: another session holds a lock", code="55P03"
@@ -127,24 +134,24 @@ def test_a_migration_does_not_wait_for_a_backup(world: World, admin: Admin) -> N
     assert admin.registry.info() == CURRENT
 
 
-def test_a_newer_registry_stays_as_it_is(world: World, admin: Admin) -> None:
-    world.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", world.schema)
-    before = contents(world)
+def test_a_newer_registry_stays_as_it_is(env: ServerEnvironment, admin: Admin) -> None:
+    env.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", env.schema)
+    before = contents(env)
     admin.registry.migrate()
     assert admin.registry.info() == replace(CURRENT, min_code=8)
-    assert contents(world) == before
+    assert contents(env) == before
 
 
 def test_the_tables_of_another_role_are_migrated_by_the_statements_that_are_told(
-    world: World,
+    env: ServerEnvironment,
 ) -> None:
-    heir = Login(f"heir_{secrets.token_hex(4)}", "password")
-    world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{heir.password}'", heir.username)
-    world.sql("GRANT USAGE, CREATE ON SCHEMA {} TO {}", world.schema, heir.username)
-    world.sql("GRANT ALL ON ALL TABLES IN SCHEMA {} TO {}", world.schema, heir.username)
-    with world.bind().administer(world.endpoint, heir) as admin:
+    heir = Credentials(f"heir_{secrets.token_hex(4)}", "password")
+    env.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{heir.password}'", heir.username)
+    env.sql("GRANT USAGE, CREATE ON SCHEMA {} TO {}", env.schema, heir.username)
+    env.sql("GRANT ALL ON ALL TABLES IN SCHEMA {} TO {}", env.schema, heir.username)
+    with env.bind().administer(env.endpoint, heir) as admin:
         seen = known(admin.registry.info())
-        world.server.sql(seen.migration.encode())
+        env.server.sql(seen.migration.encode())
         assert (seen, admin.registry.info()) == (
             replace(OUTDATED, migration=seen.migration),
             CURRENT,
@@ -152,18 +159,18 @@ def test_the_tables_of_another_role_are_migrated_by_the_statements_that_are_told
 
 
 def test_the_program_of_the_commit_works_on_the_migrated_registry(
-    world: World, stored: Stored, admin: Admin
+    env: ServerEnvironment, stored: Stored, admin: Admin
 ) -> None:
     admin.registry.migrate()
-    stored.run("program.sql", world.server, world.server.admin, world.schema)
-    late = tenants(world, admin)[0]
+    stored.run("program.sql", env.server, env.server.admin, env.schema)
+    late = tenants(env, admin)[0]
     assert (late.name, late.state, late.extensions) == ("late", "managed", frozenset({"hstore"}))
     assert (late.opened, late.role_oid is None, late.database_oid is None) == (True, False, False)
 
 
 @pytest.mark.parametrize("begun", ["a row", "a role"])
 def test_what_a_program_without_opened_has_begun_is_finished(
-    world: World, admin: Admin, begun: str
+    env: ServerEnvironment, admin: Admin, begun: str
 ) -> None:
     """Before 'opened' there was one, a role could log in from the start."""
     admin.registry.migrate()
@@ -178,4 +185,4 @@ def test_what_a_program_without_opened_has_begun_is_finished(
     admin.databases.create_database(row.database, owner=row.role)
     admin.databases.secure_database(row.uid, row.database)
     admin.tenants.roles.open(row.uid, row.role)
-    assert world.bind().log_in(inside(world, row), tenant(row)).database == row.database
+    assert env.bind().log_in(inside(env, row), tenant(row)).database == row.database

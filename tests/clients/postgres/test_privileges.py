@@ -15,13 +15,13 @@ import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Admin, Login, LoginAccess, Row
+from hooks.clients import Admin, Credentials, LoginAccess, Row
 from hooks.clients.postgres.privileges import catalog
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Blocked, Taken
-from hooks_demo.servers.postgres import Login as ServerLogin
+from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.clients.postgres.conftest import (
-    World,
+    ServerEnvironment,
     ended,
     inside,
     known,
@@ -37,13 +37,13 @@ DENIED = "42501"
 class Team:
     """A Tenant's database, and who works in it."""
 
-    def __init__(self, world: World, admin: Admin, stack: ExitStack) -> None:
-        self.world, self.admin, self.stack = world, admin, stack
+    def __init__(self, env: ServerEnvironment, admin: Admin, stack: ExitStack) -> None:
+        self.world, self.admin, self.stack = env, admin, stack
         self.logins = admin.logins
         self.row = provide(admin, planned(f"shop_{secrets.token_hex(4)}"))
         self.app = self.session(tenant(self.row))
 
-    def session(self, login: Login, database: str = "") -> psycopg.Connection:
+    def session(self, login: Credentials, database: str = "") -> psycopg.Connection:
         """Open a session as an application does."""
         given = ServerLogin(login.username, login.password)
         parameters = self.world.server.parameters(given, database=database or self.row.database)
@@ -90,8 +90,8 @@ class Team:
 
 
 @pytest.fixture
-def team(world: World, admin: Admin, sessions: ExitStack) -> Team:
-    return Team(world, admin, sessions)
+def team(env: ServerEnvironment, admin: Admin, sessions: ExitStack) -> Team:
+    return Team(env, admin, sessions)
 
 
 def may(session: psycopg.Connection, *statements: str) -> str:
@@ -411,10 +411,10 @@ def test_three_logins_can_be_given_their_rights_at_once(team: Team) -> None:
 
 
 def test_a_registry_that_has_no_logins_yet_serves_tenants_and_gets_the_table(
-    world: World, admin: Admin, team: Team
+    env: ServerEnvironment, admin: Admin, team: Team
 ) -> None:
-    world.sql("DROP TABLE {}.login", world.schema)
-    world.sql("UPDATE {}.meta SET schema_version = 2", world.schema)
+    env.sql("DROP TABLE {}.login", env.schema)
+    env.sql("UPDATE {}.meta SET schema_version = 2", env.schema)
     assert known(admin.registry.info()).outdated is True
     row = provide(admin, planned(f"shop_{secrets.token_hex(4)}"))
     admin.tenants.roles.forbid_login(row.role)

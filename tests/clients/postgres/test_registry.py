@@ -9,9 +9,9 @@ from dataclasses import replace
 
 import pytest
 
-from hooks.clients import Admin, Login, RegistryInfo, Row, RowState
+from hooks.clients import Admin, Credentials, RegistryInfo, Row, RowState
 from hooks.core.errors import Denied, EffectError, Taken
-from tests.clients.postgres.conftest import World, ended, known, planned, race
+from tests.clients.postgres.conftest import ServerEnvironment, ended, known, planned, race
 from tests.tables import rows
 
 FRESH = RegistryInfo(min_code=1, sweep_age=None, writable=True)
@@ -27,8 +27,8 @@ def other() -> str:
     return f"other_{secrets.token_hex(4)}"
 
 
-def test_there_is_no_registry_until_it_is_made(world: World, sessions: ExitStack) -> None:
-    admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+def test_there_is_no_registry_until_it_is_made(env: ServerEnvironment, sessions: ExitStack) -> None:
+    admin = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     assert admin.registry.info() is None
     admin.registry.create()
     assert admin.registry.info() == FRESH
@@ -37,54 +37,59 @@ def test_there_is_no_registry_until_it_is_made(world: World, sessions: ExitStack
 
 
 def test_a_schema_without_tables_is_no_registry_and_is_filled(
-    world: World, sessions: ExitStack
+    env: ServerEnvironment, sessions: ExitStack
 ) -> None:
-    world.sql("CREATE SCHEMA {} AUTHORIZATION {}", world.schema, world.login.username)
-    world.sql("REVOKE CREATE ON DATABASE postgres FROM {}", world.login.username)
+    env.sql("CREATE SCHEMA {} AUTHORIZATION {}", env.schema, env.login.username)
+    env.sql("REVOKE CREATE ON DATABASE postgres FROM {}", env.login.username)
     try:
-        admin = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+        admin = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
         assert admin.registry.info() is None
         assert admin.server().registry_creatable is True
         admin.registry.create()
     finally:
-        world.sql("GRANT CREATE ON DATABASE postgres TO {}", world.login.username)
+        env.sql("GRANT CREATE ON DATABASE postgres TO {}", env.login.username)
     assert admin.registry.info() == FRESH
 
 
-def test_many_that_create_it_at_once_end_well(world: World, sessions: ExitStack) -> None:
+def test_many_that_create_it_at_once_end_well(env: ServerEnvironment, sessions: ExitStack) -> None:
     admins = [
-        sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-        for _ in range(4)
+        sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(4)
     ]
     assert race(*(admin.registry.create for admin in admins)) == [None] * 4
     assert admins[0].registry.info() == FRESH
-    assert world.sql("SELECT count(*) FROM {}.meta", world.schema) == [1]
+    assert env.sql("SELECT count(*) FROM {}.meta", env.schema) == [1]
 
 
-def test_newer_tables_serve_us_while_their_min_code_lets_us(world: World, admin: Admin) -> None:
-    world.sql("UPDATE {}.meta SET schema_version = 7", world.schema)
-    world.sql("ALTER TABLE {}.tenant ADD COLUMN invented_later text", world.schema)
+def test_newer_tables_serve_us_while_their_min_code_lets_us(
+    env: ServerEnvironment, admin: Admin
+) -> None:
+    env.sql("UPDATE {}.meta SET schema_version = 7", env.schema)
+    env.sql("ALTER TABLE {}.tenant ADD COLUMN invented_later text", env.schema)
     assert known(admin.registry.info()).usable
     row = planned(other())
     admin.tenants.rows.insert_row(row)
     assert admin.tenants.rows.row(row.uid) == row
 
 
-def test_a_min_code_above_ours_is_reported_and_nothing_changed(world: World, admin: Admin) -> None:
-    world.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", world.schema)
+def test_a_min_code_above_ours_is_reported_and_nothing_changed(
+    env: ServerEnvironment, admin: Admin
+) -> None:
+    env.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", env.schema)
     admin.registry.create()
     assert admin.registry.info() == replace(FRESH, min_code=8)
     assert not known(admin.registry.info()).usable
 
 
-def test_a_registry_that_may_only_be_read_is_not_writable(world: World, admin: Admin) -> None:
+def test_a_registry_that_may_only_be_read_is_not_writable(
+    env: ServerEnvironment, admin: Admin
+) -> None:
     row = planned(other())
     admin.tenants.rows.insert_row(row)
-    reader = Login(f"reader_{secrets.token_hex(4)}", "password")
-    world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{reader.password}'", reader.username)
-    world.sql("GRANT USAGE ON SCHEMA {} TO {}", world.schema, reader.username)
-    world.sql("GRANT SELECT ON ALL TABLES IN SCHEMA {} TO {}", world.schema, reader.username)
-    with world.bind().administer(world.endpoint, reader) as session:
+    reader = Credentials(f"reader_{secrets.token_hex(4)}", "password")
+    env.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{reader.password}'", reader.username)
+    env.sql("GRANT USAGE ON SCHEMA {} TO {}", env.schema, reader.username)
+    env.sql("GRANT SELECT ON ALL TABLES IN SCHEMA {} TO {}", env.schema, reader.username)
+    with env.bind().administer(env.endpoint, reader) as session:
         assert session.registry.info() == replace(FRESH, writable=False)
         assert session.tenants.rows.row(row.uid) == row
         assert ended(lambda: session.tenants.rows.delete_row(row.uid)) == Denied(
@@ -94,11 +99,11 @@ def test_a_registry_that_may_only_be_read_is_not_writable(world: World, admin: A
         )
 
 
-def test_strangers_see_no_rows(world: World, admin: Admin) -> None:
+def test_strangers_see_no_rows(env: ServerEnvironment, admin: Admin) -> None:
     admin.tenants.rows.insert_row(planned(other()))
-    stranger = Login(f"stranger_{secrets.token_hex(4)}", "password")
-    world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{stranger.password}'", stranger.username)
-    with world.bind().administer(world.endpoint, stranger) as session:
+    stranger = Credentials(f"stranger_{secrets.token_hex(4)}", "password")
+    env.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{stranger.password}'", stranger.username)
+    with env.bind().administer(env.endpoint, stranger) as session:
         assert isinstance(ended(session.registry.info), Denied)
 
 
@@ -171,9 +176,9 @@ def test_what_has_a_row_in_any_state_is_taken(
 
 
 def test_two_tenants_that_want_one_name_have_one_winner(
-    world: World, admin: Admin, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, sessions: ExitStack
 ) -> None:
-    second = sessions.enter_context(world.bind().administer(world.endpoint, world.login))
+    second = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     one, two = planned("same"), planned("same")
     outcomes = race(
         lambda: admin.tenants.rows.insert_row(one), lambda: second.tenants.rows.insert_row(two)
@@ -247,7 +252,9 @@ def test_the_extensions_that_are_recorded_are_those_that_were_seen_last(admin: A
         assert admin.tenants.rows.row(row.uid) == replace(row, extensions=seen)
 
 
-def test_candidates_are_old_rows_of_one_instance_in_two_states(world: World, admin: Admin) -> None:
+def test_candidates_are_old_rows_of_one_instance_in_two_states(
+    env: ServerEnvironment, admin: Admin
+) -> None:
     instance = str(uuid.uuid4())
     states: list[RowState] = ["planned", "managed", "deleting", "unmanaged"]
     rows = [
@@ -257,7 +264,7 @@ def test_candidates_are_old_rows_of_one_instance_in_two_states(world: World, adm
     for row in [*rows, planned("of_another_instance")]:
         admin.tenants.rows.insert_row(row)
     assert admin.tenants.rows.candidates(instance, older_than=600) == []
-    world.sql("UPDATE {}.tenant SET updated_at = now() - interval '11 minutes'", world.schema)
+    env.sql("UPDATE {}.tenant SET updated_at = now() - interval '11 minutes'", env.schema)
     assert admin.tenants.rows.candidates(instance, older_than=600) == rows[:2]
     admin.tenants.rows.mark(rows[0].uid, state="managed", was=frozenset({"planned"}))
     assert admin.tenants.rows.candidates(instance, older_than=600) == rows[1:2]
@@ -281,16 +288,16 @@ def test_what_a_tenant_left_is_retained_and_a_row_of_nothing_is_deleted(admin: A
     assert isinstance(ended(lambda: admin.tenants.rows.discard_row(role.uid)), Taken)
 
 
-def test_a_sweep_is_recorded(world: World, admin: Admin) -> None:
+def test_a_sweep_is_recorded(env: ServerEnvironment, admin: Admin) -> None:
     admin.registry.record_sweep()
-    world.sql("UPDATE {}.meta SET swept_at = swept_at - interval '1 hour'", world.schema)
+    env.sql("UPDATE {}.meta SET swept_at = swept_at - interval '1 hour'", env.schema)
     age = known(known(admin.registry.info()).sweep_age)
     assert 3600 <= age < 3700
 
 
-def test_a_hostile_schema_name_is_a_name(world: World, sessions: ExitStack) -> None:
-    hostile = replace(world, schema='a"b; drop {c}')
-    admin = sessions.enter_context(hostile.bind().administer(world.endpoint, world.login))
+def test_a_hostile_schema_name_is_a_name(env: ServerEnvironment, sessions: ExitStack) -> None:
+    hostile = replace(env, schema='a"b; drop {c}')
+    admin = sessions.enter_context(hostile.bind().administer(env.endpoint, env.login))
     admin.registry.create()
     row = planned("one")
     admin.tenants.rows.insert_row(row)

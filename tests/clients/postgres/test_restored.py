@@ -12,7 +12,14 @@ from psycopg import sql
 
 from hooks.clients import Admin, Row
 from hooks.core.deadline import Deadline
-from tests.clients.postgres.conftest import World, known, planned, provide, tenant, with_role
+from tests.clients.postgres.conftest import (
+    ServerEnvironment,
+    known,
+    planned,
+    provide,
+    tenant,
+    with_role,
+)
 
 
 @pytest.fixture
@@ -23,49 +30,53 @@ def left(admin: Admin) -> Row:
     return row
 
 
-def record(world: World, uid: str, role: str, database: str = "", table: str = "tenant") -> None:
+def record(
+    env: ServerEnvironment, uid: str, role: str, database: str = "", table: str = "tenant"
+) -> None:
     """Have the registry name the OIDs of these."""
     update = sql.SQL(
         "UPDATE {} SET role_oid = (SELECT oid FROM pg_roles WHERE rolname = %s),"
         " database_oid = (SELECT oid FROM pg_database WHERE datname = %s) WHERE uid = %s"
     )
-    there = sql.Identifier(world.schema, table)
-    world.server.sql(update.format(there), [role, database, uid])
+    there = sql.Identifier(env.schema, table)
+    env.server.sql(update.format(there), [role, database, uid])
 
 
 @pytest.fixture
-def stranger(world: World, left: Row) -> str:
+def stranger(env: ServerEnvironment, left: Row) -> str:
     """A role that has nothing to do with the program, and the OID of one that is gone."""
     name = f"stranger_{secrets.token_hex(4)}"
-    world.sql("CREATE ROLE {} LOGIN PASSWORD 'theirs'", name)
-    record(world, left.uid, name, "postgres")
+    env.sql("CREATE ROLE {} LOGIN PASSWORD 'theirs'", name)
+    record(env, left.uid, name, "postgres")
     return name
 
 
 @pytest.mark.usefixtures("stranger")
 def test_what_belongs_to_others_is_no_renamed_role_or_database(
-    world: World, admin: Admin, row: Row, left: Row
+    env: ServerEnvironment, admin: Admin, row: Row, left: Row
 ) -> None:
     held = admin.tenants.snapshot(left.uid)
     assert (held.renamed_role, held.renamed_database) == (None, None)
     provide(admin, row)
-    record(world, left.uid, row.role, row.database)
+    record(env, left.uid, row.role, row.database)
     held = admin.tenants.snapshot(left.uid)
     assert (held.renamed_role, held.renamed_database) == (None, None)
 
 
 def test_a_role_of_nobody_may_have_members(
-    world: World, admin: Admin, row: Row, stranger: str
+    env: ServerEnvironment, admin: Admin, row: Row, stranger: str
 ) -> None:
     with_role(admin, row)
-    world.sql("GRANT {} TO {}", stranger, row.role)
+    env.sql("GRANT {} TO {}", stranger, row.role)
     assert known(admin.tenants.roles.role(row.role)).memberships == frozenset()
 
 
-def test_a_keeper_is_none_of_our_roles(world: World, admin: Admin, row: Row, stranger: str) -> None:
+def test_a_keeper_is_none_of_our_roles(
+    env: ServerEnvironment, admin: Admin, row: Row, stranger: str
+) -> None:
     row = provide(admin, row)
-    keeping = world.servers(keepers=frozenset({stranger}))
-    with keeping.bind(Deadline()).administer(world.endpoint, world.login) as second:
+    keeping = env.servers(keep_connect=frozenset({stranger}))
+    with keeping.bind(Deadline()).administer(env.endpoint, env.login) as second:
         assert known(second.databases.database(row.database)).keepers_missing == {stranger}
 
 
@@ -75,12 +86,12 @@ def test_the_admin_role_asks_for_no_role_of_others(admin: Admin, left: Row) -> N
 
 
 def test_a_session_of_others_is_not_ended(
-    world: World, admin: Admin, row: Row, stranger: str, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, row: Row, stranger: str, sessions: ExitStack
 ) -> None:
     with_role(admin, row)
-    world.sql("GRANT {} TO {} WITH ADMIN OPTION", row.role, stranger)
+    env.sql("GRANT {} TO {} WITH ADMIN OPTION", row.role, stranger)
     login = {"user": stranger, "password": "theirs"}
-    parameters = world.server.parameters(world.server.superuser) | login
+    parameters = env.server.parameters(env.server.superuser) | login
     theirs = sessions.enter_context(psycopg.connect("", **parameters))  # type: ignore[arg-type]  # all are text
     theirs.execute(f'GRANT "{row.role}" TO "{stranger}"')
     admin.tenants.roles.forbid_login(row.role)
@@ -88,7 +99,7 @@ def test_a_session_of_others_is_not_ended(
 
 
 def test_the_logins_of_another_namespace_are_found_by_their_names(
-    world: World, admin: Admin, row: Row, stranger: str
+    env: ServerEnvironment, admin: Admin, row: Row, stranger: str
 ) -> None:
     row = provide(admin, row)
     reader = replace(planned(row.database, f"reader_{secrets.token_hex(4)}"), name="reader")
@@ -96,7 +107,7 @@ def test_the_logins_of_another_namespace_are_found_by_their_names(
     logins.rows.insert_row(reader)
     logins.roles.create_role(reader.uid, tenant(reader))
     logins.roles.open(reader.uid, reader.role)
-    record(world, reader.uid, stranger, table="login")
+    record(env, reader.uid, stranger, table="login")
     admin.logins.roles.forbid_logins_elsewhere(row.database, "another")
     assert known(admin.tenants.roles.role(reader.role)).can_login is False
     assert known(admin.tenants.roles.role(stranger)).can_login is True

@@ -12,10 +12,10 @@ from functools import partial
 import psycopg
 import pytest
 
-from hooks.clients import Admin, Login, Role, Row
+from hooks.clients import Admin, Credentials, Role, Row
 from hooks.core.errors import Blocked, Denied, Misconfigured, Refused, Taken
 from tests.clients.postgres.conftest import (
-    World,
+    ServerEnvironment,
     ended,
     known,
     planned,
@@ -28,8 +28,8 @@ from tests.clients.postgres.conftest import (
 NAME_TAKEN = Taken("PostgreSQL", "cannot create the role: the name is already in use", code="42710")
 
 
-def role_oid(world: World, name: str) -> int | None:
-    found = world.query("SELECT oid FROM pg_roles WHERE rolname = %s", name)
+def role_oid(env: ServerEnvironment, name: str) -> int | None:
+    found = env.query("SELECT oid FROM pg_roles WHERE rolname = %s", name)
     return int(str(found[0][0])) if found else None
 
 
@@ -41,14 +41,14 @@ def repeated(action: Callable[[], None]) -> Callable[[], None]:
     return run
 
 
-def shape(world: World, name: str) -> list[tuple[object, ...]]:
-    return world.query("SELECT a.*, a.xmin::text FROM pg_authid a WHERE rolname = %s", name)
+def shape(env: ServerEnvironment, name: str) -> list[tuple[object, ...]]:
+    return env.query("SELECT a.*, a.xmin::text FROM pg_authid a WHERE rolname = %s", name)
 
 
 @pytest.mark.parametrize(
     "name", ["user", "all", "select", "replication", "current_user", "a" * 63, 'a"b; --', "Ä{}%s"]
 )
-def test_a_role_may_have_any_name(world: World, admin: Admin, name: str) -> None:
+def test_a_role_may_have_any_name(env: ServerEnvironment, admin: Admin, name: str) -> None:
     row = planned(f"db_{secrets.token_hex(4)}", name)
     with_role(admin, row)
     assert known(admin.tenants.roles.role(name)).can_login is False
@@ -63,7 +63,7 @@ def test_a_role_may_have_any_name(world: World, admin: Admin, name: str) -> None
     )
     made = replace(row, state="managed", role_oid=role.oid, opened=True)
     assert admin.tenants.rows.row(row.uid) == made
-    assert world.bind().log_in(world.endpoint, tenant(row)).role == name
+    assert env.bind().log_in(env.endpoint, tenant(row)).role == name
     admin.tenants.roles.drop_role(name, oid=role.oid)
     assert admin.tenants.roles.role(name) is None
 
@@ -73,16 +73,16 @@ def test_a_role_that_is_not_there_reads_as_none(admin: Admin) -> None:
 
 
 def test_the_server_gets_a_verifier_and_its_log_neither_that_nor_the_password(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
-    changed = Login(row.role, f"changed-{secrets.token_hex(8)}")
+    changed = Credentials(row.role, f"changed-{secrets.token_hex(8)}")
     admin.tenants.roles.set_password(changed)
     ended(lambda: admin.tenants.roles.set_password(replace(changed, username="nonesuch")))
     ended(lambda: admin.tenants.roles.create_role(row.uid, changed))
-    [[stored]] = world.query("SELECT rolpassword FROM pg_authid WHERE rolname = %s", row.role)
+    [[stored]] = env.query("SELECT rolpassword FROM pg_authid WHERE rolname = %s", row.role)
     assert str(stored).startswith("SCRAM-SHA-256$4096:")
-    log = world.server.log_text()
+    log = env.server.log_text()
     assert "ALTER ROLE %I PASSWORD" in log
     assert str(stored) not in log
     assert "SCRAM-SHA-256$" not in log
@@ -90,55 +90,57 @@ def test_the_server_gets_a_verifier_and_its_log_neither_that_nor_the_password(
     assert tenant(row).password not in log
 
 
-def test_a_strangers_role_is_taken_and_unchanged(world: World, admin: Admin, row: Row) -> None:
-    world.sql("CREATE ROLE {} LOGIN PASSWORD 'theirs'", row.role)
-    before = shape(world, row.role)
+def test_a_strangers_role_is_taken_and_unchanged(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
+    env.sql("CREATE ROLE {} LOGIN PASSWORD 'theirs'", row.role)
+    before = shape(env, row.role)
     admin.tenants.rows.insert_row(row)
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == NAME_TAKEN
-    assert shape(world, row.role) == before
+    assert shape(env, row.role) == before
     assert admin.tenants.rows.row(row.uid) == row
 
 
 def test_a_role_is_not_made_for_a_row_that_does_not_want_it(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     lost = Taken("PostgreSQL", "the tenant's row in the registry was deleted or changed")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
     admin.tenants.rows.insert_row(replace(row, state="deleting"))
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == lost
-    assert role_oid(world, row.role) is None
+    assert role_oid(env, row.role) is None
 
 
-def test_repeating_the_creation_changes_nothing(world: World, admin: Admin, row: Row) -> None:
+def test_repeating_the_creation_changes_nothing(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     with_role(admin, row)
-    before = shape(world, row.role)
+    before = shape(env, row.role)
     again = replace(tenant(row), password="another")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, again)) == NAME_TAKEN
-    assert shape(world, row.role) == before
+    assert shape(env, row.role) == before
 
 
 def test_of_racers_for_one_role_one_wins(
-    world: World, admin: Admin, row: Row, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, row: Row, sessions: ExitStack
 ) -> None:
     admin.tenants.rows.insert_row(row)
     rivals = [
-        sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-        for _ in range(3)
+        sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(3)
     ]
     outcomes = race(
         *(partial(rival.tenants.roles.create_role, row.uid, tenant(row)) for rival in rivals)
     )
     assert sorted(map(str, outcomes)) == sorted(["None", str(NAME_TAKEN), str(NAME_TAKEN)])
-    assert known(admin.tenants.rows.row(row.uid)).role_oid == role_oid(world, row.role)
+    assert known(admin.tenants.rows.row(row.uid)).role_oid == role_oid(env, row.role)
 
 
 def test_changes_of_one_role_at_once_all_succeed(
-    world: World, admin: Admin, row: Row, sessions: ExitStack
+    env: ServerEnvironment, admin: Admin, row: Row, sessions: ExitStack
 ) -> None:
     with_role(admin, row)
     rivals = [
-        sessions.enter_context(world.bind().administer(world.endpoint, world.login))
-        for _ in range(4)
+        sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(4)
     ]
     outcomes = race(
         repeated(partial(rivals[0].tenants.roles.set_password, tenant(row))),
@@ -150,32 +152,32 @@ def test_changes_of_one_role_at_once_all_succeed(
 
 
 def test_a_change_by_somebody_else_is_met_by_trying_again(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
     admin.tenants.roles.open(row.uid, row.role)
     changed = replace(tenant(row), password="ours")
-    parameters = world.server.parameters(world.server.superuser)
+    parameters = env.server.parameters(env.server.superuser)
     with psycopg.connect("", **parameters) as stranger, ThreadPoolExecutor(1) as pool:  # type: ignore[arg-type]  # all are text
         stranger.execute(f'ALTER ROLE "{row.role}" CONNECTION LIMIT 5')
         ours = pool.submit(admin.tenants.roles.set_password, changed)
-        while not world.query(
+        while not env.query(
             "SELECT 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid'"
         ):
             assert not ours.done()
         stranger.commit()  # without another attempt: tuple concurrently updated
         ours.result()
     assert known(admin.tenants.roles.role(row.role)).connection_limit == 5
-    assert world.bind().log_in(world.endpoint, changed).role == row.role
+    assert env.bind().log_in(env.endpoint, changed).role == row.role
 
 
 def test_a_membership_without_inherit_is_seen_and_repaired(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
-    world.server.sql(
+    env.server.sql(
         f'GRANT "{row.role}" TO CURRENT_USER WITH INHERIT FALSE, SET FALSE',
-        login=world.server.admin,
+        login=env.server.admin,
     )
     assert known(admin.tenants.roles.role(row.role)).administered is False
     admin.tenants.roles.administer_role(row.role)
@@ -183,8 +185,10 @@ def test_a_membership_without_inherit_is_seen_and_repaired(
     assert known(admin.tenants.roles.role(row.role)).administered is True
 
 
-def test_a_strangers_role_cannot_be_administered(world: World, admin: Admin, row: Row) -> None:
-    world.sql("CREATE ROLE {} LOGIN", row.role)
+def test_a_strangers_role_cannot_be_administered(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
+    env.sql("CREATE ROLE {} LOGIN", row.role)
     assert ended(lambda: admin.tenants.roles.administer_role(row.role)) == Denied(
         "PostgreSQL",
         "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
@@ -208,26 +212,28 @@ def test_a_strangers_role_cannot_be_administered(world: World, admin: Admin, row
     ],
 )
 def test_what_an_operator_has_set_is_seen(
-    world: World, admin: Admin, row: Row, options: str, change: dict[str, object]
+    env: ServerEnvironment, admin: Admin, row: Row, options: str, change: dict[str, object]
 ) -> None:
     with_role(admin, row)
     before = known(admin.tenants.roles.role(row.role))
-    world.sql(f"ALTER ROLE {{}} {options}", row.role)
+    env.sql(f"ALTER ROLE {{}} {options}", row.role)
     assert admin.tenants.roles.role(row.role) == replace(before, **change)  # type: ignore[arg-type]  # mypy does not know the keys
 
 
-def test_a_password_is_set_again_and_only_that(world: World, admin: Admin, row: Row) -> None:
+def test_a_password_is_set_again_and_only_that(
+    env: ServerEnvironment, admin: Admin, row: Row
+) -> None:
     with_role(admin, row)
     admin.tenants.roles.open(row.uid, row.role)
-    world.sql("ALTER ROLE {} PASSWORD 'by hand'", row.role)
-    assert isinstance(ended(lambda: world.bind().log_in(world.endpoint, tenant(row))), Refused)
+    env.sql("ALTER ROLE {} PASSWORD 'by hand'", row.role)
+    assert isinstance(ended(lambda: env.bind().log_in(env.endpoint, tenant(row))), Refused)
     admin.tenants.roles.set_password(tenant(row))
     admin.tenants.roles.set_password(tenant(row))
-    assert world.bind().log_in(world.endpoint, tenant(row)).role == row.role
+    assert env.bind().log_in(env.endpoint, tenant(row)).role == row.role
 
 
 def test_a_password_for_no_role_is_reported(admin: Admin) -> None:
-    assert ended(lambda: admin.tenants.roles.set_password(Login("nonesuch", "x"))) == Blocked(
+    assert ended(lambda: admin.tenants.roles.set_password(Credentials("nonesuch", "x"))) == Blocked(
         "PostgreSQL",
         "cannot set the role's password: an object that it needs does not exist",
         code="42704",
@@ -242,27 +248,27 @@ def test_forbidding_login_is_repeatable_and_needs_no_role(admin: Admin, row: Row
     assert known(admin.tenants.roles.role(row.role)).can_login is False
 
 
-def test_a_role_is_dropped_by_its_oid_only(world: World, admin: Admin, row: Row) -> None:
+def test_a_role_is_dropped_by_its_oid_only(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     with_role(admin, row)
-    before = shape(world, row.role)
+    before = shape(env, row.role)
     oid = known(admin.tenants.roles.role(row.role)).oid
     assert ended(lambda: admin.tenants.roles.drop_role(row.role, oid=oid + 1)) == Taken(
         "PostgreSQL", "a role of this name exists that is not the recorded one"
     )
-    assert shape(world, row.role) == before
+    assert shape(env, row.role) == before
     admin.tenants.roles.drop_role(row.role, oid=oid)
     admin.tenants.roles.drop_role(row.role, oid=oid)
-    assert role_oid(world, row.role) is None
+    assert role_oid(env, row.role) is None
 
 
 def test_a_role_with_objects_in_another_database_stays(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     row = provide(admin, row)
-    with world.bind().administer(replace(world.endpoint, database=row.database), tenant(row)):
+    with env.bind().administer(replace(env.endpoint, database=row.database), tenant(row)):
         pass
-    world.server.sql("CREATE TABLE public.kept ()", database=row.database)
-    world.sql("ALTER TABLE public.kept OWNER TO {}", row.role, database=row.database)
+    env.server.sql("CREATE TABLE public.kept ()", database=row.database)
+    env.sql("ALTER TABLE public.kept OWNER TO {}", row.role, database=row.database)
     assert ended(
         lambda: admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
     ) == Blocked(
@@ -272,21 +278,23 @@ def test_a_role_with_objects_in_another_database_stays(
         f' DROP DATABASE "{row.database}"',
         code="2BP01",
     )
-    assert role_oid(world, row.role) == row.role_oid
+    assert role_oid(env, row.role) == row.role_oid
 
 
 def test_a_rule_of_the_server_that_refuses_a_password_is_told_as_such(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     with_role(admin, row)
-    world.sql("ALTER ROLE {} SET session_preload_libraries = passwordcheck", world.login.username)
+    env.sql("ALTER ROLE {} SET session_preload_libraries = passwordcheck", env.login.username)
     try:
-        with world.bind().administer(world.endpoint, world.login) as checked:
+        with env.bind().administer(env.endpoint, env.login) as checked:
             refused = ended(
-                lambda: checked.tenants.roles.set_password(Login(row.role, row.role, b"salt" * 4))
+                lambda: checked.tenants.roles.set_password(
+                    Credentials(row.role, row.role, b"salt" * 4)
+                )
             )
     finally:
-        world.sql("ALTER ROLE {} RESET session_preload_libraries", world.login.username)
+        env.sql("ALTER ROLE {} RESET session_preload_libraries", env.login.username)
     assert refused == Misconfigured(
         "PostgreSQL",
         "cannot set the role's password: the server's credential policy rejects it: credcheck"
@@ -296,19 +304,19 @@ def test_a_rule_of_the_server_that_refuses_a_password_is_told_as_such(
 
 
 def test_a_provider_that_takes_no_hashed_passwords_is_asked_once_and_told(
-    world: World, admin: Admin, row: Row
+    env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     """Neon refuses them when the transaction is committed, with an internal error."""
-    world.sql("CREATE SEQUENCE {}.asked", world.schema)
-    world.sql(
+    env.sql("CREATE SEQUENCE {}.asked", env.schema)
+    env.sql(
         "CREATE FUNCTION {}.refuse() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN"
         " PERFORM nextval('{}.asked'); RAISE EXCEPTION USING ERRCODE = 'XX000'; END $$",
-        *[world.schema] * 2,
+        *[env.schema] * 2,
     )
-    world.sql(
+    env.sql(
         "CREATE CONSTRAINT TRIGGER provider AFTER UPDATE ON {}.tenant DEFERRABLE INITIALLY DEFERRED"
         " FOR EACH ROW EXECUTE FUNCTION {}.refuse()",
-        *[world.schema] * 2,
+        *[env.schema] * 2,
     )
     assert ended(lambda: with_role(admin, row)) == Misconfigured(
         "PostgreSQL",
@@ -317,7 +325,7 @@ def test_a_provider_that_takes_no_hashed_passwords_is_asked_once_and_told(
         code="XX000",
     )
     assert (
-        world.sql("SELECT last_value FROM {}.asked", world.schema),
+        env.sql("SELECT last_value FROM {}.asked", env.schema),
         admin.tenants.roles.role(row.role),
     ) == (
         [1],

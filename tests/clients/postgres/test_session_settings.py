@@ -8,20 +8,20 @@ from tests.clients.postgres.conftest import inside, provide, tenant
 TIMEOUTS = "SELECT name FROM pg_settings WHERE context = 'user' AND name LIKE '%_timeout'"
 
 
-def test_no_timeout_of_the_owner_ends_a_session(world, admin, row):
+def test_no_timeout_of_the_owner_ends_a_session(env, admin, row):
     provide(admin, row)
-    for name in world.sql(TIMEOUTS):
-        world.sql(f"ALTER DATABASE {{}} SET {name} = 1", row.database)
-        world.sql(f"ALTER ROLE {{}} SET {name} = 1", row.role)
-    postgres = world.bind()
-    with postgres.administer(world.endpoint, world.login):
-        postgres.create_extension(inside(world, row), tenant(row), "hstore")
+    for name in env.sql(TIMEOUTS):
+        env.sql(f"ALTER DATABASE {{}} SET {name} = 1", row.database)
+        env.sql(f"ALTER ROLE {{}} SET {name} = 1", row.role)
+    postgres = env.bind()
+    with postgres.administer(env.endpoint, env.login):
+        postgres.create_extension(inside(env, row), tenant(row), "hstore")
         for _ in range(10):
-            assert "hstore" in postgres.log_in(inside(world, row), tenant(row)).extensions
+            assert "hstore" in postgres.log_in(inside(env, row), tenant(row)).extensions
 
 
-def test_a_server_that_is_older_than_last_time_accepts_the_session(world):
-    servers, key = world.servers(), (world.endpoint.host, world.endpoint.port)
+def test_a_server_that_is_older_than_last_time_accepts_the_session(env):
+    servers, key = env.servers(), (env.endpoint.host, env.endpoint.port)
     servers.versions[key] = 990000
-    with servers.bind(Deadline()).administer(world.endpoint, world.login) as admin:
+    with servers.bind(Deadline()).administer(env.endpoint, env.login) as admin:
         assert servers.versions[key] == admin.server().version_num

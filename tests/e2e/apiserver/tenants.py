@@ -12,7 +12,7 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from tests.docs.pages import ROOT
 from tests.e2e.apiserver.operation import Operation
 from tests.e2e.apiserver.others import BASE_PATH
@@ -43,7 +43,7 @@ def log_in(operation: Operation, found: Manifest) -> tuple[object, ...]:
     secret = operation.secret(manifests.namespace(found), name)
     ca = operation.installation.directory / "application-ca.crt"
     ca.write_text(secret["ca.crt"])
-    login = Login(secret["username"], secret["password"])
+    login = Credentials(secret["username"], secret["password"])
     server = operation.installation.postgres
     parameters = server.parameters(login, database=secret["database"])
     parameters |= {"host": secret["host"], "port": secret["port"], "sslrootcert": str(ca)}

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Router
@@ -43,7 +43,7 @@ class Real(World):
     def __init__(self, server: DruidServer) -> None:
         self._url = server.url
 
-    def cluster(self, login: Login | None = ADMIN) -> Cluster:
+    def cluster(self, login: Credentials | None = ADMIN) -> Cluster:
         return DruidClusters().bind(Deadline(600)).cluster(Router(self._url), login)
 
     def until(self, good: Callable[[], bool]) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 import requests
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from metalocal.processes import Process, ServerFailed, free_port
 from tests.e2e.druid import configuration, jvm
 from tests.e2e.druid.configuration import ADMIN, INTERNAL, Site
@@ -82,7 +82,7 @@ class DruidServer:
         Raises:
             requests.RequestException: No answer, or another one than 2xx.
         """
-        login = Login(INTERNAL, self._passwords[INTERNAL])
+        login = Credentials(INTERNAL, self._passwords[INTERNAL])
         answers = [self._ask(method, path, body, login)]
 
         def judged() -> bool:
@@ -95,7 +95,7 @@ class DruidServer:
         answers[-1].raise_for_status()
         return answers[-1].json() if answers[-1].content else None
 
-    def lets_in(self, login: Login) -> bool:
+    def lets_in(self, login: Credentials) -> bool:
         """Say whether Router and Broker know a user by this password."""
         answer = self._ask("POST", "/druid/v2/sql", {"query": "SELECT 1"}, login)
         return bool(answer.status_code != requests.codes.unauthorized)
@@ -151,7 +151,7 @@ class DruidServer:
         while self._processes:
             jvm.stop_in_order(self._processes.popitem()[1])
 
-    def _ask(self, method: str, path: str, body: object, login: Login) -> requests.Response:
+    def _ask(self, method: str, path: str, body: object, login: Credentials) -> requests.Response:
         credentials = base64.b64encode(f"{login.username}:{login.password}".encode()).decode()
         return self._session.request(
             method,

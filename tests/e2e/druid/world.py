@@ -16,7 +16,7 @@ from typing import Any, Self, cast
 
 import yaml
 
-from hooks.clients import CredentialStore, Druid, Login, Postgres, Services
+from hooks.clients import Credentials, CredentialStore, Druid, Postgres, Services
 from hooks.clients.druid import DruidClusters
 from hooks.clients.kubernetes import connect
 from hooks.core import manifests
@@ -105,7 +105,7 @@ class IngestionWorld:
         """Write the status that a backup had."""
         self.cluster.replace_status(self.ingestion(name) | {"status": status})
 
-    def log_in(self, login: Login) -> dict[str, object]:
+    def log_in(self, login: Credentials) -> dict[str, object]:
         """Write the login's Secret, and return spec.auth."""
         data = {"OperatorUserName": login.username, "OperatorPassword": login.password}
         self.cluster.apply(

@@ -13,11 +13,11 @@ from typing import cast
 
 import pytest
 
-from hooks.clients import Login
+from hooks.clients import Credentials
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
-from tests.clients.postgres.conftest import SETTINGS, World, admin, row, sessions
+from tests.clients.postgres.conftest import SETTINGS, ServerEnvironment, admin, row, sessions
 from tests.e2e.postgres.suits import AdminKind, suits
 
 __all__ = ["admin", "row", "sessions"]
@@ -44,14 +44,14 @@ HBA = (
 
 
 @dataclass(frozen=True)
-class WorldOfVersion(World):
+class VersionEnvironment(ServerEnvironment):
     """A registry that only this test uses, in a server of this version, with such an admin."""
 
     version: int
     admin_kind: AdminKind
 
     @property
-    def login(self) -> Login:
+    def login(self) -> Credentials:
         return self.superuser if self.admin_kind == "superuser" else super().login
 
     def sql(self, statement: str, *names: str, database: str = "postgres") -> list[object]:
@@ -99,5 +99,5 @@ def server(
 
 
 @pytest.fixture
-def world(server: PostgresServer, version: int, admin_kind: AdminKind) -> WorldOfVersion:
-    return WorldOfVersion(server, f"registry_{token_hex(4)}", version, admin_kind)
+def env(server: PostgresServer, version: int, admin_kind: AdminKind) -> VersionEnvironment:
+    return VersionEnvironment(server, f"registry_{token_hex(4)}", version, admin_kind)

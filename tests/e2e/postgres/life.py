@@ -8,10 +8,10 @@ from secrets import token_hex
 
 import psycopg
 
-from hooks.clients import Admin, Database, Login, Presence, RegistryInfo, Role, Row
+from hooks.clients import Admin, Credentials, Database, RegistryInfo, Role, Row, SessionInfo
 from hooks.core.errors import Denied, Refused
-from hooks_demo.servers.postgres import Login as ServerLogin
-from tests.clients.postgres.conftest import World, ended, inside, known, planned, tenant
+from hooks_demo.servers.postgres import Credentials as ServerLogin
+from tests.clients.postgres.conftest import ServerEnvironment, ended, inside, known, planned, tenant
 
 NOT_LET_IN = Refused(
     "PostgreSQL",
@@ -23,41 +23,43 @@ NO_CONNECT = Denied(
 )
 
 
-def make_role(world: World, kind: str, options: str = "") -> Login:
+def make_role(env: ServerEnvironment, kind: str, options: str = "") -> Credentials:
     """Make a login role; `conftest` says how the kinds get in."""
-    login = Login(f"{kind}_{token_hex(4)}", token_hex(12))
-    world.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{login.password}' {options}", login.username)
+    login = Credentials(f"{kind}_{token_hex(4)}", token_hex(12))
+    env.sql(f"CREATE ROLE {{}} LOGIN PASSWORD '{login.password}' {options}", login.username)
     return login
 
 
-def make_admin(world: World, options: str) -> Login:
+def make_admin(env: ServerEnvironment, options: str) -> Credentials:
     """Make an admin as a managed service would."""
-    login = make_role(world, "admin", options)
-    world.sql("GRANT CREATE ON DATABASE postgres TO {}", login.username)
+    login = make_role(env, "admin", options)
+    env.sql("GRANT CREATE ON DATABASE postgres TO {}", login.username)
     return login
 
 
-def session(world: World, database: str, login: Login) -> closing[psycopg.Connection]:
+def session(
+    env: ServerEnvironment, database: str, login: Credentials
+) -> closing[psycopg.Connection]:
     """Open a session with no startup options of ours."""
-    parameters = world.server.parameters(
+    parameters = env.server.parameters(
         ServerLogin(login.username, login.password), database=database
     )
     return closing(psycopg.connect("", **parameters))  # type: ignore[arg-type]  # all are text
 
 
-def live(world: World, login: Login) -> None:
+def live(env: ServerEnvironment, login: Credentials) -> None:
     """Make a tenant, use its database and drop all of it, as this admin."""
     row = planned(f"shop-{token_hex(4)}")
-    with world.bind().administer(world.endpoint, login) as admin:
+    with env.bind().administer(env.endpoint, login) as admin:
         admin.registry.create()
         assert admin.registry.info() == RegistryInfo(1, None, writable=True)
         row = make(admin, row)
-        use(world, row)
+        use(env, row)
         admin.tenants.rows.record_extensions(row.uid, frozenset({"hstore"}))
         admin.tenants.rows.mark(row.uid, state="deleting", was=frozenset({"managed"}))
-        drop(world, admin, row)
+        drop(env, admin, row)
         assert admin.tenants.rows.row(row.uid) is None
-    assert remains(world, row) == []
+    assert remains(env, row) == []
 
 
 def make(admin: Admin, row: Row) -> Row:
@@ -99,17 +101,17 @@ def make(admin: Admin, row: Row) -> Row:
     return recorded
 
 
-def use(world: World, row: Row) -> None:
+def use(env: ServerEnvironment, row: Row) -> None:
     """Nobody but the tenant gets in, and it may do what an owner may."""
-    endpoint, login, servers = inside(world, row), tenant(row), world.bind()
-    assert ended(lambda: servers.log_in(endpoint, make_role(world, "stranger"))) == NO_CONNECT
-    with session(world, row.database, login) as connection:
+    endpoint, login, servers = inside(env, row), tenant(row), env.bind()
+    assert ended(lambda: servers.log_in(endpoint, make_role(env, "stranger"))) == NO_CONNECT
+    with session(env, row.database, login) as connection:
         connection.execute("CREATE SCHEMA things")
         connection.execute("CREATE TABLE things.sold AS SELECT 1 AS one")
         connection.commit()
     servers.create_extension(endpoint, login, "hstore")
     extensions = frozenset({"plpgsql", "hstore"})
-    assert servers.log_in(endpoint, login) == Presence(row.role, row.database, extensions)
+    assert servers.log_in(endpoint, login) == SessionInfo(row.role, row.database, extensions)
     assert ended(
         lambda: servers.create_extension(endpoint, login, "pg_stat_statements")
     ) == untrusted(row)
@@ -125,20 +127,20 @@ def untrusted(row: Row) -> Denied:
     )
 
 
-def drop(world: World, admin: Admin, row: Row) -> None:
+def drop(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     """Drop everything below a session that is open."""
-    endpoint, login = inside(world, row), tenant(row)
-    with session(world, row.database, login):
+    endpoint, login = inside(env, row), tenant(row)
+    with session(env, row.database, login):
         admin.tenants.roles.forbid_login(row.role)
-        assert ended(lambda: world.bind().log_in(endpoint, login)) == NOT_LET_IN
+        assert ended(lambda: env.bind().log_in(endpoint, login)) == NOT_LET_IN
         admin.databases.drop_database(row.database, oid=known(row.database_oid))
     admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
     admin.tenants.rows.delete_row(row.uid)
 
 
-def remains(world: World, row: Row) -> list[object]:
+def remains(env: ServerEnvironment, row: Row) -> list[object]:
     """Return what the server still has of a tenant."""
-    rows = world.query(
+    rows = env.query(
         """
         SELECT datname FROM pg_database WHERE datname = %s
         UNION ALL SELECT rolname FROM pg_roles WHERE rolname = %s

@@ -10,12 +10,12 @@ from secrets import token_hex
 import psycopg
 from psycopg import sql
 
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from tests.docs.pages import ROOT, fenced, section
 from tests.e2e.postgres.pgbouncer import PgBouncer, find_program
 
 PAGE = ROOT / "docs" / "pooler.md"
-AUTH_USER = Login("pgbouncer", token_hex(16))
+AUTH_USER = Credentials("pgbouncer", token_hex(16))
 
 
 @cache

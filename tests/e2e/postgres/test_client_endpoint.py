@@ -12,53 +12,53 @@ from hooks_demo.servers.postgres import PostgresServer
 from tests.app.running import until
 from tests.docs.pages import fenced, section
 from tests.e2e.postgres.pooler_recipe import PAGE, Pooler, prepare_server
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 from tests.rotation.account import Account
 from tests.tenant.world import BASE, INSTANCES
 
 
 @pytest.fixture(scope="module")
-def street(openbao, authority, tmp_path_factory):
+def shared_env(openbao, authority, tmp_path_factory):
     with (
         PostgresServer.start(tmp_path_factory.mktemp("pooled"), authority) as server,
-        House(server, openbao, authority, tmp_path_factory.mktemp("street")) as made,
+        LoginEnvironment(server, openbao, authority, tmp_path_factory.mktemp("env")) as made,
     ):
-        made._servers.keepers = keepers = prepare_server(server)  # noqa: SLF001
-        made.config = replace(made.config, connect_roles=keepers)
+        made._servers.keep_connect = keep_connect = prepare_server(server)  # noqa: SLF001
+        made.config = replace(made.config, connect_roles=keep_connect)
         made.deploy(BASE)
         made.make_instance()
         yield made
 
 
 @pytest.fixture
-def house(street):
-    street.annotate("shared", kind=INSTANCES, client_endpoint=None)
-    street.begin()
-    street.born()
-    return street
+def env(shared_env):
+    shared_env.annotate("shared", kind=INSTANCES, client_endpoint=None)
+    shared_env.begin()
+    shared_env.create_ready_tenant()
+    return shared_env
 
 
 @pytest.fixture
-def pooler(house, authority, request):
-    with Pooler(house.postgres, authority, **getattr(request, "param", {})) as started:
+def pooler(env, authority, request):
+    with Pooler(env.postgres, authority, **getattr(request, "param", {})) as started:
         yield started
 
 
-def point_to(house, address):
+def point_to(env, address):
     """Set the client endpoint; return the Secret's port and the Ready reason."""
-    house.annotate("shared", kind=INSTANCES, client_endpoint=address)
-    Account(house).reconcile()
-    return int(house.secret()["port"]), house.reason()
+    env.annotate("shared", kind=INSTANCES, client_endpoint=address)
+    Account(env).reconcile()
+    return int(env.secret()["port"]), env.reason()
 
 
 def current_user(connection):
     return connection.execute("SELECT current_user").fetchone()[0]
 
 
-def works(pooler, house, login):
+def works(pooler, env, login):
     try:
-        with pooler.connect(login, house.name) as connection:
-            return current_user(connection) == house.name
+        with pooler.connect(login, env.name) as connection:
+            return current_user(connection) == env.name
     except psycopg.OperationalError:
         return False
 
@@ -69,26 +69,26 @@ both_modes = pytest.mark.parametrize(
 
 
 @both_modes
-def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(house, pooler):
-    direct = house.secret()
-    assert point_to(house, pooler.address) == (pooler.port, "Ready"), house.says()
-    assert all(pooler.address in house.secret()[key] for key in ("uri", "jdbc-uri", "pgpass"))
-    house.effects.clear()
-    assert (house.sync(), house.effects) == (house.sync(), [])
-    house.hired()
-    uri, ca = house.secret_of("reader")["uri"], str(house.postgres.ca_file)
+def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, pooler):
+    direct = env.secret()
+    assert point_to(env, pooler.address) == (pooler.port, "Ready"), env.says()
+    assert all(pooler.address in env.secret()[key] for key in ("uri", "jdbc-uri", "pgpass"))
+    env.effects.clear()
+    assert (env.sync(), env.effects) == (env.sync(), [])
+    env.create_ready_login()
+    uri, ca = env.secret_of("reader")["uri"], str(env.postgres.ca_file)
     with (
         closing(psycopg.connect(uri, sslrootcert=ca)) as reader,
-        closing(pooler.connect(house.login(), house.name)) as owner,
+        closing(pooler.connect(env.login(), env.name)) as owner,
     ):
-        assert (current_user(reader), reader.info.port) == (f"{house.name}_reader", pooler.port)
+        assert (current_user(reader), reader.info.port) == (f"{env.name}_reader", pooler.port)
         owner.execute("BEGIN; CREATE TABLE held ()")
-        point_to(house, None)
-        assert house.secret() == direct
-        house.fire()
-        house.delete()
-        assert house.settle() == {}
-    assert house.asked("SELECT oid FROM pg_database WHERE datname = %s", house.name) == []
+        point_to(env, None)
+        assert env.secret() == direct
+        env.delete_login()
+        env.delete()
+        assert env.settle() == {}
+    assert env.asked("SELECT oid FROM pg_database WHERE datname = %s", env.name) == []
 
 
 @pytest.mark.parametrize(
@@ -100,98 +100,98 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(house, 
     ],
     indirect=["pooler"],
 )
-def test_a_misconfigured_pooler_does_not_replace_the_secret(house, pooler, cause):
-    assert point_to(house, pooler.address) == (house.postgres.port, "Ready")
-    assert cause in house.says()[1]
+def test_a_misconfigured_pooler_does_not_replace_the_secret(env, pooler, cause):
+    assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
+    assert cause in env.says()[1]
 
 
-def test_an_untrusted_pooler_does_not_replace_the_secret(house, tmp_path):
-    with Pooler(house.postgres, Authority(tmp_path / "other")) as pooler:
-        assert point_to(house, pooler.address) == (house.postgres.port, "Ready")
-    assert "not signed by the configured CA" in house.says()[1]
+def test_an_untrusted_pooler_does_not_replace_the_secret(env, tmp_path):
+    with Pooler(env.postgres, Authority(tmp_path / "other")) as pooler:
+        assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
+    assert "not signed by the configured CA" in env.says()[1]
 
 
-def test_a_wrong_endpoint_keeps_the_address_and_passwords_still_change(house, pooler):
+def test_a_wrong_endpoint_keeps_the_address_and_passwords_still_change(env, pooler):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         mistakes = {f"127.0.0.1:{closed.getsockname()[1]}": "does not respond", ":": "is invalid"}
         for address, cause in mistakes.items():
-            assert point_to(house, address) == (house.postgres.port, "Ready")
-            assert cause in house.says()[1]
-        point_to(house, pooler.address)
+            assert point_to(env, address) == (env.postgres.port, "Ready")
+            assert cause in env.says()[1]
+        point_to(env, pooler.address)
         for address, cause in mistakes.items():
-            house.put(username=house.name, password=cause)
-            assert point_to(house, address) == (pooler.port, "DependencyUnavailable")
-            assert house.secret()["password"] == cause
-            assert works(pooler, house, house.login())
+            env.put(username=env.name, password=cause)
+            assert point_to(env, address) == (pooler.port, "DependencyUnavailable")
+            assert env.secret()["password"] == cause
+            assert works(pooler, env, env.login())
 
 
-def test_ready_follows_an_outage_of_the_pooler(house, pooler):
-    point_to(house, pooler.address)
-    pooler.console(f"DISABLE {house.name}")
-    assert point_to(house, pooler.address) == (pooler.port, "DependencyUnavailable")
-    assert house.ready()["status"] == "False"
-    house.make_login("new")
-    assert house.told("new")[0] == "DependencyUnavailable"
-    pooler.console(f"ENABLE {house.name}")
-    assert (house.after()[0], house.told("new")[0]) == ("Ready", "Ready")
+def test_ready_follows_an_outage_of_the_pooler(env, pooler):
+    point_to(env, pooler.address)
+    pooler.console(f"DISABLE {env.name}")
+    assert point_to(env, pooler.address) == (pooler.port, "DependencyUnavailable")
+    assert env.ready()["status"] == "False"
+    env.make_login("new")
+    assert env.login_status("new")[0] == "DependencyUnavailable"
+    pooler.console(f"ENABLE {env.name}")
+    assert (env.after()[0], env.login_status("new")[0]) == ("Ready", "Ready")
 
 
 @pytest.mark.parametrize("pooler", [{"default_pool_size": 1}], indirect=True)
-def test_a_full_pool_stays_ready(house, pooler):
-    point_to(house, pooler.address)
-    with pooler.connect(house.login(), house.name) as busy, busy.transaction():
-        house.sync()
-    assert house.reason() == "Ready"
+def test_a_full_pool_stays_ready(env, pooler):
+    point_to(env, pooler.address)
+    with pooler.connect(env.login(), env.name) as busy, busy.transaction():
+        env.sync()
+    assert env.reason() == "Ready"
 
 
 @both_modes
-def test_rotation_waits_for_idle_connections_and_reuses_slots(house, pooler):
-    point_to(house, pooler.address)
-    account = Account(house)
+def test_rotation_waits_for_idle_connections_and_reuses_slots(env, pooler):
+    point_to(env, pooler.address)
+    account = Account(env)
     history = [account.credentials(), account.start()]
     assert account.next_interval() == history[-1]
     assert "still has connections" in account.condition()[1]
-    for command in (f"RECONNECT {house.name}", "SET server_idle_timeout = 1"):
+    for command in (f"RECONNECT {env.name}", "SET server_idle_timeout = 1"):
         pooler.console(command)
         until(lambda: account.next_interval() != history[-1])
         history.append(account.credentials())
-        assert [works(pooler, house, each) for each in history[-3:]] == [False, True, True]
+        assert [works(pooler, env, each) for each in history[-3:]] == [False, True, True]
     assert history[1].name == history[3].name
 
 
-def test_a_credential_that_the_pooler_rejects_is_not_published(house, authority):
+def test_a_credential_that_the_pooler_rejects_is_not_published(env, authority):
     query = "SELECT $1::name, {} WHERE $1::name = '{}'"
-    (verifier,) = house.asked("SELECT rolpassword FROM pg_authid WHERE rolname = %s", house.name)
-    only_original = query.format(f"'{verifier}'", house.name)
-    with Pooler(house.postgres, authority, auth_query=only_original) as pooler:
-        assert point_to(house, pooler.address) == (pooler.port, "Ready")
-        account = Account(house)
+    (verifier,) = env.asked("SELECT rolpassword FROM pg_authid WHERE rolname = %s", env.name)
+    only_original = query.format(f"'{verifier}'", env.name)
+    with Pooler(env.postgres, authority, auth_query=only_original) as pooler:
+        assert point_to(env, pooler.address) == (pooler.port, "Ready")
+        account = Account(env)
         assert account.credentials() == account.start()
     assert "the pooler rejected the login" in account.condition()[1]
-    assert house.reason() == "Ready"
+    assert env.reason() == "Ready"
 
 
-def test_clients_of_the_pooler_survive_a_revocation_until_they_are_killed(house, pooler):
-    point_to(house, pooler.address)
-    leaked = house.login()
-    with closing(pooler.connect(leaked, house.name)) as client:
+def test_clients_of_the_pooler_survive_a_revocation_until_they_are_killed(env, pooler):
+    point_to(env, pooler.address)
+    leaked = env.login()
+    with closing(pooler.connect(leaked, env.name)) as client:
         current_user(client)
-        current = Account(house).annotate(rotate_now="leak")
-        assert [works(pooler, house, each) for each in (leaked, current)] == [False, True]
-        assert current_user(client) == house.name
+        current = Account(env).annotate(rotate_now="leak")
+        assert [works(pooler, env, each) for each in (leaked, current)] == [False, True]
+        assert current_user(client) == env.name
         (advice,) = fenced(section(PAGE, "After a leak"), "sql")
-        pooler.console(*advice.text.replace("orders", house.name).strip().splitlines())
+        pooler.console(*advice.text.replace("orders", env.name).strip().splitlines())
         with pytest.raises(psycopg.OperationalError):
             current_user(client)
-    assert works(pooler, house, current)
+    assert works(pooler, env, current)
 
 
-def test_a_role_at_its_connection_limit_stays_ready(house, pooler):
-    point_to(house, pooler.address)
-    pooler.console(f"KILL {house.name}", f"RESUME {house.name}")
-    with house.session(house.login()):
-        house.operator("ALTER ROLE {me} CONNECTION LIMIT 1")
-        house.sync()  # PgBouncer remembers the server's refusal, and rejects the next client
-        house.sync()
-    assert house.reason() == "Ready"
+def test_a_role_at_its_connection_limit_stays_ready(env, pooler):
+    point_to(env, pooler.address)
+    pooler.console(f"KILL {env.name}", f"RESUME {env.name}")
+    with env.session(env.login()):
+        env.operator("ALTER ROLE {me} CONNECTION LIMIT 1")
+        env.sync()  # PgBouncer remembers the server's refusal, and rejects the next client
+        env.sync()
+    assert env.reason() == "Ready"

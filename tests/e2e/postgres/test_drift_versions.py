@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 from tests.login.privileges import close_public_schema
 from tests.login.test_drift import *  # noqa: F403  all of it
 from tests.login.test_random_drift import run_sequence
@@ -16,18 +16,18 @@ from tests.login.test_urgent import (
 
 @pytest.fixture(scope="module")
 def environment(server, openbao, authority, tmp_path_factory):
-    with House(server, openbao, authority, tmp_path_factory.mktemp("drift")) as made:
+    with LoginEnvironment(server, openbao, authority, tmp_path_factory.mktemp("drift")) as made:
         made.make_instance()
         yield made
 
 
 @pytest.fixture
-def house(environment):
+def env(environment):
     environment.begin()
-    environment.born()
+    environment.create_ready_tenant()
     close_public_schema(environment)
     return environment
 
 
-def test_the_status_agrees_with_what_the_login_can_do(house, version):
-    run_sequence(house, seed=version)
+def test_the_status_agrees_with_what_the_login_can_do(env, version):
+    run_sequence(env, seed=version)

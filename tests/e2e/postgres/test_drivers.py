@@ -15,7 +15,7 @@ from hooks_demo.servers.postgres import PACKAGE
 from hooks_demo.servers.programs import programs
 from tests.docs.pages import ROOT, commands, rows, section
 from tests.docs.test_examples import examples
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 from tests.tenant.world import INSTANCES
 
 PAGE = ROOT / "docs" / "connect.md"
@@ -43,28 +43,28 @@ CONNECT = {
 
 
 @pytest.fixture(scope="module")
-def world(postgres, openbao, authority, tmp_path_factory):
-    with House(postgres, openbao, authority, tmp_path_factory.mktemp("drivers")) as made:
+def env(postgres, openbao, authority, tmp_path_factory):
+    with LoginEnvironment(postgres, openbao, authority, tmp_path_factory.mktemp("drivers")) as made:
         made.make_instance()
         yield made
 
 
 @pytest.fixture(scope="module")
-def secrets(world):
+def secrets(env):
     """A Secret for each SSL mode, with a password of all allowed characters."""
-    world.begin()
-    world.born()
-    world.put(username=world.name, password=PRINTABLE)
+    env.begin()
+    env.create_ready_tenant()
+    env.put(username=env.name, password=PRINTABLE)
     (keys,) = examples(PAGE)[1]["metadata"]["annotations"].values()
-    world.annotate(secret_keys=keys)
+    env.annotate(secret_keys=keys)
     found = {}
     for mode in ("disable", "require", "verify-full"):
-        instance = world.get(INSTANCES, "shared")
+        instance = env.get(INSTANCES, "shared")
         instance["spec"]["endpoint"]["sslMode"] = mode
-        world.cluster.replace(instance)
-        world.sync_instance()
-        world.settle()
-        found[mode] = world.secret()
+        env.cluster.replace(instance)
+        env.sync_instance()
+        env.settle()
+        found[mode] = env.secret()
         assert (found[mode]["sslmode"], found[mode]["password"]) == (mode, PRINTABLE)
     return found
 
@@ -121,23 +121,23 @@ def test_the_documented_settings_are_necessary_and_sufficient(
         assert ended.stdout.strip() == expected, (method, ended.stderr)
 
 
-def test_data_is_copied_to_another_tenant_with_password_files(world, authority, tmp_path):
+def test_data_is_copied_to_another_tenant_with_password_files(env, authority, tmp_path):
     for mount in ("database", "target"):
-        world.begin()
-        world.born(extensions=["pgcrypto"])
-        world.put(username=world.name, password=PRINTABLE)
-        world.settle()
-        world.hired(f"{mount}-reader")
+        env.begin()
+        env.create_ready_tenant(extensions=["pgcrypto"])
+        env.put(username=env.name, password=PRINTABLE)
+        env.settle()
+        env.create_ready_login(f"{mount}-reader")
         (tmp_path / mount).mkdir()
-        for key, value in (world.secret() | {"ca.crt": authority.ca_file.read_text()}).items():
+        for key, value in (env.secret() | {"ca.crt": authority.ca_file.read_text()}).items():
             (tmp_path / mount / key).write_text(value)
         if mount == "database":
-            world.owner("CREATE TABLE orders AS SELECT 7")
+            env.owner("CREATE TABLE orders AS SELECT 7")
     script = "\n".join(
         commands("Password file", PAGE) + commands("Copy data to another Tenant", PAGE)
     )
     ended = run(["sh", "-ec", script.replace("/etc/", f"{tmp_path}/")], tmp_path)
     assert (ended.returncode, ended.stderr) == (0, "")
     query = "SELECT orders.*, tableowner FROM orders, pg_tables WHERE tablename = 'orders'"
-    copied = world.postgres.sql(query, database=world.name, login=world.login_of("target-reader"))
-    assert copied == [(7, world.name)]
+    copied = env.postgres.sql(query, database=env.name, login=env.credentials_of("target-reader"))
+    assert copied == [(7, env.name)]

@@ -9,23 +9,23 @@ import psycopg
 import pytest
 
 from tests.e2e.postgres.pgbouncer import PgBouncer
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.fuse import Fuse, Killed
 from tests.tenant.importing import IMPORT, PASSWORD, adopt, create_role, create_unmanaged, verifier
-from tests.tenant.scene import Scene
 
 
 class ExistingPooler(PgBouncer):
     """Has the owner's verifier in its auth_file, and looks other roles up with auth_query."""
 
-    def __init__(self, world, authority):
-        self._user = create_role(world, f"{world.name}_auth").name
-        self._users = f'"{self._user}" "{PASSWORD}"\n"{world.name}" "{verifier(world)}"\n'
-        world.operator(
+    def __init__(self, env, authority):
+        self._user = create_role(env, f"{env.name}_auth").name
+        self._users = f'"{self._user}" "{PASSWORD}"\n"{env.name}" "{verifier(env)}"\n'
+        env.operator(
             "CREATE FUNCTION public.lookup(name, OUT name, OUT text) SECURITY DEFINER LANGUAGE sql"
             " AS 'SELECT usename, passwd FROM pg_catalog.pg_shadow WHERE usename = $1'",
-            database=world.name,
+            database=env.name,
         )
-        super().__init__(world.postgres, authority, "session", "extra_float_digits")
+        super().__init__(env.postgres, authority, "session", "extra_float_digits")
 
     def _config(self, *arguments):
         self._write("users.txt", self._users)
@@ -62,19 +62,19 @@ def reconnecting(database, clients):
 
 
 def test_an_interrupted_import_fails_no_login(server, version, openbao, authority, tmp_path):
-    with Scene(server, openbao, authority, tmp_path) as world:
-        world.make_instance()
-        owner = create_unmanaged(world, granted=version >= 16)
-        analyst, stored = create_role(world, f"{world.name}_analyst"), verifier(world)
-        with ExistingPooler(world, authority) as pooler:
+    with TenantEnvironment(server, openbao, authority, tmp_path) as env:
+        env.make_instance()
+        owner = create_unmanaged(env, granted=version >= 16)
+        analyst, stored = create_role(env, f"{env.name}_analyst"), verifier(env)
+        with ExistingPooler(env, authority) as pooler:
             ports = server.port, pooler.port
             clients = [(each.name, port) for each in (owner, analyst) for port in ports]
-            with reconnecting(world.name, clients) as logins:
+            with reconnecting(env.name, clients) as logins:
                 for write in (0, 0, 0, 1):  # a repetition skips the completed writes to OpenBao
-                    assert world.after()[0] == "Conflict"
+                    assert env.after()[0] == "Conflict"
                     with pytest.raises(Killed):
-                        adopt(world, *IMPORT, fuse=Fuse("killed after", at=write))
-                assert adopt(world, *IMPORT)[0] == 0
-                assert world.after()[0] == "Ready"
+                        adopt(env, *IMPORT, fuse=Fuse("killed after", at=write))
+                assert adopt(env, *IMPORT)[0] == 0
+                assert env.after()[0] == "Ready"
         assert all(logins[client] > 1 for client in clients)
-        assert (verifier(world), world.secret()["password"]) == (stored, PASSWORD)
+        assert (verifier(env), env.secret()["password"]) == (stored, PASSWORD)

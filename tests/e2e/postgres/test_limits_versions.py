@@ -12,11 +12,11 @@ from tests.limits.test_policy import (  # noqa: F401  collected
     test_default_timeouts_are_set_once,
     test_no_other_problem_delays_a_limit,
 )
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 
 
 @pytest.fixture(scope="module")
-def street(server, openbao, authority, tmp_path_factory):
-    with House(server, openbao, authority, tmp_path_factory.mktemp("limits")) as made:
+def shared_env(server, openbao, authority, tmp_path_factory):
+    with LoginEnvironment(server, openbao, authority, tmp_path_factory.mktemp("limits")) as made:
         made.make_instance()
         yield made

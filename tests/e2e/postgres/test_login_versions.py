@@ -10,66 +10,66 @@ import pytest
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.login.house import House, may
+from tests.login.environment import LoginEnvironment, may
 
 DENIED = "42501"
 
 
 @pytest.fixture
-def house(
+def env(
     server: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
-) -> Iterator[House]:
-    with House(server, openbao, authority, tmp_path) as made:
+) -> Iterator[LoginEnvironment]:
+    with LoginEnvironment(server, openbao, authority, tmp_path) as made:
         made.make_instance()
         made.begin()
-        made.born()
+        made.create_ready_tenant()
         yield made
 
 
-def closes(house: House, version: int) -> None:
+def closes(env: LoginEnvironment, version: int) -> None:
     """Do what the message says, where PUBLIC can create objects in schema public."""
-    house.make_login()
-    reason, message = house.told("reader")
+    env.make_login()
+    reason, message = env.login_status("reader")
     if version < 15:
         assert (reason, "PUBLIC can create objects in schema public" in message) == (
             "ProvisioningFailed",
             True,
         )
         advice = message.partition("have a superuser run ")[2].partition(" there")[0]
-        house.operator(*advice.split("; "), database=house.name)
-        house.wait(60)
-        reason, message = house.told("reader")
+        env.operator(*advice.split("; "), database=env.name)
+        env.wait(60)
+        reason, message = env.login_status("reader")
     assert reason == "Ready", message
 
 
-def test_a_login_reads_writes_and_goes(house: House, version: int) -> None:
-    house.owner("CREATE SCHEMA app", "CREATE TABLE app.early (id serial, a int)")
-    closes(house, version)
-    login = house.login_of("reader")
-    house.owner("CREATE TABLE public.later (a int)")
-    with house.session(login) as session:
+def test_a_login_reads_writes_and_goes(env: LoginEnvironment, version: int) -> None:
+    env.owner("CREATE SCHEMA app", "CREATE TABLE app.early (id serial, a int)")
+    closes(env, version)
+    login = env.credentials_of("reader")
+    env.owner("CREATE TABLE public.later (a int)")
+    with env.session(login) as session:
         assert may(session, "TABLE app.early", "TABLE later", "TABLE app.early_id_seq") == "yes"
         assert may(session, "INSERT INTO later VALUES (1)") == DENIED
         assert may(session, "CREATE TABLE public.mine (a int)") == DENIED
-        house.change("reader", access="ReadWrite")
-        assert house.told("reader")[0] == "Ready"
+        env.change("reader", access="ReadWrite")
+        assert env.login_status("reader")[0] == "Ready"
         assert may(session, "INSERT INTO later VALUES (1)") == "yes"
         assert may(session, "INSERT INTO app.early (a) VALUES (1)") == "yes"
         assert may(session, "ALTER TABLE later ADD b int") == DENIED
-        house.fire()
+        env.delete_login()
         assert may(session, "SELECT 1") != "yes"
         session.close()
-    assert house.left_of_logins() == set()
-    house.owner("TABLE later")
+    assert env.left_of_logins() == set()
+    env.owner("TABLE later")
 
 
-def test_a_tenant_goes_while_a_login_is_connected(house: House, version: int) -> None:
-    closes(house, version)
-    with house.session(house.login_of("reader")) as session:
+def test_a_tenant_goes_while_a_login_is_connected(env: LoginEnvironment, version: int) -> None:
+    closes(env, version)
+    with env.session(env.credentials_of("reader")) as session:
         session.execute("BEGIN")
-        house.delete()
-        house.settle()
+        env.delete()
+        env.settle()
         session.close()
-    assert house.gone()
-    house.fire()
-    assert house.left_of_logins() == set()
+    assert env.gone()
+    env.delete_login()
+    assert env.left_of_logins() == set()

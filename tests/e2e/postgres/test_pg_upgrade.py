@@ -10,7 +10,7 @@ import subprocess
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
 from tests.e2e.postgres.conftest import RELEASES
-from tests.login.house import House
+from tests.login.environment import LoginEnvironment
 from tests.login.privileges import attempt, follow, sync
 
 
@@ -40,19 +40,17 @@ class UpgradableServer(PostgresServer):
         self._run()
 
 
-def create_tenants(house, server):
-    names = {case: f"{house.name}{case}" for case in ("swept", "synced", "missed", "new")}
-    for case, house.name in names.items():
-        house.born()
+def create_tenants(env, server):
+    names = {case: f"{env.name}{case}" for case in ("swept", "synced", "missed", "new")}
+    for case, env.name in names.items():
+        env.create_ready_tenant()
         if case != "new":  # as earlier releases held their roles
-            house.operator(f"REVOKE ADMIN OPTION FOR {{me}} FROM {server.admin.name}")
+            env.operator(f"REVOKE ADMIN OPTION FOR {{me}} FROM {server.admin.name}")
         if case == "swept":
-            house.operator(
-                "UPDATE tenant_registry.tenant SET updated_at = now() - interval '1 day'"
-            )
-            house.sync_instance()
+            env.operator("UPDATE tenant_registry.tenant SET updated_at = now() - interval '1 day'")
+            env.sync_instance()
         elif case == "synced":
-            house.sync()
+            env.sync()
     return names
 
 
@@ -60,26 +58,26 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
     old = programs(f"postgresql={RELEASES[15]}")
     with (
         UpgradableServer.start(tmp_path, authority, programs=old) as server,
-        House(server, openbao, authority, tmp_path) as house,
+        LoginEnvironment(server, openbao, authority, tmp_path) as env,
     ):
-        house.make_instance()
-        names = create_tenants(house, server)
-        house.owner("CREATE TABLE t ()")
-        house.hired()
+        env.make_instance()
+        names = create_tenants(env, server)
+        env.owner("CREATE TABLE t ()")
+        env.create_ready_login()
 
         server.upgrade(17)
 
-        house.sync_instance()
-        house.change("reader", access="ReadWrite")
-        assert sync(house)[:2] == ("Ready", "AsSpecified")
-        assert attempt(house, "DELETE FROM t") == "yes"
-        house.fire()
-        for case, house.name in names.items():
-            house.put(username=house.name, password="after-the-upgrade")
+        env.sync_instance()
+        env.change("reader", access="ReadWrite")
+        assert sync(env)[:2] == ("Ready", "AsSpecified")
+        assert attempt(env, "DELETE FROM t") == "yes"
+        env.delete_login()
+        for case, env.name in names.items():
+            env.put(username=env.name, password="after-the-upgrade")
             if case == "missed":
-                assert "lacks ADMIN OPTION" in house.after()[1]
-                follow(house, house.ready()["message"])
-            assert house.after()[0] == "Ready", (case, house.says())
-            assert house.secret()["password"] == "after-the-upgrade"
-            house.delete()
-            assert (house.settle(), house.left()) == ({}, set()), case
+                assert "lacks ADMIN OPTION" in env.after()[1]
+                follow(env, env.ready()["message"])
+            assert env.after()[0] == "Ready", (case, env.says())
+            assert env.secret()["password"] == "after-the-upgrade"
+            env.delete()
+            assert (env.settle(), env.left()) == ({}, set()), case

@@ -9,7 +9,7 @@ import pytest
 from hooks.core.errors import Misconfigured
 from hooks_demo.servers.certificates import Authority
 from tests.clients.postgres.conftest import ended
-from tests.e2e.postgres.conftest import WorldOfVersion
+from tests.e2e.postgres.conftest import VersionEnvironment
 from tests.e2e.postgres.pgbouncer import PgBouncer
 from tests.e2e.postgres.suits import CREATEROLE, Suits
 
@@ -31,16 +31,16 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
     ],
 )
 def test_a_pooler_is_noticed(
-    world: WorldOfVersion, authority: Authority, mode: str, ignored: str, noticed: Misconfigured
+    env: VersionEnvironment, authority: Authority, mode: str, ignored: str, noticed: Misconfigured
 ) -> None:
-    with PgBouncer(world.server, authority, mode, ignored) as pooler:
-        endpoint = replace(world.endpoint, port=pooler.port)
+    with PgBouncer(env.server, authority, mode, ignored) as pooler:
+        endpoint = replace(env.endpoint, port=pooler.port)
 
         def administer() -> None:
-            with world.bind().administer(endpoint, world.login):
+            with env.bind().administer(endpoint, env.login):
                 pass
 
         assert ended(administer) == noticed
-        assert ended(lambda: world.bind().log_in(endpoint, world.login)) == noticed
-        names = world.bind().certificate(endpoint)
+        assert ended(lambda: env.bind().log_in(endpoint, env.login)) == noticed
+        names = env.bind().certificate(endpoint)
     assert (names.covers_host, names.covers_hostaddr) == (True, True)

@@ -7,42 +7,42 @@ import sys
 from hooks.core import manifests
 from tests.docs.manual import Manual
 from tests.docs.pages import ROOT
-from tests.login.conftest import house, street
+from tests.login.conftest import env, shared_env
 from tests.rotation.account import INTERVAL, Account
 
-__all__ = ["house", "street"]
+__all__ = ["env", "shared_env"]
 
 
-def test_the_previous_release_changes_nothing(house, tmp_path):
+def test_the_previous_release_changes_nothing(env, tmp_path):
     export = ["/bin/sh", "-c", 'git archive ad0bf7e hooks | tar -x -C "$0"', tmp_path]
     subprocess.run(export, cwd=ROOT, check=True)
 
     def sync_with_previous_release():
-        children = {"ExternalSecret.external-secrets.io/v1": {"child": house.child()}}
-        before = house.holdings()
+        children = {"ExternalSecret.external-secrets.io/v1": {"child": env.child()}}
+        before = env.snapshot()
         done = subprocess.run(
             [sys.executable, "-m", "hooks", "sync", "tenant"],
-            input=json.dumps({"parent": house.tenant(), "children": children}).encode(),
-            env=Manual(house, house.directory).settings(),
+            input=json.dumps({"parent": env.tenant(), "children": children}).encode(),
+            env=Manual(env, env.directory).settings(),
             cwd=tmp_path,
             capture_output=True,
             check=True,
         )
-        assert house.holdings() == before
+        assert env.snapshot() == before
         response = json.loads(done.stdout)
         return manifests.condition(response, "Ready")["reason"], response["children"][0]["spec"]
 
-    account = Account(house)
-    house.wait(2 * INTERVAL)
-    house.annotate(rotate_every="30d")
-    house.sync()
-    house.project()
-    assert house.credential().staged
+    account = Account(env)
+    env.wait(2 * INTERVAL)
+    env.annotate(rotate_every="30d")
+    env.sync()
+    env.project()
+    assert env.credential().staged
     assert sync_with_previous_release()[0] == "Ready"
 
     account.reconcile()
     current = account.next_interval()
-    assert sync_with_previous_release() == ("Conflict", house.child()["spec"])
+    assert sync_with_previous_release() == ("Conflict", env.child()["spec"])
     assert account.works(current)
 
     account.annotate(rotate_every=None)

@@ -20,9 +20,9 @@ from tests.tenant.world import INSTANCES, TenantWorld
 def tenants(
     server: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
 ) -> Iterator[TenantWorld]:
-    with TenantWorld(server, openbao, authority, tmp_path) as world:
-        world.make_instance()
-        yield world
+    with TenantWorld(server, openbao, authority, tmp_path) as env:
+        env.make_instance()
+        yield env
 
 
 def extensions(tenants: TenantWorld) -> set[object]:

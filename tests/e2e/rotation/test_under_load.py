@@ -16,7 +16,7 @@ import pytest
 
 from hooks.core import manifests
 from hooks.core.options import PREFIX
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from metalocal.remote.cluster import KubeCluster
 from tests.app.running import until
@@ -49,7 +49,7 @@ class Client:
         data = self._cluster.get(SECRET, "team-a", self._name)["data"]
         self.secret = {key: base64.b64decode(text).decode() for key, text in data.items()}
         self._loaded = time.monotonic()
-        current = Login(self.secret["username"], self.secret["password"])
+        current = Credentials(self.secret["username"], self.secret["password"])
         if [current] != self.history[-1:]:
             self.history.append(current)
 
@@ -85,10 +85,10 @@ def repeating(*steps):
 
 @pytest.fixture
 def system(installation, authority, tmp_path):
-    made, keepers = installation, ",".join(prepare_server(installation.postgres))
+    made, keep_connect = installation, ",".join(prepare_server(installation.postgres))
     with (
         Pooler(made.postgres, authority, server_idle_timeout=1) as pooler,
-        replicas.running(made, tmp_path, CONNECT_KEEPERS=keepers) as running,
+        replicas.running(made, tmp_path, CONNECT_KEEPERS=keep_connect) as running,
         others.metacontroller(made, tmp_path),
         others.external_secrets(made, tmp_path),
         KubeCluster(made.control_plane.kubeconfig, others.now) as cluster,

@@ -1,4 +1,4 @@
-"""What people do to a Tenant past the hooks, and what is there afterwards."""
+"""The test environment for Tenants: manual changes, and the resulting server state."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ import psycopg
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Credential
+from hooks.clients import StoredCredential
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.tenant.hooks import TenantHooks
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.openbao import MOUNT
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, Kind
 from tests.builders import merged
 from tests.docs.pages import INSTANCE, blocks
@@ -36,18 +36,18 @@ ALIVE = {"PostgreSQLTenant", "ExternalSecret", "Secret", "row managed"} | BEHIND
 """All that there is of a Ready Tenant."""
 
 
-class Scene(TenantWorld):
-    """A world in which tests have one Tenant each, and touch all that people can touch."""
+class TenantEnvironment(TenantWorld):
+    """An environment with one Tenant per test."""
 
     def begin(self) -> None:
-        """Empty the namespace, and take a name that nobody has."""
+        """Empty the namespace, and choose an unused Tenant name."""
         for kind in (LOGINS, TENANTS, EXTERNAL_SECRET, SECRET):
             for there in self.cluster.list(kind, NAMESPACE):
                 self.remove(kind, there)
         self.name = f"t{uuid.uuid4().hex[:10]}"
         self.effects.clear()
 
-    def born(self, **spec: object) -> Manifest:
+    def create_ready_tenant(self, **spec: object) -> Manifest:
         """Create a Tenant, with policy Delete if no other, and bring it to Ready."""
         self.make_tenant("", **{"deletionPolicy": "Delete", **spec})
         made = self.settle()
@@ -128,7 +128,7 @@ class Scene(TenantWorld):
         """KV v2 as root sees it."""
         return self.openbao.client(self.openbao.root_token).secrets.kv.v2
 
-    def credential(self) -> Credential | None:
+    def credential(self) -> StoredCredential | None:
         return self.services().credentials.read(self.path)
 
     def put(self, **values: str) -> None:
@@ -141,15 +141,15 @@ class Scene(TenantWorld):
 
     # PostgreSQL
 
-    def login(self) -> Login:
+    def login(self) -> Credentials:
         """Return the owner's login, as OpenBao has it."""
         credential = self.credential()
         assert credential is not None
-        assert credential.login is not None
-        return Login(credential.login.username, credential.login.password)
+        assert credential.credentials is not None
+        return Credentials(credential.credentials.username, credential.credentials.password)
 
     @contextmanager
-    def session(self, login: Login, database: str = "") -> Iterator[psycopg.Connection]:
+    def session(self, login: Credentials, database: str = "") -> Iterator[psycopg.Connection]:
         """Be logged in, to the Tenant's database if to no other."""
         parameters = self.postgres.parameters(login, database=database or self.name)
         with psycopg.connect(make_conninfo(**parameters), autocommit=True) as connection:
@@ -163,7 +163,7 @@ class Scene(TenantWorld):
         """Run statements as the superuser; {me} is the Tenant's name, {aside} another one."""
         self._run(self.postgres.superuser, database, statements)
 
-    def _run(self, login: Login, database: str, statements: tuple[str, ...]) -> None:
+    def _run(self, login: Credentials, database: str, statements: tuple[str, ...]) -> None:
         names = {"me": sql.Identifier(self.name), "aside": sql.Identifier(f"aside_{self.name}")}
         with self.session(login, database) as connection:
             for statement in statements:
@@ -196,7 +196,7 @@ class Scene(TenantWorld):
 
     # What is there
 
-    def holdings(self) -> dict[str, Any]:
+    def snapshot(self) -> dict[str, Any]:
         """Return all that the servers hold under the Tenant's name, to the last byte."""
         row, role, database = self.postgres.sql(
             "SELECT ARRAY(SELECT to_jsonb(t)::text FROM tenant_registry.tenant t"
@@ -210,7 +210,7 @@ class Scene(TenantWorld):
 
     def left(self) -> set[str]:
         """Say in words what is still there."""
-        held = self.holdings()
+        held = self.snapshot()
         found = {what for what in ("role", "database", "credential") if held[what]}
         found |= {f"row {json.loads(row)['state']}" for row in held["row"]}
         found |= {"login" for role in held["role"] if json.loads(role)["rolcanlogin"]}

@@ -1,4 +1,4 @@
-"""A Tenant, and the logins that its team makes for others."""
+"""The test environment for PostgreSQLLogins."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ import psycopg
 from hooks.core import manifests
 from hooks.core.contract import Response
 from hooks.core.manifests import Manifest
-from hooks_demo.servers.postgres import Login
+from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from tests.builders import merged
-from tests.tenant.scene import Scene
+from tests.tenant.environment import TenantEnvironment
 from tests.tenant.world import LOGINS, NAMESPACE
 
 
-class House(Scene):
-    """A world in which each test has a Tenant, and logins for it."""
+class LoginEnvironment(TenantEnvironment):
+    """An environment in which each test has a Tenant and its logins."""
 
-    def hired(self, name: str = "reader", **spec: object) -> Manifest:
+    def create_ready_login(self, name: str = "reader", **spec: object) -> Manifest:
         """Create a login and bring it to Ready."""
         self.make_login(name, **spec)
         made = self.settle_login(name)
-        assert self.told(name)[0] == "Ready", self.told(name)
+        assert self.login_status(name)[0] == "Ready", self.login_status(name)
         return made
 
     def settle_login(self, name: str = "reader") -> Manifest:
@@ -35,17 +35,17 @@ class House(Scene):
     def change(self, name: str, **spec: object) -> None:
         self.cluster.replace(merged(self.get(LOGINS, name, NAMESPACE), {"spec": spec}))
 
-    def ask_to_leave(self, name: str = "reader") -> None:
+    def request_deletion(self, name: str = "reader") -> None:
         self.cluster.delete(LOGINS, NAMESPACE, name)
 
-    def fire(self, name: str = "reader") -> None:
-        """Delete a login, and see it go."""
-        self.ask_to_leave(name)
+    def delete_login(self, name: str = "reader") -> None:
+        """Delete a login and finalize it."""
+        self.request_deletion(name)
         left = self.settle_login(name)
         assert left == {}, manifests.condition(left, "Ready")
 
-    def told(self, name: str) -> tuple[str, str]:
-        """Let the hooks do what they can, and return reason and message of Ready."""
+    def login_status(self, name: str) -> tuple[str, str]:
+        """Reconcile a login, and return the reason and message of Ready."""
         ready = manifests.condition(self.settle_login(name), "Ready")
         return ready["reason"], ready["message"]
 
@@ -53,9 +53,9 @@ class House(Scene):
         data = self.get(SECRET, f"{name}-login", NAMESPACE)["data"]
         return {key: base64.b64decode(text).decode() for key, text in data.items()}
 
-    def login_of(self, name: str) -> Login:
+    def credentials_of(self, name: str) -> Credentials:
         secret = self.secret_of(name)
-        return Login(secret["username"], secret["password"])
+        return Credentials(secret["username"], secret["password"])
 
     def registered(self) -> list[object]:
         """Return the rows of the Tenant's logins, to the last byte."""
@@ -66,7 +66,7 @@ class House(Scene):
         return self.asked(query, self.name)
 
     def left_of_logins(self) -> set[str]:
-        """Say in words what is still there of the Tenant's logins."""
+        """Return what remains of the Tenant's logins."""
         roles = "SELECT rolname FROM pg_roles WHERE rolname = ANY(%s)"
         names = [f"{self.name}_{name}" for name in ("reader", "worker")]
         path = f"{self.path}/reader"
@@ -77,7 +77,7 @@ class House(Scene):
 
 
 def may(session: psycopg.Connection, *statements: str) -> str:
-    """Say 'yes', or the SQLSTATE of the first statement that fails."""
+    """Return 'yes', or the SQLSTATE of the first statement that fails."""
     try:
         for statement in statements:
             session.execute(statement.encode())

@@ -30,7 +30,7 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class Diagnosis:
     """The diagnosis of an object.
 
     Attributes:
@@ -66,13 +66,13 @@ class Standing:
 
 
 def ready_of(found: Manifest) -> Manifest:
-    """Return the condition Ready of the last call."""
+    """Return the Ready condition of the last sync."""
     return manifests.condition(found, READY)
 
 
-def _by_status(found: Manifest) -> Standing:
+def _by_status(found: Manifest) -> Diagnosis:
     ready = ready_of(found)
-    return Standing(ready_from_status(ready)) if ready.get("reason") else not_looked_at()
+    return Diagnosis(ready_from_status(ready)) if ready.get("reason") else never_synced()
 
 
 def _runbook(reason: str) -> str:
@@ -81,65 +81,66 @@ def _runbook(reason: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A kind that people ask about, as `kubectl get` takes it.
+    """A kind that `hooks why` supports.
 
     Attributes:
-        next_steps: the commands to type, from the object, how it stands, and the namespace of the
-            program.
-        page: where a reason is written about, in the repository.
-        ready: the condition of the last call.
-        by_status: how an object stands by its status alone.
-        from_outside: looks as a sync does, where Kubernetes knows everything.
+        next_steps: suggests commands from the object, diagnosis and the controller's namespace.
+        page: returns the documentation of a reason.
+        ready: returns the condition of the last sync.
+        by_status: diagnoses an object from its status alone.
+        from_outside: diagnoses an object as a sync does, if that needs only the Kubernetes API.
     """
 
     name: str
     short: str
     resource: Resource
-    next_steps: Callable[[Manifest, Standing, str], Iterator[str]]
+    next_steps: Callable[[Manifest, Diagnosis, str], Iterator[str]]
     namespaced: bool = True
     page: Callable[[str], str] = _runbook
     ready: Callable[[Manifest], Manifest] = ready_of
-    by_status: Callable[[Manifest], Standing] = _by_status
-    from_outside: Callable[[Manifest, Kubernetes, datetime], Standing] | None = None
+    by_status: Callable[[Manifest], Diagnosis] = _by_status
+    from_outside: Callable[[Manifest, Kubernetes, datetime], Diagnosis] | None = None
 
     @property
     def words(self) -> frozenset[str]:
-        """Return everything that this kind is called."""
+        """The names that kubectl accepts for this kind."""
         words = {self.short, self.name.lower(), self.resource.plural}
         return frozenset(words | {f"{word}.{self.resource.group}" for word in words})
 
     def called(self, word: str) -> bool:
-        """Return whether this is what people say for the kind: tenants, too."""
+        """Return whether a word names this kind, including short forms such as "tenants"."""
         short = re.sub("^(postgresql|postgres|druid)", "", self.name.lower())
         return bool({word.lower(), word.lower().removesuffix("s")} & {*self.words, short})
 
 
-def not_called(message: str) -> Standing:
+def not_called(message: str) -> Diagnosis:
     """Return the diagnosis of an object that was never synced."""
-    return Standing(Condition(READY, "Unknown", NOT_CALLED, message))
+    return Diagnosis(Condition(READY, "Unknown", NOT_CALLED, message))
 
 
-def not_looked_at() -> Standing:
+def never_synced() -> Diagnosis:
     """Return the diagnosis of an object without a status."""
     return not_called("Metacontroller has not called the controller for this object yet")
 
 
-def invalid(reason: str, problems: Sequence[str]) -> Standing:
+def invalid(reason: str, problems: Sequence[str]) -> Diagnosis:
     """Return the diagnosis of an object with an invalid spec."""
-    return Standing(Condition(READY, "False", reason, "; ".join(problems)))
+    return Diagnosis(Condition(READY, "False", reason, "; ".join(problems)))
 
 
-def judged(
+def of_decision(
     gates: Sequence[Gate[F, A]], decision: Decision[A], found: Manifest, now: datetime
-) -> Standing:
+) -> Diagnosis:
     """Return the diagnosis for a decision."""
     if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
         decision = replace(decision, verdict=replace(decision.verdict, grace=0))
     ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
-    return trying_again(Standing(ready, passed(gates, decision), remedy=decision.remedy), decision)
+    return with_next_attempt(
+        Diagnosis(ready, passed(gates, decision), remedy=decision.remedy), decision
+    )
 
 
-def trying_again(why: Standing, decision: Decision[A]) -> Standing:
+def with_next_attempt(why: Diagnosis, decision: Decision[A]) -> Diagnosis:
     """Add what the next sync does, where a failure of the last one is still shown."""
     match decision.verdict:
         case Act(message=doing) | Wait(reason="Reconciling", inconclusive=False, message=doing):
@@ -150,14 +151,14 @@ def trying_again(why: Standing, decision: Decision[A]) -> Standing:
 
 
 def passed(gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step, ...]:
-    """Return the gates, up to the one that holds and beyond."""
+    """Return the state of every gate."""
     names = [gate.name for gate in gates]
     held = names.index(decision.gate) if decision.gate else len(names)
     return steps([(gate.name, gate.requirement) for gate in gates], held)
 
 
 def steps(named: Sequence[tuple[str, str]], held: int) -> tuple[Step, ...]:
-    """Return steps of which this one holds."""
+    """Return steps, of which the one at index `held` is the first unmet."""
     return tuple(
         Step(name, requirement, "passed" if at < held else "holds" if at == held else "later")
         for at, (name, requirement) in enumerate(named)
@@ -169,7 +170,7 @@ def kubectl(found: Manifest) -> str:
     return f"kubectl -n {manifests.namespace(found)}"
 
 
-def login_again(namespace: str, name: str, user: str, password: str) -> Iterator[str]:
+def replace_credentials(namespace: str, name: str, user: str, password: str) -> Iterator[str]:
     """Yield the command that replaces the credentials in a Secret and keeps its annotations."""
     where, secret, user, password = map(shlex.quote, (namespace, name, user, password))
     yield f"kubectl -n {where} create secret generic {secret} \\"

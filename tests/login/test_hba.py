@@ -1,0 +1,58 @@
+"""Whoever has the lines of the manual in pg_hba.conf lets in who has to get in, and nobody else."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import psycopg
+import pytest
+
+from hooks_demo.servers.postgres import HBA, Credentials
+from tests.login.environment import LoginEnvironment
+
+NOT_ADMITTED, NO_CONNECT = "pg_hba.conf", "permission denied for database"
+
+
+@pytest.fixture
+def guarded(env: LoginEnvironment) -> Iterator[LoginEnvironment]:
+    yield env
+    env.admits(*HBA)
+
+
+def refused(env: LoginEnvironment, login: Credentials, database: str) -> str:
+    """Return what the server says to a login, empty when it lets it in."""
+    try:
+        with env.session(login, database):
+            return ""
+    except psycopg.OperationalError as error:
+        return str(error)
+
+
+def test_each_line_is_for_those_of_whom_the_manual_says_so(guarded: LoginEnvironment) -> None:
+    env, (admin, tenants, login) = guarded, guarded.lines_of_the_manual()[0]
+    stranger = Credentials(f"stranger_{env.name}", "a-password")
+    env.operator(f"CREATE ROLE {stranger.name} LOGIN PASSWORD '{stranger.password}'")
+    env.admits(admin, tenants)
+    env.make_login()
+    reason, message = env.login_status("reader")
+    assert (reason, "28000" in message) == ("ProvisioningFailed", True), message
+    env.admits(admin, tenants, login)
+    env.wait(60)
+    assert env.login_status("reader")[0] == "Ready"
+    assert env.after()[0] == "Ready"
+    for who in (stranger, env.credentials_of("reader")):
+        assert NOT_ADMITTED in refused(env, who, "postgres")
+    assert NOT_ADMITTED in refused(env, stranger, env.name)
+
+
+def test_one_line_for_everybody_still_keeps_strangers_out_of_a_tenants_database(
+    guarded: LoginEnvironment,
+) -> None:
+    env, (admin, *_) = guarded, guarded.lines_of_the_manual()[0]
+    stranger = Credentials(f"stranger_{env.name}", "a-password")
+    env.operator(f"CREATE ROLE {stranger.name} LOGIN PASSWORD '{stranger.password}'")
+    env.admits(admin, *env.lines_of_the_manual()[1])
+    env.create_ready_login()
+    assert env.after()[0] == "Ready"
+    assert NOT_ADMITTED in refused(env, stranger, "postgres")
+    assert NO_CONNECT in refused(env, stranger, env.name)

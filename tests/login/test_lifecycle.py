@@ -1,0 +1,219 @@
+"""A login's life on real servers: from the first call to gone."""
+
+from __future__ import annotations
+
+import psycopg
+import pytest
+
+from hooks.account.gates import APPLY_SECONDS
+from hooks.core import manifests
+from hooks.tenant.adopt import adopt
+from hooks_demo.external_secrets import EXTERNAL_SECRET
+from metalocal.cluster.kinds import SECRET
+from tests.builders import merged
+from tests.login.environment import LoginEnvironment, may
+from tests.login.privileges import follow
+from tests.tenant.world import INSTANCES, LOGINS, NAMESPACE
+
+DENIED = "42501"
+
+
+def test_it_becomes_ready_and_reads_with_what_is_in_its_secret(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE early (a int)", "INSERT INTO early VALUES (1)")
+    made = env.create_ready_login()
+    status = made["status"]
+    assert (status["phase"], status["access"]) == ("Ready", "ReadOnly")
+    assert (status["database"], status["loginRole"]) == (env.name, f"{env.name}_reader")
+    assert status["credential"]["secretRef"]["name"] == "reader-login"
+    assert sorted(env.secret_of("reader")) == sorted(env.secret())
+    env.owner("CREATE TABLE later (a int)")
+    with env.session(env.credentials_of("reader")) as reader:
+        assert may(reader, "TABLE early", "TABLE later") == "yes"
+        assert may(reader, "INSERT INTO early VALUES (1)") == DENIED
+
+
+def test_an_idle_sync_writes_nothing_and_answers_the_same(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    before = env.registered()
+    env.effects.clear()
+    answers = {repr(env.sync_login()) for _ in range(3)}
+    assert (len(answers), env.effects, env.registered()) == (1, [], before)
+
+
+def test_an_edit_of_the_instance_is_no_news_until_it_is_checked(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    before = env.tenant(), env.get(LOGINS, "reader", NAMESPACE)
+    checked = env.get(INSTANCES, "shared")
+    env.cluster.replace(merged(checked, {"spec": {"endpoint": {"sslMode": "require"}}}))
+    env.sync()
+    env.sync_login()
+    assert (env.tenant(), env.get(LOGINS, "reader", NAMESPACE)) == before
+    env.cluster.replace(merged(env.get(INSTANCES, "shared"), {"spec": checked["spec"]}))
+    env.sync_instance()
+    assert env.settle_login() == before[1]
+
+
+def test_another_access_is_given_to_the_same_login(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE rows (a int)")
+    env.create_ready_login()
+    login = env.credentials_of("reader")
+    for access, written in (("ReadWrite", "yes"), ("ReadOnly", DENIED)):
+        env.change("reader", access=access)
+        assert env.settle_login()["status"]["access"] == access
+        with env.session(login) as session:
+            assert may(session, "INSERT INTO rows VALUES (1)") == written
+
+
+def test_without_a_tenant_it_waits_and_then_goes_on(env: LoginEnvironment) -> None:
+    env.make_login("early", tenantRef="missing")
+    assert env.login_status("early")[0] == "Reconciling"
+    env.wait(APPLY_SECONDS)
+    reason, message = env.login_status("early")
+    assert reason == "TenantNotReady"
+    assert message.startswith(
+        "PostgreSQLTenant missing does not exist in this namespace, or is being deleted: create"
+        " it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong"
+    )
+    assert env.registered() == []
+
+
+def test_a_tenant_that_goes_leaves_the_login_its_secret(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    env.delete()
+    env.settle()
+    assert env.gone()
+    assert env.login_status("reader")[0] == "TenantNotReady"
+    assert env.secret_of("reader")["username"] == f"{env.name}_reader"
+
+
+@pytest.mark.parametrize("connected", [True, False])
+def test_a_deleted_login_is_gone_and_the_database_is_as_it_was(
+    env: LoginEnvironment, *, connected: bool
+) -> None:
+    env.owner("CREATE TABLE rows (a int)")
+    env.create_ready_login()
+    before = env.snapshot()
+    with env.session(env.credentials_of("reader")) as session:
+        if not connected:
+            session.close()
+        env.delete_login()
+        assert connected is False or may(session, "SELECT 1") != "yes"
+    assert env.left_of_logins() == set()
+    env.owner("TABLE rows")
+    assert env.snapshot()["row"] == before["row"]
+    assert env.settle()["status"]["phase"] == "Ready"
+
+
+@pytest.mark.parametrize("policy", ["Retain", "Delete"])
+def test_a_login_can_be_deleted_after_its_tenant(env: LoginEnvironment, policy: str) -> None:
+    env.edit(deletionPolicy=policy)
+    env.create_ready_login()
+    env.delete()
+    env.settle()
+    assert env.gone()
+    env.delete_login()
+    assert env.left_of_logins() == set()
+
+
+def test_what_an_earlier_login_of_this_name_left_behind_is_removed(env: LoginEnvironment) -> None:
+    first = env.create_ready_login()
+    login = env.credentials_of("reader")
+    env.remove(LOGINS, first)
+    env.remove(EXTERNAL_SECRET, env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE))
+    env.create_ready_login()
+    assert len(env.registered()) == 1
+    assert env.credentials_of("reader").password != login.password
+    with pytest.raises(psycopg.OperationalError), env.session(login):
+        pass
+
+
+def test_who_had_a_login_before_the_database_went_to_another_namespace_is_shut_out(
+    env: LoginEnvironment,
+) -> None:
+    env.edit(deletionPolicy="Retain")
+    env.create_ready_login()
+    login = env.credentials_of("reader")
+    env.delete()
+    env.settle()
+    with env.session(login):
+        pass
+    env.operator("UPDATE tenant_registry.login SET namespace = 'team-z'")
+    env.make_tenant("heir", database=env.name, loginRole=env.name)
+    env.settle("heir")
+    adopt(env.services(), env.config, (NAMESPACE, "heir"), frozenset({"moved"}))
+    with pytest.raises(psycopg.OperationalError), env.session(login):
+        pass
+
+
+def test_two_logins_of_a_tenant_know_nothing_of_each_other(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE rows (a int)")
+    env.create_ready_login("reader")
+    env.create_ready_login("worker", access="ReadWrite")
+    env.delete_login("reader")
+    with env.session(env.credentials_of("worker")) as worker:
+        assert may(worker, "INSERT INTO rows VALUES (1)") == "yes"
+
+
+def test_a_tenant_that_is_made_anew_is_read_by_the_same_login(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    login = env.credentials_of("reader")
+    env.delete()
+    env.settle()
+    env.create_ready_tenant()
+    env.owner("CREATE TABLE fresh (a int)")
+    assert env.settle_login()["status"]["phase"] == "Ready"
+    with env.session(login) as reader:
+        assert may(reader, "TABLE fresh") == "yes"
+
+
+def test_what_it_owns_is_told_and_not_dropped(env: LoginEnvironment) -> None:
+    env.owner("CREATE SCHEMA app")
+    env.create_ready_login(access="ReadWrite")
+    role = f"{env.name}_reader"
+    env.owner(f'GRANT CREATE ON SCHEMA app TO "{role}"')
+    with env.session(env.credentials_of("reader")) as session:
+        session.execute("CREATE TABLE app.mine (a int)")
+    env.request_deletion()
+    env.settle_login()
+    reason, message = env.login_status("reader")
+    assert (reason, "the login owns objects in database" in message) == ("ProvisioningFailed", True)
+    follow(env, message)
+    env.wait(60)
+    env.settle_login()
+    assert env.left_of_logins() == set()
+    env.owner("TABLE app.mine")
+
+
+def test_a_secret_of_somebody_else_is_left_alone(env: LoginEnvironment) -> None:
+    secret = {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": "reader-login", "namespace": "team-a"},
+        "data": {},
+    }
+    env.cluster.create(secret)
+    env.make_login()
+    reason, message = env.login_status("reader")
+    assert (reason, "Secret reader-login exists" in message) == ("Conflict", True)
+    assert env.left_of_logins() == set()
+
+
+@pytest.mark.parametrize("role", ["postgres", "billing"])
+def test_a_role_that_is_there_is_not_taken(env: LoginEnvironment, role: str) -> None:
+    if role == "billing":
+        role = f"{env.name}_other"
+        env.operator(f'CREATE ROLE "{role}"')
+    env.cluster.load(env.make_login() | {"spec": {"tenantRef": env.name, "loginRole": role}})
+    reason, _ = env.login_status("reader")
+    assert reason in ("Conflict", "InvalidSpec")
+    assert env.left_of_logins() == set()
+
+
+def test_its_children_stay_while_nothing_can_be_read(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    (before,) = env.sync_login().children
+    env.remove_instance()
+    answer = env.sync_login()
+    assert [manifests.name(child) for child in answer.children] == [manifests.name(before)]
+    assert env.cluster.get(SECRET, "team-a", "reader-login") is not None
+    env.make_instance()
