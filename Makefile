@@ -15,7 +15,7 @@ CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
 .PHONY: help demo test check format e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-monitoring e2e-node \
-	e2e-package e2e-postgres bench pictures replay recordings clean
+	e2e-package e2e-postgres e2e-rotation bench pictures replay recordings clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -86,6 +86,9 @@ e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node
 
 e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20
 	@$(BIN)/python -m pytest --hypothesis-profile=e2e tests/tenant/test_races.py -k test_whatever_happens
+
+e2e-rotation: $(STAMP) ## Rotate credentials under load (needs PgBouncer and EXTERNAL_SECRETS_BIN)
+	@$(BIN)/python -m pytest -s -m e2e tests/e2e/rotation
 
 bench: $(STAMP) ## Benchmark the hooks against direct calls to the servers
 	@$(BIN)/python -m bench

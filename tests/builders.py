@@ -24,7 +24,7 @@ from hooks.clients import (
 )
 from hooks.core.manifests import Manifest
 from hooks.tenant.facts import TenantFacts
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from hooks.tenant.spec import TenantSpec, parse
 
 NOW = datetime(2026, 3, 1, 12, 0, 0, tzinfo=UTC)
@@ -282,7 +282,7 @@ def facts(base: TenantFacts = READY, **changes: Any) -> TenantFacts:
 
 
 def evaluate(observed: TenantFacts):
-    return gates.evaluate(PRESENT, observed)
+    return gates.evaluate(PROVISIONING_GATES, observed)
 
 
 FRESH = facts(

@@ -39,13 +39,13 @@ class InstanceSession:
     _admin: Admin | None = None
 
     def instance(self, name: str) -> Manifest | None:
-        """Read the Instance from the API server, unless `instance_ahead` just did."""
+        """Read the Instance from the API server, unless `prefetch_instance` just did."""
         if not self._ahead:
             self.manifest = self.services.kubernetes.get(INSTANCES, name)
         self._ahead = False
         return self.manifest
 
-    def instance_ahead(self, name: str) -> Manifest | None:
+    def prefetch_instance(self, name: str) -> Manifest | None:
         """Read the Instance before taking the lock; the first observation reuses the result."""
         manifest = self.instance(name)
         self._ahead = True

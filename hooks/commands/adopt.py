@@ -16,7 +16,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import WORDS, Choices, Plan, Word, adopt
+from hooks.tenant.adopt import STEP_NAMES, Choices, Plan, StepName, adopt
 
 MAX_PASSWORD_BYTES = 1024
 
@@ -30,7 +30,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--apply",
         default="",
         metavar="STEPS",
-        help=f"apply these comma-separated steps: {', '.join(WORDS)}; the default is a dry run",
+        help=f"apply these comma-separated steps:"
+        f" {', '.join(STEP_NAMES)}; the default is a dry run",
     )
     parser.add_argument(
         "--password-stdin",
@@ -53,9 +54,9 @@ def main(arguments: argparse.Namespace) -> int:
             f"{arguments.target} names no Tenant: remove the / for all Tenants of the namespace"
         )
     words = _split(arguments.apply)
-    approved = frozenset(word for word in WORDS if word in words)
+    approved = frozenset(word for word in STEP_NAMES if word in words)
     if words - approved:
-        return complain(f"--apply takes {', '.join(WORDS)}")
+        return complain(f"--apply takes {', '.join(STEP_NAMES)}")
     if not name and (approved & {"credential", "imported"} or arguments.password_stdin):
         return complain("an import or a new password applies to one Tenant: use NAMESPACE/NAME")
     settings = Settings.from_process()
@@ -101,7 +102,7 @@ def parse_password(data: bytes) -> str:
 
 
 def _adopt_each(
-    settings: Settings, namespace: str, name: str, approved: frozenset[Word], choices: Choices
+    settings: Settings, namespace: str, name: str, approved: frozenset[StepName], choices: Choices
 ) -> int:
     bind, config = wiring.services(settings), wiring.tenant_config(settings)
     names, plans = [name], []
@@ -125,13 +126,13 @@ def _adopt_each(
     return 0
 
 
-def _repeats_import(plan: Plan, approved: frozenset[Word]) -> bool:
+def _repeats_import(plan: Plan, approved: frozenset[StepName]) -> bool:
     """Return whether the import is already complete; only an adopted row has a salt."""
     return "imported" in approved and plan.former is not None and plan.former.salt is not None
 
 
 def _report(
-    tenant: str, plan: Plan, approved: frozenset[Word], name_vault: Callable[[str], str]
+    tenant: str, plan: Plan, approved: frozenset[StepName], name_vault: Callable[[str], str]
 ) -> None:
     complain(*(f"{tenant}: {name_vault(text)}" for text in (*plan.problems, *plan.notes)))
     missing = plan.unapproved(approved)

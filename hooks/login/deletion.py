@@ -15,7 +15,7 @@ from hooks.login.facts import LoginDeletion
 from hooks.login.writes import TakeRights
 
 
-def remains_known(facts: LoginDeletion) -> Verdict[Removal]:
+def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
     server, credential = facts.account.server, facts.account.credential
     stored = isinstance(credential, StoredCredential) and credential.credentials is not None
@@ -69,8 +69,8 @@ def privileges_revoked(facts: LoginDeletion) -> Verdict[Removal]:
     return Act(TakeRights(row.role, owner), PROVISIONING_FAILED, message)
 
 
-ABSENT: tuple[Gate[LoginDeletion, Removal], ...] = (
-    Gate(KNOWN, remains_known, reasons=REASONS),
+DELETION_GATES: tuple[Gate[LoginDeletion, Removal], ...] = (
+    Gate(KNOWN, deletion_state_observed, reasons=REASONS),
     Gate("RoleIsOwn", role_verified, reasons=REASONS),
     Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
     *(gate.on(attrgetter("account")) for gate in DISABLE),

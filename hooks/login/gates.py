@@ -1,4 +1,4 @@
-"""The gates of a PostgreSQLLogin, listed in PRESENT. Each assumes the previous ones are met."""
+"""The gates of a PostgreSQLLogin. Each assumes the previous ones are met."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def within_quota(facts: LoginFacts) -> Verdict[Provision]:
     )
 
 
-PRESENT: tuple[Gate[LoginFacts, Provision], ...] = (
+PROVISIONING_GATES: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("TenantFound", tenant_found, "Pending", frozenset({TENANT_NOT_READY})),
     Gate("InstanceReady", instance_ready, "Pending", frozenset({INSTANCE_NOT_READY})),
     Gate("TenantReady", tenant_ready, "Pending", frozenset({TENANT_NOT_READY})),

@@ -19,9 +19,9 @@ from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis
 from hooks.login import facts, privileges, status
-from hooks.login.deletion import ABSENT, KEEPS_CHILD
+from hooks.login.deletion import DELETION_GATES, KEEPS_CHILD
 from hooks.login.explain import KIND
-from hooks.login.gates import PRESENT
+from hooks.login.gates import PROVISIONING_GATES
 from hooks.login.spec import LOGIN, parse
 
 
@@ -36,14 +36,16 @@ class LoginHooks:
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
         self._provisioner = Provisioner(
-            PRESENT,
+            PROVISIONING_GATES,
             facts.refresh,
             status.fields,
             on_effect,
             privileges.urgent,
             privileges.conditions,
         )
-        self._finalizer = Finalizer(ABSENT, partial(decide, ABSENT), KEEPS_CHILD, on_effect)
+        self._finalizer = Finalizer(
+            DELETION_GATES, partial(decide, DELETION_GATES), KEEPS_CHILD, on_effect
+        )
 
     def customize(self, request: Request) -> list[Manifest]:
         """Watch the Tenant, so that its changes trigger a sync."""

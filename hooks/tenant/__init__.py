@@ -1,1 +1,1 @@
-"""PostgreSQLTenant: an account whose role owns a database."""
+"""PostgreSQLTenant: a database and its owner's account (role, password and Secret)."""

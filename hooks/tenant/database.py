@@ -49,7 +49,7 @@ def invalid_locale(facts: TenantFacts) -> Stuck | None:
     was_created = facts.account.server.database or (facts.row and facts.row.database_oid)
     if was_created or not options.has_invalid_locale:
         return None
-    problem = "the database is not created, because its encoding and locale cannot be changed later"
+    problem = "the database is not created while an encoding or locale annotation is invalid"
     return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
 
 
@@ -151,8 +151,8 @@ class OpenDatabase:
         endpoint = replace(facts.instance.endpoint, database=self.database)
         postgres = session.services.postgres
         names: frozenset[str] = frozenset()
-        by_owner = all(each.by_owner and not each.requires for each in self.extensions)
-        if not (by_owner and postgres.needs_no_preparation(endpoint)):
+        owner_can_install = all(each.by_owner and not each.requires for each in self.extensions)
+        if not (owner_can_install and postgres.needs_no_preparation(endpoint)):
             postgres.prepare(
                 endpoint, session.admin_credentials(), self.extensions, owner=self.role
             )

@@ -29,7 +29,7 @@ def gather(parent: Manifest, config: Config, session: AccountSession) -> Deletio
     return deletion.observe(facts, session, lambda row: child_name(row.instance_name, row.name))
 
 
-def remains_known(facts: DeletionFacts) -> Verdict[Removal]:
+def deletion_state_observed(facts: DeletionFacts) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
     fix = facts.recovery.instance_replaced
     text = "set spec.deletionPolicy to Retain to keep the database; or recreate the Instance and,"
@@ -63,8 +63,8 @@ def database_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     return Act(DropDatabase(name, database.oid), PROVISIONING_FAILED, f"dropping database {name!r}")
 
 
-ABSENT: tuple[Gate[DeletionFacts, Removal], ...] = (
-    Gate(KNOWN, remains_known, reasons=REASONS),
+DELETION_GATES: tuple[Gate[DeletionFacts, Removal], ...] = (
+    Gate(KNOWN, deletion_state_observed, reasons=REASONS),
     Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
     *DISABLE,
     Gate("DatabaseGone", database_dropped, reasons=REASONS),
@@ -77,7 +77,7 @@ def evaluate_removal(facts: DeletionFacts) -> Decision[Removal]:
     """Decide on the next step for a Tenant with the policy Delete."""
     if facts.row is not None and facts.row.state == "unmanaged":
         return Decision("", "", Met())  # a previous request already retained the database
-    return decide(ABSENT, facts)
+    return decide(DELETION_GATES, facts)
 
 
 def wants_retain(parent: Manifest) -> bool:
@@ -91,7 +91,7 @@ def retain(
 ) -> bool:
     """Mark the row as unmanaged. Returns False if it records a deletion in progress.
 
-    An unreachable server does not hold up the Tenant: the Instance's sweep marks the row later.
+    An unreachable server does not block deletion: a later sync of the Instance marks the row.
     """
     action = MarkUnmanaged(manifests.uid(parent))
     try:

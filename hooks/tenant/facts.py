@@ -15,7 +15,7 @@ from hooks.tenant.spec import TenantSpec
 
 @dataclass(frozen=True, slots=True)
 class TenantFacts(Observed):
-    """An account, and the extensions that are not installed yet and that the server offers."""
+    """A Tenant's observed state, with requested extensions that are available but not installed."""
 
     spec: TenantSpec
     previous: Previous
@@ -55,7 +55,7 @@ def refresh(facts: TenantFacts, session: AccountSession) -> TenantFacts:
 def _with_extensions(facts: TenantFacts, session: AccountSession) -> TenantFacts:
     if isinstance(facts.observation, EffectError):
         return facts
-    # An account without a Secret has not been probed, but only a session can list the extensions.
+    # The test login is skipped until the Secret exists. Run it now to list the extensions.
     if facts.account.secret is None and facts.row and facts.row.extensions != facts.spec.extensions:
         facts = replace(facts, observation=account.with_probe(facts.account, session))
     missing = facts.spec.extensions - facts.installed

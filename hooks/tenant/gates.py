@@ -1,4 +1,4 @@
-"""The gates of a PostgreSQLTenant, listed in PRESENT. Each assumes the previous ones are met."""
+"""The ordered checks (gates) that provision a Tenant. Each assumes the previous ones are met."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
 
 
 def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
-    """The names are not those of the admin role and its database."""
+    """The names are not the admin role's or its database's, and the locale is valid."""
     database, instance = facts.spec.account.database, facts.account.instance
     if database == instance.endpoint.database:
         return Stuck(
@@ -49,7 +49,7 @@ def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
     return invalid_locale(facts) or role.name_allowed(facts.account)
 
 
-PRESENT: tuple[Gate[TenantFacts, Provision], ...] = (
+PROVISIONING_GATES: tuple[Gate[TenantFacts, Provision], ...] = (
     Gate("InstanceReady", instance_ready, "Pending", frozenset({INSTANCE_NOT_READY})),
     Gate("NamespaceAllowed", namespace_allowed, "Pending", frozenset({INVALID_SPEC})),
     Gate("NamesAllowed", names_allowed, "Pending", frozenset({INVALID_SPEC})),

@@ -20,9 +20,9 @@ from hooks.core.errors import read_or_error
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis
 from hooks.tenant import deletion, facts, status
-from hooks.tenant.deletion import ABSENT, KEEPS_CHILD, evaluate_removal
+from hooks.tenant.deletion import DELETION_GATES, KEEPS_CHILD, evaluate_removal
 from hooks.tenant.explain import KIND
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from hooks.tenant.spec import TENANT, TenantSpec, parse
 
 
@@ -36,8 +36,8 @@ class TenantHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
-        self._provisioner = Provisioner(PRESENT, facts.refresh, status.fields, on_effect)
-        self._finalizer = Finalizer(ABSENT, evaluate_removal, KEEPS_CHILD, on_effect)
+        self._provisioner = Provisioner(PROVISIONING_GATES, facts.refresh, status.fields, on_effect)
+        self._finalizer = Finalizer(DELETION_GATES, evaluate_removal, KEEPS_CHILD, on_effect)
 
     def customize(self, request: Request) -> list[Manifest]:
         """Watch the Instance, so that its changes trigger a sync."""
@@ -87,5 +87,5 @@ def _is_provisioning(spec: TenantSpec, previous: Previous, session: AccountSessi
     """Return whether the database has yet to be created, and the Instance is ready for it."""
     if previous.phase not in ("", "Pending", "Planned", "CredentialCreated", "RoleCreated"):
         return False
-    instance = read_or_error(lambda: session.instance_ahead(spec.account.instance))
+    instance = read_or_error(lambda: session.prefetch_instance(spec.account.instance))
     return isinstance(instance, dict) and Instance.of(instance).usable

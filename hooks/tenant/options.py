@@ -29,7 +29,7 @@ def _normalized(name: str) -> str:
 
 
 def _subtags(tag: str) -> list[str]:
-    """Return what the server's canonicalization of a language tag leaves unchanged."""
+    """Return the sorted subtags, so that equivalent language tags compare equal."""
     return sorted(each for each in re.split("[-_]", tag.lower()) if each != "true")
 
 
@@ -72,7 +72,7 @@ class TenantOptions(AccountOptions):
 
     @property
     def has_invalid_locale(self) -> bool:
-        """Whether it is unknown with which encoding or locale the database must be created."""
+        """Whether an encoding or locale annotation is invalid or misspelt."""
         return bool(self.invalid & _LOCALE_OPTIONS)
 
     @property

@@ -23,7 +23,9 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
         problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
         return Stuck(IMMUTABLE_FIELD, f"{problem}: set it back")
     if facts.row is None:
-        return registration.register(account, conflict=conflict, unmanaged=_unmanaged(account))
+        return registration.register(
+            account, conflict=conflict, unmanaged=_unregistered_conflict(account)
+        )
     changes = registration.changed_names(account, database_field="spec.database")
     if removed := ", ".join(sorted(facts.installed - facts.spec.extensions)):
         changes.append(
@@ -69,11 +71,11 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
         if row != retained_row(facts):
             message = f"{_claimed(spec, row)} {problem}: choose another name"
             return Stuck(CONFLICT, message, Remedy.EDIT)
-        fix = step("lost" if dropped else "moved", "if this Tenant replaces it")
+        fix = step("lost" if dropped else "moved", "if this Tenant replaces that Tenant")
     elif row.state == "unmanaged" and dropped:
         problem, fix = f"{problem}, and dropped since", spec.recovery.data_lost
     elif row.state == "unmanaged" and row.instance_uid == facts.instance.uid:
-        fix = step("retained", "if this Tenant may have the data")
+        fix = step("retained", "if this Tenant should be given the retained data")
     else:
         problem, fix = "is registered for a previous Tenant of this name", spec.recovery.row_lost
     return fix.conflict(f"{_claimed(spec, row)} {problem}: choose another name; or")
@@ -87,7 +89,7 @@ def _claimed(spec: AccountSpec, row: Row) -> str:
     return f"database {row.database!r}"
 
 
-def _unmanaged(facts: AccountFacts) -> Stuck | None:
+def _unregistered_conflict(facts: AccountFacts) -> Stuck | None:
     if facts.server.database is None and facts.server.role is None:
         return None
     what = "role" if facts.server.database is None else "database"

@@ -106,8 +106,8 @@ def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:
     length = len(spec.instance) + len(spec.identity.name)
     if length > MAX_INSTANCE_AND_NAME:
         yield (
-            f"spec.instanceRef: with metadata.name it has {length} characters,"
-            f" {MAX_INSTANCE_AND_NAME} are allowed"
+            f"spec.instanceRef: its length plus that of metadata.name is {length};"
+            f" the maximum is {MAX_INSTANCE_AND_NAME}"
         )
     yield from reserved_role_problems(spec.role, spec.config)
 

@@ -10,11 +10,11 @@ from hooks.commands import why
 from hooks.core.conditions import READY, Condition
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
-from hooks.diagnosis import Diagnosis, Kind, Step, judged
+from hooks.diagnosis import Diagnosis, Kind, Step, of_decision
 from hooks.ingestion import reasons
 from hooks.initsql import gates
 from hooks.initsql.explain import ENABLED as LABELS
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from tests.builders import EARLIER, NOW, evaluate, facts, instance, login, merged, tenant
 from tests.docs.test_runbook import constants, given_by_the_code
 from tests.ingestion.test_parsing import parent as ingestion
@@ -121,7 +121,10 @@ def test_a_failure_that_was_mended_shows_what_the_next_sync_does_and_how_to_have
     found = tenant(status={"conditions": [failed]})
     seen = facts(external_secret=None, secret=None)
     shown = why.text(
-        why.TENANT, found, judged(PRESENT, evaluate(seen), found, NOW), controller_namespace=HOME
+        why.TENANT,
+        found,
+        of_decision(PROVISIONING_GATES, evaluate(seen), found, NOW),
+        controller_namespace=HOME,
     )
     assert (
         "Conflict: it was retained\n   The next sync tries again: creating ExternalSecret" in shown

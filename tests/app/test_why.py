@@ -17,7 +17,7 @@ from hooks.commands import why
 from hooks.commands.why import INGESTION, TENANT
 from hooks.core.manifests import Manifest
 from hooks.core.messages import PROGRAM
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import Credentials, PostgresServer
@@ -221,7 +221,7 @@ def test_in_the_pod_of_the_program_every_gate_of_a_ready_tenant_is_passed(world:
     manual.follow(f"{PROGRAM.format(HOME)} why pgtenant team-a/orders")
     first, _, *gates = manual.said
     assert first.startswith(f"PostgreSQLTenant team-a/{world.name} is Ready since 2")
-    assert gates == [f"ok {gate.name}" for gate in PRESENT]
+    assert gates == [f"ok {gate.name}" for gate in PROVISIONING_GATES]
 
 
 def test_a_laptop_is_told_by_the_conditions_and_how_to_see_the_gates(

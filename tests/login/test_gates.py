@@ -11,7 +11,7 @@ from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
 from hooks.login.facts import LoginFacts
-from hooks.login.gates import PRESENT
+from hooks.login.gates import PROVISIONING_GATES
 from hooks.login.spec import LoginSpec, parse
 from hooks.login.writes import GiveRights, RemoveEarlier
 from tests.builders import (
@@ -60,7 +60,7 @@ STORED = replace(
 )
 SERVER = Snapshot(row=OWN, role=ROLE, database=DATABASE, admin_role="database_admin")
 EARLIER = replace(OWN, uid="login-0")
-evaluate = partial(gates.evaluate, PRESENT)
+evaluate = partial(gates.evaluate, PROVISIONING_GATES)
 
 
 def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFacts:
@@ -157,4 +157,4 @@ def test_what_an_earlier_login_left_is_removed_only_for_one_that_is_there() -> N
 
 def test_the_phases_are_those_of_the_gates() -> None:
     phases = schema("PostgreSQLLogin")["properties"]["status"]["properties"]["phase"]["enum"]
-    assert [*dict.fromkeys(gate.phase for gate in PRESENT), "Deleting"] == phases
+    assert [*dict.fromkeys(gate.phase for gate in PROVISIONING_GATES), "Deleting"] == phases

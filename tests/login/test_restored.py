@@ -14,7 +14,7 @@ from psycopg import sql
 from hooks.commands.why import LOGIN, text
 from hooks.core import manifests
 from hooks.core.errors import Misconfigured
-from hooks.tenant.adopt import Plan, Word, adopt
+from hooks.tenant.adopt import Plan, StepName, adopt
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
@@ -27,7 +27,7 @@ from tests.tenant.world import INSTANCES, LOGINS, NAMESPACE
 Restore = Callable[[], None]
 
 
-def run(env: LoginEnvironment, *accepted: Word, fuse: Fuse | None = None) -> Plan:
+def run(env: LoginEnvironment, *accepted: StepName, fuse: Fuse | None = None) -> Plan:
     services = (fuse or Fuse()).services(env.services())
     return adopt(services, env.config, (NAMESPACE, env.name), frozenset(accepted))
 

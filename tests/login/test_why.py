@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from hooks.commands.why import LOGIN, text
-from hooks.login.deletion import ABSENT
-from hooks.login.gates import PRESENT
+from hooks.login.deletion import DELETION_GATES
+from hooks.login.gates import PROVISIONING_GATES
 from tests.login.environment import LoginEnvironment
 from tests.tenant.world import LOGINS, NAMESPACE
 
@@ -18,7 +18,9 @@ def test_a_ready_login_has_passed_every_gate(env: LoginEnvironment) -> None:
     env.create_ready_login()
     said = shown(env, "reader")
     assert said.startswith("PostgreSQLLogin team-a/reader is Ready")
-    assert [f"ok {gate.name}" in said for gate in PRESENT] == [True] * len(PRESENT)
+    assert [f"ok {gate.name}" in said for gate in PROVISIONING_GATES] == [True] * len(
+        PROVISIONING_GATES
+    )
 
 
 def test_a_login_without_a_tenant_names_the_command_that_shows_those_that_are_there(
@@ -37,4 +39,4 @@ def test_a_login_that_is_deleted_shows_what_is_left(env: LoginEnvironment) -> No
     env.request_deletion()
     said = shown(env, "reader")
     assert "-> DeletionRecorded" in said
-    assert ABSENT[-1].name in said
+    assert DELETION_GATES[-1].name in said

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from hooks.clients import Snapshot
-from hooks.tenant.adopt import WORDS, Plan, Word, adopt, plan
+from hooks.tenant.adopt import STEP_NAMES, Plan, StepName, adopt, plan
 from hooks.tenant.facts import TenantFacts
 from tests import builders
 from tests.builders import CREDENTIAL, DATABASE, FRESH, OWNER, ROLE, ROW, SEEN_INSTANCE
@@ -32,7 +32,7 @@ def seen(row: object = ROW, **changes: Any) -> TenantFacts:
     return builders.facts(server=Snapshot(admin_role="admin", **server), **changes)
 
 
-def words(facts: TenantFacts) -> list[Word]:
+def words(facts: TenantFacts) -> list[StepName]:
     decided = plan(facts, frozenset({"instance-1"}))
     assert decided.problems == ()
     return [step.word for step in decided.steps]
@@ -83,7 +83,7 @@ def words(facts: TenantFacts) -> list[Word]:
         ),
     },
 )
-def test_each_step_has_a_word(facts: TenantFacts, expected: list[Word]) -> None:
+def test_each_step_has_a_word(facts: TenantFacts, expected: list[StepName]) -> None:
     assert words(facts) == expected
 
 
@@ -144,7 +144,7 @@ def ready(env: TenantEnvironment) -> TenantEnvironment:
     return env
 
 
-def run(env: TenantEnvironment, *accepted: Word, fuse: Fuse | None = None) -> Plan:
+def run(env: TenantEnvironment, *accepted: StepName, fuse: Fuse | None = None) -> Plan:
     services = (fuse or Fuse()).services(env.services())
     return adopt(services, env.config, (NAMESPACE, env.name), frozenset(accepted))
 
@@ -194,7 +194,7 @@ def lose_the_server(env: TenantEnvironment) -> None:
     env.asked("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", env.name)
 
 
-CASES: dict[str, tuple[Word, Callable[[TenantEnvironment], None]]] = {
+CASES: dict[str, tuple[StepName, Callable[[TenantEnvironment], None]]] = {
     "retained": ("retained", retain),
     "restored": ("restored", restore),
     "swapped": ("restored", swap),
@@ -252,6 +252,6 @@ def test_an_adoption_that_was_cut_off_at_every_write_is_run_again(
     CASES[case][1](ready)
     for _ in range(3):
         with suppress(Killed):
-            run(ready, *WORDS, fuse=Fuse("killed after"))
-    run(ready, *WORDS)
+            run(ready, *STEP_NAMES, fuse=Fuse("killed after"))
+    run(ready, *STEP_NAMES)
     assert ready.after()[0] == "Ready"

@@ -16,7 +16,7 @@ from hooks.account.deletion import (
 from hooks.account.facts import Previous
 from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
-from hooks.tenant.deletion import ABSENT, KEEPS_CHILD, DropDatabase, evaluate_removal
+from hooks.tenant.deletion import DELETION_GATES, KEEPS_CHILD, DropDatabase, evaluate_removal
 from tests.builders import (
     CREDENTIAL,
     DATABASE,
@@ -64,7 +64,7 @@ def removal(seen: DeletionFacts) -> tuple[str, object]:
 
 
 def test_the_gates_stand_in_the_order_of_the_contract() -> None:
-    assert [gate.name for gate in ABSENT] == [
+    assert [gate.name for gate in DELETION_GATES] == [
         "RemainsKnown",
         "DeletionRecorded",
         "ExternalSecretGone",
@@ -74,7 +74,7 @@ def test_the_gates_stand_in_the_order_of_the_contract() -> None:
         "CredentialGone",
         "RowGone",
     ]
-    assert {gate.name for gate in ABSENT[:2]} == KEEPS_CHILD
+    assert {gate.name for gate in DELETION_GATES[:2]} == KEEPS_CHILD
 
 
 NOLOGIN = replace(ROLE, can_login=False)

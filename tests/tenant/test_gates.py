@@ -26,7 +26,7 @@ from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unava
 from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
 from hooks.tenant.extensions import CreateExtension, RecordExtensions
 from hooks.tenant.facts import TenantFacts
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from tests.builders import (
     CREDENTIAL,
     DATABASE,
@@ -73,7 +73,7 @@ def test_a_ready_tenant_wants_nothing() -> None:
 
 
 def test_the_gates_stand_in_the_order_of_the_contract() -> None:
-    assert [(gate.name, gate.phase) for gate in PRESENT] == [
+    assert [(gate.name, gate.phase) for gate in PROVISIONING_GATES] == [
         ("InstanceReady", "Pending"),
         ("NamespaceAllowed", "Pending"),
         ("NamesAllowed", "Pending"),

@@ -117,7 +117,7 @@ def test_names_that_no_extension_has_are_refused(name: str) -> None:
         ),
         "242-characters": (
             {"spec": {"instanceRef": "i" * 236, "credential": {"secretName": "given"}}},
-            ["spec.instanceRef: with metadata.name it has 242 characters, 241 are allowed"],
+            ["spec.instanceRef: its length plus that of metadata.name is 242; the maximum is 241"],
         ),
     },
 )

@@ -4,8 +4,8 @@
 applies them only if an administrator has approved them all. The next sync does the rest.
 """
 
-from hooks.tenant.adopt.model import WORDS, Choices, Plan, Word
+from hooks.tenant.adopt.model import STEP_NAMES, Choices, Plan, StepName
 from hooks.tenant.adopt.planning import plan
 from hooks.tenant.adopt.run import adopt
 
-__all__ = ["WORDS", "Choices", "Plan", "Word", "adopt", "plan"]
+__all__ = ["STEP_NAMES", "Choices", "Plan", "StepName", "adopt", "plan"]

@@ -17,9 +17,9 @@ def kept_roles(findings: Findings, draft: Plan) -> tuple[str, ...]:
     def is_kept(role: Dependent) -> bool:
         if chosen is not None:
             return chosen == {"all"} or role.name in chosen
-        if draft.has_step("imported"):  # a reader can be invisible from outside the database
-            return _is_user(role) or not role.is_managed
-        return _is_user(role) and not role.is_managed  # it was closed to PUBLIC before
+        if draft.has_step("imported"):  # a role may read through PUBLIC, without grants
+            return _uses_database(role) or not role.is_managed
+        return _uses_database(role) and not role.is_managed  # it was closed to PUBLIC before
 
     return tuple(role.name for role in findings.dependents if is_kept(role))
 
@@ -55,10 +55,13 @@ def _owner_notes(owner: Owner, plan: Plan) -> Iterator[str]:
     if plan.has_step("imported", "moved") and (members := owner.members - owner.managed_members):
         yield f"the members of {subject} remain unmanaged: {', '.join(map(repr, sorted(members)))}"
     if others := list(map(repr, owner.other_databases)):
-        yield f"{subject} also owns {messages.few(others)}: policy Delete would lock it out there"
+        yield (
+            f"{subject} also owns {messages.few(others)}: deletionPolicy Delete would disable its"
+            " access to them"
+        )
     if not (owner.can_login or plan.has_step("imported") or (plan.row and plan.row.rotation.slots)):
         yield f'the Tenant is not Ready until you run ALTER ROLE "{owner.name}" LOGIN'
 
 
-def _is_user(role: Dependent) -> bool:
+def _uses_database(role: Dependent) -> bool:
     return role.has_grants or role.is_connected

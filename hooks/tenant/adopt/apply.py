@@ -12,7 +12,7 @@ from hooks.tenant.adopt.model import Plan
 
 
 def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore) -> None:
-    """Write OpenBao first and the Tenant's row last, so that a sync finds both or no row."""
+    """Write OpenBao first and the Tenant's row last, so that a sync never finds the row alone."""
     row, former = plan.row, plan.former
     assert row is not None  # noqa: S101  the plan has steps
     credentials = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
@@ -35,7 +35,7 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     admin.logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
     if former and plan.has_step("moved"):
         row = _retire_slots(row, former, admin)
-    # A sync sets the password of a registered role, but neither sets LOGIN nor replaces md5.
+    # After an import, a sync neither sets LOGIN nor replaces an md5 hash, so do both here.
     is_reset = plan.has_step("imported") and plan.has_step("credential")
     admin.adoption.take_over(
         row,

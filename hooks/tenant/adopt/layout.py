@@ -26,7 +26,7 @@ def problems(facts: AccountFacts, draft: Plan, owner: Owner | None) -> Iterator[
     if role is None or database.owner_oid != role.oid:
         yield _other_owner(facts, None if former else owner)
     elif owner is not None:
-        yield from _administration(facts, draft, owner)
+        yield from _missing_admin_privileges(facts, draft, owner)
         if former is None:
             yield from _other_uses(facts, owner)
     if role is not None:
@@ -51,20 +51,24 @@ def _other_owner(facts: AccountFacts, owner: Owner | None) -> str:
     if IDENTIFIER.match(owner.name):
         return f"{problem}: recreate the Tenant with spec.loginRole: {owner.name}"
     if exists:
-        return f"{problem}: recreate the Tenant with an unused spec.loginRole, to rename the owner"
+        return (
+            f"{problem}: recreate the Tenant with an unused spec.loginRole, then rerun hooks adopt"
+            " for the SQL that renames the owner"
+        )
     statements = [f"ALTER ROLE {quote(owner.name)} RENAME TO {quote(name)}"]
     statements += (
         f"ALTER {each} SET role = {quote(name)}" for each in sorted(owner.default_role_of)
     )
     clients = "Renaming it changes its clients' username and erases an md5 password. "
     return (
-        f"{problem}, and a Tenant cannot use that name. {clients * owner.can_login}Check"
+        f"{problem}, and {owner.name!r} is not a valid spec.loginRole."
+        f" {clients * owner.can_login}Check"
         " pg_hba.conf for the old name, then have a superuser run"
         f" BEGIN; {'; '.join(statements)}; COMMIT"
     )
 
 
-def _administration(facts: AccountFacts, draft: Plan, owner: Owner) -> Iterator[str]:
+def _missing_admin_privileges(facts: AccountFacts, draft: Plan, owner: Owner) -> Iterator[str]:
     if not owner.is_grantable:
         yield (
             f"the admin role lacks ADMIN OPTION on role {owner.name!r}: have a superuser run"
@@ -82,9 +86,9 @@ def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
     subject, identity = f"role {owner.name!r}", facts.spec.identity
     if others := sorted(owner.other_databases):
         yield (
-            f"{subject} also owns {messages.few(map(repr, others))}, and deleting the Tenant would"
-            " lock it out there: for each, have a superuser run"
-            f" ALTER DATABASE {quote(others[0])} OWNER TO <another role>"
+            f"{subject} also owns {messages.few(map(repr, others))}, and deletionPolicy Delete"
+            " would disable its access to them: for each, have a superuser run ALTER DATABASE"
+            f" {quote(others[0])} OWNER TO <another role>"
         )
     for member in sorted(owner.managed_members):
         yield (

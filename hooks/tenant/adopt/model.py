@@ -10,8 +10,8 @@ from hooks.clients.postgres.adoption import Dependent, Owner
 from hooks.clients.postgres.challenge import Challenge
 from hooks.core.errors import EffectError
 
-Word = Literal["retained", "moved", "restored", "instance", "credential", "lost", "imported"]
-WORDS: tuple[Word, ...] = get_args(Word)
+StepName = Literal["retained", "moved", "restored", "instance", "credential", "lost", "imported"]
+STEP_NAMES: tuple[StepName, ...] = get_args(StepName)
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class Findings:
     Attributes:
         can_record_salt: the registry is migrated.
         probe: the result of logging in to an unregistered database.
-        verified: the credentials that this login accepted, with their verifier's salt.
+        verified: the credentials that the server accepted, with their verifier's salt.
     """
 
     choices: Choices = field(default_factory=Choices)
@@ -43,9 +43,9 @@ class Findings:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A change that an administrator approves by passing its word to --apply."""
+    """A change that an administrator approves by passing its name to --apply."""
 
-    word: Word
+    word: StepName
     description: str
 
 
@@ -58,7 +58,8 @@ class Plan:
         steps: empty if the Tenant matches its ownership records.
         row, former: the registry row to write, and the one that it replaces.
         logins: the roles of PostgreSQLLogins whose OIDs have changed.
-        login_slots: the rows of PostgreSQLLogins, with the new OIDs of their rotation slots.
+        login_slots: the rows of PostgreSQLLogins, with the new OIDs of the roles that rotation
+            alternates between.
         keep: the roles that are granted the database privileges that PUBLIC loses.
         verified: existing credentials to store in OpenBao.
         notes: side effects to report.
@@ -74,12 +75,12 @@ class Plan:
     verified: Credentials | None = None
     notes: tuple[str, ...] = ()
 
-    def has_step(self, *words: Word) -> bool:
+    def has_step(self, *words: StepName) -> bool:
         """Return whether any of these steps is required."""
         return any(step.word in words for step in self.steps)
 
-    def unapproved(self, approved: frozenset[Word]) -> list[Word]:
+    def unapproved(self, approved: frozenset[StepName]) -> list[StepName]:
         """Return the required steps that were not approved."""
         if "restored" in approved:  # earlier releases imported with `restored,credential`
             approved |= {"imported"}
-        return [word for word in WORDS if self.has_step(word) and word not in approved]
+        return [word for word in STEP_NAMES if self.has_step(word) and word not in approved]

@@ -13,7 +13,7 @@ from hooks.core.errors import EffectError
 from hooks.tenant.adopt import access, preflight
 from hooks.tenant.adopt.model import Findings, Plan, Step
 from hooks.tenant.facts import TenantFacts
-from hooks.tenant.gates import PRESENT
+from hooks.tenant.gates import PROVISIONING_GATES
 from hooks.tenant.ownership import has_credential_of_another_instance, retained_row
 
 
@@ -36,7 +36,9 @@ def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | No
         return replace(draft, notes=tuple(access.notes(facts, findings, draft)))
     if any(each.is_restored_slot for each in facts.members.values()):
         return draft
-    verdict = evaluate(PRESENT, tenant).verdict  # "nothing to adopt" would hide another problem
+    verdict = evaluate(
+        PROVISIONING_GATES, tenant
+    ).verdict  # "nothing to adopt" would hide another problem
     return Plan((verdict.message,)) if isinstance(verdict, Stuck) else draft
 
 

@@ -50,7 +50,7 @@ def problems(
     ):
         yield (
             f"OpenBao path {facts.spec.kv_path} has another owner: find out whose credential it is,"
-            " then delete its metadata"
+            " and if it is unused, run bao kv metadata delete, which destroys all versions"
         )
 
 
@@ -63,9 +63,12 @@ def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> It
         if recorded != wanted:
             yield f"{path} was {recorded!r}: set it back first"
     if former.state == "deleting":
-        yield "its deletion has begun: let it finish, or delete its row from the registry"
+        yield "the database's deletion has begun: let it finish, or delete its registry row"
     if former.instance_uid != facts.instance.uid and former.instance_uid in instances:
-        yield "the PostgreSQLInstance that is recorded in the registry still exists"
+        yield (
+            f"the database belongs to PostgreSQLInstance {former.instance_name}, which still"
+            " exists: recreate the Tenant with that spec.instanceRef"
+        )
 
 
 def _renamed(facts: AccountFacts) -> list[str]:
@@ -113,8 +116,8 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
         yield f"role {name!r} has an md5 password: {convert}"
     elif supplied and challenge.iterations != ITERATIONS:
         yield (
-            f"the verifier of role {name!r} has {challenge.iterations} iterations: with"
-            f" scram_iterations = {ITERATIONS} {convert}"
+            f"the verifier of role {name!r} has {challenge.iterations} iterations: set"
+            f" scram_iterations = {ITERATIONS} for your session; then, {convert}"
         )
     elif supplied and isinstance(probe, EffectError) and findings.verified is None:
         md5 = f"; if it is correct but stored as md5, {convert}" * (probe.code == INVALID_PASSWORD)

@@ -16,7 +16,7 @@ from hooks.tenant import facts, status
 from hooks.tenant.adopt import planning
 from hooks.tenant.adopt.apply import apply, apply_to_logins
 from hooks.tenant.adopt.inspection import inspect
-from hooks.tenant.adopt.model import Choices, Plan, Step, Word
+from hooks.tenant.adopt.model import Choices, Plan, Step, StepName
 from hooks.tenant.spec import TENANT, parse
 
 
@@ -24,7 +24,7 @@ def adopt(
     services: Services,
     config: Config,
     target: tuple[str, str],
-    approved: frozenset[Word],
+    approved: frozenset[StepName],
     choices: Choices | None = None,
 ) -> Plan:
     """Return the plan for a Tenant, after applying it if all of its steps are approved.
@@ -86,7 +86,7 @@ def _with_slots(row: Row, slots: dict[str, int]) -> Row:
 
 
 def _adopt_orphaned_logins(
-    session: AccountSession, namespace: str, tenant: str, approved: frozenset[Word]
+    session: AccountSession, namespace: str, tenant: str, approved: frozenset[StepName]
 ) -> Plan:
     """Adopt the roles of a deleted Tenant's PostgreSQLLogins, so that those can be deleted."""
     for login in _list_logins(session.services, namespace):

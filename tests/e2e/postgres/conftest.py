@@ -34,7 +34,7 @@ RELEASES = {
 }
 
 # The contract names a role after how it gets in. The regular expressions for that need 16, so
-# here these are groups, and `WorldOfVersion` makes the role a member.
+# here these are groups, and `VersionEnvironment` makes the role a member.
 _GROUPS = {"trusted": "trust", "clear": "password", "rejected": "reject", "hashed": "md5"}
 
 HBA = (
