@@ -253,6 +253,7 @@ def _observed(manifest: Manifest, pod: Manifest | None) -> Job:
     complete, failed = (manifests.condition(manifest, kind) for kind in ("Complete", "Failed"))
     ended = next((one for one in (complete, failed) if one.get("status") == "True"), {})
     exited = _state(pod, "terminated")
+    exited_at = exited.get("finishedAt")  # unset if the kubelet lost track of the container
     outcome = Outcome.read(exited.get("message"))
     applied = ended is complete or (outcome.exit_code if outcome else exited.get("exitCode")) == 0
     cause = exited if exited.get("reason") == "OOMKilled" else failed or exited
@@ -261,8 +262,8 @@ def _observed(manifest: Manifest, pod: Manifest | None) -> Job:
         digest=match[1] if match else "",
         attempt=int(match[2]) if match else 1,
         source=manifests.annotations(manifest).get(SOURCE, ""),
-        state="complete" if applied else "failed" if ended or exited else "unfinished",
-        finished=manifests.timestamp(exited.get("finishedAt") or ended.get("lastTransitionTime")),
+        state="complete" if applied else "failed" if ended or exited_at else "unfinished",
+        finished=manifests.timestamp(exited_at or ended.get("lastTransitionTime")),
         why=str(cause.get("reason") or ""),
         outcome=outcome,
         waits=pod is None,

@@ -201,7 +201,7 @@ def test_the_first_and_the_latest_failure_are_shown(attempts: str, shown: str) -
 
 def test_the_last_allowed_attempt_keeps_its_error_when_its_pod_is_deleted() -> None:
     parent = cluster(metadata={"annotations": {MAX_ATTEMPTS: "1"}})
-    exited = job_pod(JOB, "terminated", message=OUTCOMES["error"].write())
+    exited = job_pod(JOB, "terminated", finishedAt=stamp(NOW), message=OUTCOMES["error"].write())
     state = sync(parent, pod(), config_map(), JOB, exited).annotations[STATE]
     assert state.startswith("AttemptsExhausted: <error>")
     expired = ended(JOB, "Failed", reason="DeadlineExceeded")

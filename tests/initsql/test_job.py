@@ -160,8 +160,19 @@ def seen(**changes: object) -> Job:
         ),
         "killed-while-a-sidecar-runs": (
             JOB,
-            job_pod(JOB, "terminated", reason="OOMKilled", exitCode=137),
-            seen(state="failed", why="OOMKilled"),
+            job_pod(
+                JOB,
+                "terminated",
+                reason="OOMKilled",
+                exitCode=137,
+                finishedAt="2026-03-01T10:00:00Z",
+            ),
+            seen(state="failed", finished=END, why="OOMKilled"),
+        ),
+        "container-lost-before-the-job-fails": (
+            JOB,
+            job_pod(JOB, "terminated", reason="ContainerStatusUnknown", exitCode=137),
+            seen(why="ContainerStatusUnknown"),
         ),
         "succeeded-without-a-message": (
             JOB,
