@@ -157,7 +157,7 @@ def gather_deletion(
     if row is None or role is None:
         return LoginDeletion(left)
     owner = read_or_error(lambda: session.admin().tenants.rows.of_database(row.database))
-    granted_in = read_or_error(lambda: session.accounts().roles.rights_in(role.oid))
+    granted_in = read_or_error(lambda: session.accounts().roles.dependent_databases(role.oid))
     return LoginDeletion(left, owner, granted_in)
 
 

@@ -48,8 +48,8 @@ def test_a_broken_template_fails_the_replay_with_a_diff(tmp_path):
     for name in ("crds", "metacontroller", "samples"):
         (tmp_path / name).symlink_to(ROOT / name)
     for source in (tmp_path / "hooks").rglob("*.py"):
-        if "{{ .password }}" in (text := source.read_text()):
-            source.write_text(text.replace("{{ .password }}", "{{ .pasword }}"))
+        if "{{ .password" in (text := source.read_text()):
+            source.write_text(text.replace("{{ .password", "{{ .pasword"))
     result = hooks_test(ROOT / CALLS / "tenant-first-sync.call.json", cwd=tmp_path)
     lines = {" ".join(line.split()) for line in result.stdout.splitlines()}
     assert result.returncode == 1, result.stderr

@@ -173,7 +173,7 @@ def instance_deleted_first(world: World) -> str:
         (
             wrong_password,
             "LoggedIn",
-            "spec.adminCredentialRef: PostgreSQL: cannot log in: the user name or password",
+            "spec.adminCredentialRef: PostgreSQL: cannot log in: the username or password",
             "kubectl -n database-hooks create secret generic shared-admin",
         ),
         (

@@ -17,7 +17,8 @@ PAGES = [
     for name in ("database-init-sql", "druid-ingestion", "druid-reasons", "openbao", "runbook")
 ]
 OF_OTHERS = {"RUNNING", "SUCCESS", "FAILED", "LOST", "DATASOURCE", "EXTERNAL", "CONFIG"} | {
-    *("WRITE", "READ", "EXTERN", "BEGIN", "COMMIT", "REVOKE", "NOT_ENABLED", "WATCH_NAMESPACE")
+    *("WRITE", "READ", "EXTERN", "BEGIN", "COMMIT", "REVOKE", "NOT_ENABLED", "WATCH_NAMESPACE"),
+    *("DAY", "SELECT", "INVALID_INPUT", "UNSUPPORTED"),
 }
 """Words of Druid, of druid-operator and of SQL."""
 

@@ -206,7 +206,7 @@ def test_any_secret_is_used_whose_owner_allows_it(namespace: str, allowed: str) 
     kubernetes = FakeKubernetes({(namespace, "login"): lent})
     found = find(kubernetes, auth=login(namespace, user="user", word="word"))
     assert isinstance(found, ResolvedConnection)
-    assert found.credentials == Credentials("u", "w")
+    assert found.login == Credentials("u", "w")
 
 
 @pytest.mark.parametrize("allowed", ["", "team-b", "team-a/other", "team", "*", "team-a/"])

@@ -159,6 +159,7 @@ def samples() -> dict[str, set[str]]:
     metrics.duration.labels("r", "h", "OK").observe(1)
     metrics.effects.labels("r", "o", "ok").inc()
     metrics.in_flight.labels("r").inc()
+    metrics.rotation_overdue.labels("r").inc()
     metrics.count_unready("r", "Conflict")
     for family in metrics.registry.collect():
         for sample in family.samples:

@@ -27,7 +27,7 @@ READS = frozenset(
         "info",
         "row",
         "of_database",
-        "rights_in",
+        "dependent_databases",
         "restored_logins",
         "inherited_by_owner",
         "revision",

@@ -46,7 +46,7 @@ _STATEMENT = re.compile(
 class Administrator(Manual):
     """Somebody who types what a message says, as a superuser where it is SQL."""
 
-    env: TenantEnvironment
+    world: TenantEnvironment
 
     def obeys(self) -> None:
         """Do what the message says, and what the next one says."""
@@ -614,7 +614,7 @@ def chooses(*wishes: str) -> Callable[[Administrator], None]:
             message = admin.world.ready()["message"]
             statement = re.search(rf'{wish} "\w+"( TO (CURRENT_USER|"\w+"))?( there)?', message)
             assert statement is not None, message
-            there = re.search(r"(?:owns database|has rights in) '(\w+)'", message)
+            there = re.search(r"(?:owns database|privileges in) '(\w+)'", message)
             text = statement[0].removesuffix(" there")
             admin.world.postgres.sql(text.encode(), database=there[1] if there else "postgres")
             admin.world.settle()

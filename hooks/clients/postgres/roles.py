@@ -264,7 +264,7 @@ class Roles:
             raise self._depended_on(name, oid) from error
 
     @translating("cannot read the role's dependencies")
-    def rights_in(self, oid: int) -> frozenset[int]:
+    def dependent_databases(self, oid: int) -> frozenset[int]:
         """Return the OIDs of the databases in which the role has objects or privileges."""
         return frozenset(
             database for (database,) in self._connection.rows(_DEPENDENT_DATABASES, [oid])

@@ -234,11 +234,11 @@ def test_a_deleted_login_is_gone_with_its_sessions_and_the_database_stays(team: 
     login, session = team.reader()
     team.app.execute(f'GRANT UPDATE (a) ON one TO "{login.role}"')
     oid = known(team.logins.roles.role(login.role)).oid
-    assert team.logins.roles.rights_in(oid) == {team.row.database_oid}
+    assert team.logins.roles.dependent_databases(oid) == {team.row.database_oid}
     team.logins.roles.forbid_login(login.role)
     assert may(session, "SELECT 1") in ("57P01", "lost")
     team.take(login)
-    assert team.logins.roles.rights_in(oid) == frozenset()
+    assert team.logins.roles.dependent_databases(oid) == frozenset()
     team.logins.roles.drop_role(login.role, oid=oid)
     assert team.logins.roles.role(login.role) is None
     assert may(team.app, "SELECT FROM one", "SELECT FROM app.two") == "yes"
@@ -265,7 +265,7 @@ def test_a_tenant_is_dropped_while_a_login_is_connected(team: Team) -> None:
     team.admin.databases.drop_database(row.database, oid=known(row.database_oid))
     team.admin.tenants.roles.drop_role(row.role, oid=known(row.role_oid))
     oid = known(team.logins.roles.role(login.role)).oid
-    assert team.logins.roles.rights_in(oid) == frozenset()
+    assert team.logins.roles.dependent_databases(oid) == frozenset()
     team.logins.roles.drop_role(login.role, oid=oid)
 
 
