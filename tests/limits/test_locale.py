@@ -46,6 +46,9 @@ def test_an_icu_locale_determines_the_sort_order(env):
     if major_version(env) < 15:
         assert "requires PostgreSQL 15" in result[1]
         return
+    if not env.asked("SELECT collname FROM pg_collation WHERE collname = 'de-x-icu'"):
+        assert "does not have the ICU locale" in result[1]  # a server built without ICU
+        return
     assert result == READY
     query = "SELECT unnest(ARRAY['Z', 'ä10', 'ä9']) ORDER BY 1"
     assert env.asked(query, database=env.name) == ["ä9", "ä10", "Z"]

@@ -108,8 +108,8 @@ class World:
         until(there, seconds=60)
         return found[0]
 
-    def ends(self, pod: Manifest, outcome: Outcome) -> None:
-        """Let the container of a Job's Pod have ended, with its last words."""
+    def ends(self, pod: Manifest, outcome: Outcome, *, at: str | None = None) -> None:
+        """Report that the container of a Job's Pod has exited, as the kubelet does."""
         code = outcome.exit_code
         entry = {
             "name": "init-sql",
@@ -117,7 +117,9 @@ class World:
             "imageID": "",
             "ready": False,
             "restartCount": 0,
-            "state": {"terminated": {"exitCode": code, "message": outcome.write()}},
+            "state": {
+                "terminated": {"exitCode": code, "message": outcome.write(), "finishedAt": at}
+            },
         }
         phase = "Failed" if code else "Succeeded"
         status = {"phase": phase, "containerStatuses": [entry]}

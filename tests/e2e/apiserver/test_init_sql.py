@@ -77,7 +77,7 @@ def test_sql_that_is_asked_for_again_runs_again_when_the_record_is_gone(world: W
 def test_a_failure_is_told_and_a_mended_configmap_is_tried_at_once(world: World) -> None:
     world.ask("lion", f"{SQL}-- to be mended")
     pod = world.attempt("lion")
-    world.ends(pod, FAILED)
+    world.ends(pod, FAILED, at="2100-01-01T00:00:00Z")  # no retry during the test
     message = "SQLFailed: the statement that ends on line 2 failed: undefined_table"
     until(lambda: world.told("lion") == f"{message} (SQLSTATE 42P01)", seconds=60)
     assert world.record("lion") is None

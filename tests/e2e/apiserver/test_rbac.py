@@ -13,7 +13,7 @@ import pytest
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from tests.app.running import typed, until
-from tests.e2e.apiserver.ingestions import druid, inserting, submitted
+from tests.e2e.apiserver.ingestions import druid, inserting, sample, submitted
 from tests.e2e.apiserver.installation import NAMESPACE
 from tests.e2e.apiserver.operation import Operation
 from tests.e2e.apiserver.rights import USER, Right, given, refused, rights_behind, taken_away
@@ -44,7 +44,8 @@ OF_AN_INGESTION = [GET_DRUID_SECRET] + [
 ]
 RIGHTS = [GET_TENANT, *OF_A_LOGIN, *OF_A_TENANT, GET_ADMIN_SECRET, LIST_TENANTS, LIST_INSTANCES]
 LIST_ROUTERS = Right("clusterrole/database-hooks-druid", "list", "services")
-RIGHTS += [*OF_AN_INGESTION, LIST_ROUTERS]
+LIST_PEERS = Right("clusterrole/database-hooks-druid", "list", "druidingestions.druid.apache.org")
+RIGHTS += [*OF_AN_INGESTION, LIST_ROUTERS, LIST_PEERS]
 OWN_SECRETS = "role/database-hooks-own-secrets"
 OF_THE_FIRST_POD = {Right(OWN_SECRETS, verb, "secrets") for verb in ("get", "update")}
 """Used before the program starts; without them there is no token, and no test here."""
@@ -163,6 +164,9 @@ def ingest(operation: Operation) -> None:
     """Submit with a login, and end with the namespace, in which the way to Druid goes first."""
     with druid(operation, "passing", seconds=None):
         bind(operation, DRUID_SECRETS, "passing")
+        batch = sample("native-batch") | {"metadata": {"name": "rules", "namespace": "passing"}}
+        batch["spec"]["ingestion"]["rules"] = [{"type": "loadForever"}]
+        submitted(operation, batch)
         wanted = inserting("passing")
         submitted(operation, wanted)
         target = f"passing/{manifests.name(wanted)}"
