@@ -152,14 +152,9 @@ def test_an_object_of_druid_operator_is_taken(served: Admin) -> None:
     served.run("kubectl", "create", "--validate=strict", "-f", "-", stdin=old)
 
 
-def test_a_status_without_its_two_required_fields_is_refused(served: Admin) -> None:
-    served.run("kubectl", "create", "-f", "-", stdin=ingestion("bare"))
-    patch = json.dumps({"status": {"state": "Running"}})
-    there = ("druidingestion", "bare", "-n", NAMESPACE, "--subresource=status")
-    code, said = served.attempt("kubectl", "patch", *there, "--type=merge", "-p", patch)
-    assert code == 1
-    assert "status.taskId: Required value" in said
-    assert "status.currentIngestionSpec.json: Required value" in said
+def test_a_new_object_has_a_status_that_kstatus_reads_as_in_progress(served: Admin) -> None:
+    created = served.run("kubectl", "create", "-o", "json", "-f", "-", stdin=ingestion("bare"))
+    assert json.loads(created)["status"] == {"observedGeneration": 0}
 
 
 def test_kubectl_explains_with_an_example(served: Admin) -> None:

@@ -22,8 +22,9 @@ def test_actionlint_finds_nothing_in_the_workflows() -> None:
 def test_a_release_has_charts_with_its_image_checksums_and_changes(tmp_path: Path) -> None:
     for name in (".ci", "charts", "crds", "docs", "hooks", "metacontroller", "metalocal"):
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
-    for name in ("pyproject.toml", "README.md", "CHANGELOG.md"):
+    for name in ("pyproject.toml", "README.md"):
         shutil.copy(ROOT / name, tmp_path / name)
+    (tmp_path / "CHANGELOG.md").write_text("## [Unreleased]\n\n- New\n\n## [0.0.1]\n\n- Old\n")
     path = f"{program('helm').parent}:{os.defpath}"
     script = f".ci/version 123.4.5 && .ci/release v123.4.5 {IMAGE} && cd dist && sha256sum -c *SUMS"
     subprocess.run(script, shell=True, cwd=tmp_path, env={"PATH": path}, check=True)  # noqa: S602  a constant
@@ -36,4 +37,4 @@ def test_a_release_has_charts_with_its_image_checksums_and_changes(tmp_path: Pat
     }
     assert images == {f"{IMAGE}:123.4.5"}
     assert templated(made / "database-hooks-crds-123.4.5.tgz") != []
-    assert "PostgreSQLTenant" in (made / "changes.md").read_text()
+    assert (made / "changes.md").read_text().strip() == "- New"
