@@ -126,8 +126,12 @@ def security_contexts(admin: Admin) -> list[Manifest]:
 
 
 def changed(admin: Admin, upgrade: Upgrade) -> set[tuple[str, str]]:
-    """Return the settings that are not as they were before the upgrade."""
-    return upgrade.before.items() - settings(admin).items()
+    """Return the settings that are not as before; Jobs must follow the controller's image."""
+    expected = dict(upgrade.before)
+    if "INIT_SQL_IMAGE" in expected:
+        spec = admin.get("deployment", "database-hooks", *HERE)["spec"]["template"]["spec"]
+        expected["INIT_SQL_IMAGE"] = spec["containers"][0]["image"]
+    return expected.items() - settings(admin).items()
 
 
 def shown_token(admin: Admin) -> bytes:
