@@ -23,6 +23,7 @@ def shared_env(
     with LoginEnvironment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as made:
         made.make_instance()
         yield made
+        made.revoke_predefined_roles()
 
 
 @pytest.fixture

@@ -47,6 +47,15 @@ class TenantEnvironment(TenantWorld):
         self.name = f"t{uuid.uuid4().hex[:10]}"
         self.effects.clear()
 
+    def revoke_predefined_roles(self) -> None:
+        """Undo the tests' grants, which the admin role would inherit in later modules."""
+        query = """
+            SELECT 'REVOKE ' || roleid::regrole || ' FROM ' || member::regrole FROM pg_auth_members
+            WHERE roleid::regrole::text ~ '^pg_' AND member::regrole::text ~ 't[0-9a-f]{10}'
+        """
+        for (statement,) in self.postgres.sql(query):
+            self.postgres.sql(statement)
+
     def create_ready_tenant(self, **spec: object) -> Manifest:
         """Create a Tenant, with policy Delete if no other, and bring it to Ready."""
         self.make_tenant("", **{"deletionPolicy": "Delete", **spec})
