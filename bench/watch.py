@@ -62,8 +62,10 @@ class _Watched:
         self._watch = watch
         self._name = name
 
-    def __getattr__(self, method: str) -> Callable[..., object]:
-        call: Callable[..., object] = getattr(self._port, method)
+    def __getattr__(self, method: str) -> object:
+        call = getattr(self._port, method)
+        if not callable(call):  # a member of Admin
+            return _Watched(call, self._watch, self._name)
 
         def watched(*args: object, **kwargs: object) -> object:
             with self._watch.counting(_NAMES.get(method, self._name), method):
