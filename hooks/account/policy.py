@@ -33,9 +33,18 @@ _LONGEST_TIMEOUT = 24 * 86400 * 1000
 _ANY_LENGTH = 256 * 1024
 """What Kubernetes allows for all annotations of an object."""
 
+_NAMESPACE_GUESSES = "[^/]*dupan[^/]*/.*namespace.*|allow(ed)?.?namespaces?"
+
 
 def _patterns(text: str) -> tuple[str, ...]:
-    return tuple(map(str.strip, text.split(",")))
+    patterns = tuple(filter(None, map(str.strip, re.split("[,\n]", text.lower()))))
+    for number, pattern in enumerate(patterns, start=1):
+        if not re.fullmatch(r"([-a-z0-9*?]|\[!?[-a-z0-9]+\])+", pattern):
+            raise ValueError(
+                f"write entry {number} as a namespace or a pattern such as team-*, and separate"
+                " entries with commas"
+            )
+    return patterns
 
 
 def _host_and_port(text: str) -> tuple[str, int]:
@@ -108,7 +117,9 @@ def _attributes(text: str) -> Mapping[str, frozenset[str]]:
 class InstanceOptions(Options):
     """The options of an Instance; see docs/annotations.md."""
 
-    allowed_namespaces: tuple[str, ...] | None = option(_patterns, limit=_ANY_LENGTH)
+    allowed_namespaces: tuple[str, ...] | None = option(
+        _patterns, limit=_ANY_LENGTH, guesses=_NAMESPACE_GUESSES
+    )
     client_endpoint: tuple[str, int] | None = option(_host_and_port)
     connection_limit: int | None = option(_connection_limit)
     connection_limit_exceptions: Mapping[str, int] | None = option(_exceptions)

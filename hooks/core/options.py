@@ -18,14 +18,17 @@ MAX_VALUE = 16 * 1024
 """Characters in the value of an annotation."""
 MAX_UNKNOWN = 5
 """Unknown annotations that are reported at once."""
+MAX_COMPARED = 100
+"""Unknown annotations that are compared with the declared names."""
 
 
-def option(parse: Callable[[str], T], *, limit: int = MAX_VALUE) -> T | None:
+def option(parse: Callable[[str], T], *, limit: int = MAX_VALUE, guesses: str = "") -> T | None:
     """Declare an option, which is None if its annotation is absent or invalid.
 
     The annotation has the field's name, with hyphens. `parse` raises ValueError with the fix.
+    `guesses` is a regular expression for keys that count as misspellings, however much they differ.
     """
-    return field(default=None, metadata={"parse": parse, "limit": limit})
+    return field(default=None, metadata={"parse": parse, "limit": limit, "guesses": guesses})
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,29 +56,42 @@ class Options:
         values, problems, invalid = {}, [], set()
         for name in filter(lambda name: PREFIX + name in given, declared):
             try:
-                values[name.replace("-", "_")] = _parse(given[PREFIX + name], **declared[name])
+                values[name.replace("-", "_")] = _parse(given[PREFIX + name], declared[name])
             except ValueError as error:
                 problems.append(f"annotation {PREFIX}{name} is invalid: {error}")
                 invalid.add(name.replace("-", "_"))
-        for key in sorted(key for key in given if _is_unknown(key, declared))[:MAX_UNKNOWN]:
-            meant = get_close_matches(key.rpartition("/")[2].lower(), declared, n=1, cutoff=0.7)
+        unknown = []
+        for key in sorted(key for key in given if _is_unknown(key, declared))[:MAX_COMPARED]:
+            meant = _guessed(key, declared) or _closest(key, declared)
             fix = "remove it; docs/annotations.md lists those of each kind"
-            if meant and PREFIX + meant[0] not in given:
-                fix = f"rename it to {PREFIX}{meant[0]}"
-                invalid.add(meant[0].replace("-", "_"))
-            problems.append(f"annotation {key} is unknown: {fix}")
-        return cls(tuple(problems), frozenset(invalid), **values)
+            if meant and PREFIX + meant not in given:
+                fix = f"rename it to {PREFIX}{meant}"
+                invalid.add(meant.replace("-", "_"))
+            unknown.append(f"annotation {key} is unknown: {fix}")
+        return cls((*problems, *unknown[:MAX_UNKNOWN]), frozenset(invalid), **values)
 
 
-def _parse(text: str, parse: Callable[[str], T], limit: int) -> T:
-    if len(text) > limit:
-        raise ValueError(f"shorten it to {limit} characters")
-    return parse(text.strip())
+def _parse(text: str, declaration: Mapping[str, Any]) -> object:
+    if len(text) > declaration["limit"]:
+        raise ValueError(f"shorten it to {declaration['limit']} characters")
+    return declaration["parse"](text.strip())
 
 
-def _is_unknown(key: str, declared: Mapping[str, object]) -> bool:
+def _guessed(key: str, declared: Mapping[str, Mapping[str, Any]]) -> str | None:
+    guesses = ((name, each["guesses"]) for name, each in declared.items() if each["guesses"])
+    return next((name for name, form in guesses if re.fullmatch(form, key.lower())), None)
+
+
+def _closest(key: str, declared: Mapping[str, object]) -> str | None:
+    name = key.rpartition("/")[2].lower()
+    return next(iter(get_close_matches(name, declared, n=1, cutoff=0.7)), None)
+
+
+def _is_unknown(key: str, declared: Mapping[str, Mapping[str, Any]]) -> bool:
     """Return whether a key is meant for this controller, but its name or its prefix is wrong."""
     prefix, _, name = key.rpartition("/")
     if key.startswith(PREFIX):
         return key.removeprefix(PREFIX) not in declared
-    return name in declared and re.search(r"^database\.d|dupan", prefix.lower()) is not None
+    if re.search(r"^database\.d|dupan", prefix.lower()) and name in declared:
+        return True
+    return _guessed(key, declared) is not None

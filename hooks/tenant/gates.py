@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fnmatch import fnmatchcase
 
-from hooks.account import gates, role, secret
+from hooks.account import gates, limits, role, secret
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
 from hooks.account.policy import ALLOWED_NAMESPACES
@@ -25,8 +25,10 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
     """The Instance accepts Tenants from this namespace, or the Tenant is already registered."""
     instance, namespace = facts.account.instance, facts.spec.account.identity.namespace
     allowed = instance.options.allowed_namespaces
-    if facts.row is not None or facts.previous.has_data or allowed is None:
+    if facts.row is not None or facts.previous.has_data:
         return Met()
+    if allowed is None:
+        return limits.invalid_policy(facts.account, "allowed_namespaces") or Met()
     if any(fnmatchcase(namespace, pattern) for pattern in allowed):
         return Met()
     return Stuck(

@@ -3,11 +3,13 @@
 import psycopg
 import pytest
 
+from hooks.account.policy import InstanceOptions
+from hooks.core.options import MAX_UNKNOWN, PREFIX
 from tests.limits.conftest import instance_message, major_version, set_policy
 from tests.login.privileges import close_public_schema
 from tests.rotation.account import Account
 from tests.tenant.fuse import Fuse
-from tests.tenant.world import LOGINS
+from tests.tenant.world import INSTANCES, LOGINS
 
 
 def limits(env, where="true"):
@@ -158,3 +160,39 @@ def test_a_replication_role_gets_its_limit_or_the_statement_for_a_superuser(env)
         assert statement in instance_message(env)
         env.operator(statement)
     assert (env.after()[0], limits(env)) == ("Ready", [7])
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        (f"{PREFIX}allowed-namespace", "team-a"),
+        (f"{PREFIX}allowedNamespaces", "team-a"),
+        (f"{PREFIX}namespace-allowlist", "team-a"),
+        ("databases.dupan.top/allowed-namespace", "team-a"),
+        ("allowed-namespaces", "team-a"),
+        (f"{PREFIX}allowed-namespaces", "*, !team-a"),
+    ],
+)
+def test_mistake_in_allowed_namespaces_holds_only_new_tenants(env, key, value):
+    env.create_ready_tenant()
+    instance = env.get(INSTANCES, "shared")
+    others = {f"{PREFIX}aa{number}": "" for number in range(MAX_UNKNOWN)}
+    for annotations in (others | {key: value}, {key: value}):
+        instance["metadata"]["annotations"] = annotations
+        instance = env.cluster.replace(instance)
+        assert "allowed_namespaces" in InstanceOptions.of(instance).invalid
+    assert f"annotation {key} is " in instance_message(env)
+    assert env.after()[0] == "Ready"
+
+    env.name += "new"
+    env.make_tenant()
+    assert env.after() == (
+        "InstanceNotReady",
+        (
+            f"annotation {PREFIX}allowed-namespaces of PostgreSQLInstance shared is invalid or"
+            " misspelt: ask its administrator to correct it"
+        ),
+    )
+    assert env.left() == {"PostgreSQLTenant"}
+    set_policy(env, allowed_namespaces="team-a")
+    assert env.after()[0] == "Ready"

@@ -145,6 +145,9 @@ def allowing(text: str) -> Instance:
     [
         ("team-a", "Registered"),
         ("team-b, team-*", "Registered"),
+        ("team-b,\r\n Team-A\r\n", "Registered"),
+        ("team-[!b]", "Registered"),
+        ("*, !team-a", "NamespaceAllowed"),
         ("team-b", "NamespaceAllowed"),
         ("team", "NamespaceAllowed"),
         ("", "NamespaceAllowed"),
