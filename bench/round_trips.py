@@ -20,8 +20,8 @@ _COUNTED = {
     HTTPConnection.getresponse.__code__: "HTTP",
 }
 
-# As measured at release ad0bf7e.
-_PROVISIONING = Counter(SQL=33, connections=1, HTTP=19)
+# As measured at release ad0bf7e, plus the check that the server can complete a write.
+_PROVISIONING = Counter(SQL=34, connections=1, HTTP=19)
 _IDLE = Counter(SQL=5, connections=1, HTTP=6)
 
 

@@ -12,7 +12,7 @@ from functools import partial
 
 from hooks.account.limits import SetConnectionLimit
 from hooks.account.policy import CONNECTION_LIMIT, InstanceOptions
-from hooks.clients import Admin
+from hooks.clients import Admin, ServerInfo
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core import messages
 from hooks.core.errors import EffectError, OutOfTime, read_or_error
@@ -27,6 +27,11 @@ def is_full(facts: Facts) -> bool:
     error = facts.server
     is_of_server = isinstance(error, EffectError) and error.code == _TOO_MANY_CONNECTIONS
     return is_of_server and not isinstance(error, LimitReached)
+
+
+def awaits_standby(facts: Facts) -> bool:
+    """Return whether the server's commits wait for a synchronous standby."""
+    return isinstance(facts.server, ServerInfo) and facts.server.awaits_standby
 
 
 def largest_user(admin: Admin) -> list[str]:

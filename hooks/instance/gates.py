@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo
 from hooks.clients.postgres.errors import NotByPassword
+from hooks.clients.postgres.writability import NO_STANDBY, READ_ONLY
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Remedy
@@ -83,7 +84,7 @@ def _uncovered(certificate: CertificateNames, host: str, hostaddr: str) -> list[
 
 
 def logged_in(facts: Facts) -> Verdict[Action]:
-    """The admin role can log in, and the server is a primary of a supported version."""
+    """The admin role can log in, and the server is a writable primary of a supported version."""
     server = facts.server
     if isinstance(server, Misconfigured):
         return Stuck(INVALID_SPEC, f"spec.endpoint: {server.detail}")
@@ -125,7 +126,9 @@ def _suitable(server: ServerInfo) -> Verdict[Action]:
         message = "the server is a standby: point spec.endpoint at the primary"
         return Wait(DEPENDENCY_UNAVAILABLE, message, remedy=Remedy.EDIT)
     if server.read_only:
-        return Wait(DEPENDENCY_UNAVAILABLE, "the server accepts no writes (read-only)")
+        return Wait(DEPENDENCY_UNAVAILABLE, READ_ONLY)
+    if server.awaits_standby:
+        return Wait(DEPENDENCY_UNAVAILABLE, NO_STANDBY)
     if server.version_num < OLDEST_VERSION:
         return Stuck(
             INVALID_SPEC, f"PostgreSQL {server.version} is too old: 13 or later is supported"

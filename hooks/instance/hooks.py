@@ -10,6 +10,7 @@ from hooks.account.policy import InstanceOptions
 from hooks.clients import INSTANCES, LOGINS, TENANTS, Credentials, Services
 from hooks.clients.instances import InstanceSession
 from hooks.clients.parents import live
+from hooks.clients.postgres.writability import NO_STANDBY
 from hooks.core import contract, manifests, messages
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, MAX_BACKOFF_TRANSIENT, MIN_RECHECK, backoff
 from hooks.core.contract import Request, Response
@@ -66,7 +67,7 @@ class InstanceHooks:
             return Response(previous, recheck=MIN_RECHECK)
         decision = ready_despite_sweep(outcome.decision)
         met, observed = isinstance(decision.verdict, Met), outcome.facts
-        if met or connections.is_full(observed):
+        if met or connections.is_full(observed) or connections.awaits_standby(observed):
             notes = self._limit_connections(observed, InstanceOptions.of(parent), services)
             observed = replace(observed, connection_notes=notes)
         reported = status.present(observed, outcome.decision, parent, self._adopt, services.now)
@@ -76,12 +77,18 @@ class InstanceHooks:
     def _limit_connections(
         self, observed: Facts, options: InstanceOptions, services: Services
     ) -> tuple[str, ...]:
-        """Enforce the limits over the reserved session, and return what to report."""
+        """Bound the connections over the reserved session, and return what to report."""
         spec, credentials, notes = observed.spec, observed.credentials, []
         assert isinstance(credentials, Credentials)  # noqa: S101  the server was contacted
         try:
             with self._reserved.use(spec.name, (spec.endpoint, credentials), services) as admin:
-                if connections.is_full(observed):
+                is_full = connections.is_full(observed)
+                if connections.awaits_standby(observed) or (
+                    is_full and admin.server().awaits_standby
+                ):
+                    admin.release_waiting_sessions()
+                    return (NO_STANDBY,) if is_full else ()
+                if is_full:
                     notes += connections.largest_user(admin)
                 notes += connections.enforce(admin, spec.uid, options, self._on_effect)
         except EffectError as error:

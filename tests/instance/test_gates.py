@@ -29,6 +29,7 @@ SERVER = ServerInfo(
     version_num=170010,
     standby=False,
     read_only=False,
+    awaits_standby=False,
     superuser=False,
     createdb=True,
     createrole=True,

@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 
 from psycopg import sql
 
-from hooks.clients.postgres import locks
+from hooks.clients.postgres import locks, writability
 from hooks.clients.postgres.adoption import Adoption
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.databases import DATABASES, Databases
@@ -158,8 +158,17 @@ class Admin:
 
     @translating("cannot take the tenant's lock")
     def try_lock(self, key: str) -> bool:
-        """Take a session advisory lock; return False if another request holds it."""
+        """Take the lock that every action needs; return False if another request holds it.
+
+        Raises:
+            Unavailable: the server cannot complete a write, so no action may begin.
+        """
+        writability.require(self._connection)
         return locks.take(self._connection, key, self.blockers)
+
+    def release_waiting_sessions(self) -> None:
+        """Free the connections of the controller's commits that wait for a standby."""
+        writability.release_connections(self._connection)
 
     @contextmanager
     def explaining_connection_limits(
@@ -185,10 +194,10 @@ class Admin:
     def server(self) -> ServerInfo:
         """Read the server's version and state, and the admin role's attributes."""
         rows = self._connection.rows(
-            """
+            f"""
             SELECT split_part(current_setting('server_version'), ' ', 1),
                 current_setting('server_version_num')::int,
-                pg_is_in_recovery(), current_setting('transaction_read_only')::bool,
+                pg_is_in_recovery(), {writability.STATE},
                 r.rolsuper, r.rolcreatedb, r.rolcreaterole, r.rolinherit,
                 coalesce(
                     (SELECT pg_has_role(n.nspowner, 'USAGE')
@@ -198,7 +207,7 @@ class Admin:
                     has_database_privilege(current_database(), 'CREATE')),
                 coalesce((SELECT nspname::text FROM pg_namespace WHERE nspname = %s), '')
             FROM pg_roles r WHERE r.rolname = current_user
-            """,
+            """,  # noqa: S608  a constant
             [self._schema, self._schema],
         )
         return ServerInfo(*rows[0])

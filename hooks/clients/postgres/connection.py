@@ -87,6 +87,7 @@ class Connection(psycopg.Connection[TupleRow]):
         ca_file: Path | None,
         require_auth: str,
         server_version: int = 0,
+        is_tenant_database: bool = False,
     ) -> Self:
         """Connect within `seconds`, and verify that there is no pooler in between.
 
@@ -100,7 +101,9 @@ class Connection(psycopg.Connection[TupleRow]):
             credentials,
             ca_file=ca_file,
             require_auth=require_auth,
-            options=startup_options(server_version, credentials.role),
+            options=startup_options(
+                server_version, credentials.role, is_tenant_database=is_tenant_database
+            ),
         )
         spare = deadline.left() - seconds
         try:

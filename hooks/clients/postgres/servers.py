@@ -96,7 +96,9 @@ class Postgres:
         """
         idle, key = self._servers.idle, (endpoint, credentials)
         connection, began = (verified_before and idle.take(key, self._deadline)) or (
-            self._open(endpoint, credentials, require_auth=_admin_auth(endpoint)),
+            self._open(
+                endpoint, credentials, require_auth=_admin_auth(endpoint), is_tenant_database=False
+            ),
             time.monotonic(),
         )
         with closing_on_error(connection):
@@ -182,7 +184,12 @@ class Postgres:
         return replace(endpoint, database="") in self._servers.fit
 
     def _open(
-        self, endpoint: Endpoint, credentials: Credentials, *, require_auth: str
+        self,
+        endpoint: Endpoint,
+        credentials: Credentials,
+        *,
+        require_auth: str,
+        is_tenant_database: bool = True,
     ) -> Connection:
         """Connect with the startup options for the version that the server last reported.
 
@@ -199,6 +206,7 @@ class Postgres:
                 ca_file=self._servers.ca_file,
                 require_auth=require_auth,
                 server_version=versions.get(key, 0),
+                is_tenant_database=is_tenant_database,
             )
 
         try:

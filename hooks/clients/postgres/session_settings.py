@@ -13,7 +13,6 @@ IDLE_MILLISECONDS = 15000
 
 _ALWAYS = (
     f"search_path={SEARCH_PATH}",
-    "default_transaction_read_only=off",
     r"default_transaction_isolation=read\ committed",
     f"statement_timeout={STATEMENT_MILLISECONDS}",
     f"lock_timeout={LOCK_MILLISECONDS}",
@@ -28,11 +27,16 @@ _ALWAYS = (
     "jit=off",  # with thousands of tenants, queries would be compiled on every run
 )
 
+# The admin session has the server's values for these, and decides whether anything is written. A
+# write in a tenant's database is replicated with the registry's next commit, or else repeated.
+_IN_TENANT_DATABASES = ("default_transaction_read_only=off", "synchronous_commit=local")
+
 _SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
 
 
-def startup_options(server_version: int, role: str | None) -> str:
+def startup_options(server_version: int, role: str | None, *, is_tenant_database: bool) -> str:
     """Return libpq's `options`; a server rejects settings that are newer than it is."""
     newer = [setting for since, setting in _SINCE.items() if server_version >= since]
     switch = [] if role is None else [f"role={role}"]
-    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *newer, *switch))
+    overrides = _IN_TENANT_DATABASES if is_tenant_database else ()
+    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *overrides, *newer, *switch))

@@ -76,7 +76,8 @@ class ServerInfo:
 
     Attributes:
         version, version_num: such as "17.10" and 170010.
-        read_only: writes would fail, although the session requests read-write.
+        read_only: the admin role's sessions are read-only by default.
+        awaits_standby: commits wait for a synchronous standby that does not respond.
         superuser, createdb, createrole, inherit: attributes of the admin role.
         registry_creatable: the admin role can create the registry schema, or use the existing one.
         registry_schema: the name of that schema; empty if it does not exist.
@@ -86,6 +87,7 @@ class ServerInfo:
     version_num: int
     standby: bool
     read_only: bool
+    awaits_standby: bool
     superuser: bool
     createdb: bool
     createrole: bool

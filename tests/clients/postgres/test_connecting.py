@@ -56,6 +56,7 @@ def test_the_server_tells_about_itself_and_the_admin(env: ServerEnvironment) -> 
             version_num=170010,
             standby=False,
             read_only=False,
+            awaits_standby=False,
             superuser=False,
             createdb=True,
             createrole=True,
@@ -87,7 +88,7 @@ def test_somebody_elses_registry_is_not_ours_to_create(
         assert session.server().registry_creatable is False
 
 
-def test_a_server_that_is_read_only_by_default_is_written_to_all_the_same(
+def test_read_only_default_of_a_tenant_database_is_overridden(
     env: ServerEnvironment, row: Row, admin: Admin
 ) -> None:
     provide(admin, row)

@@ -33,6 +33,7 @@ def test_the_server_tells_its_release_and_who_we_are(env: VersionEnvironment) ->
             version_num=env.version * 10000 + minor,
             standby=False,
             read_only=False,
+            awaits_standby=False,
             superuser=env.admin_kind == "superuser",
             createdb=True,
             createrole=True,

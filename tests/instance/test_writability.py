@@ -1,0 +1,156 @@
+"""A server that is read-only, or whose commits wait for a synchronous standby."""
+
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+
+import pytest
+
+from hooks.clients.postgres.writability import NO_STANDBY
+from hooks.core import manifests
+from hooks_demo.servers.postgres import HBA, PostgresServer
+from metalocal.processes import Process
+from tests.app.running import until
+from tests.limits.test_full_server import leak
+from tests.login.environment import LoginEnvironment
+
+READ_ONLY = "the server accepts no writes (read-only)"
+
+
+@pytest.fixture
+def env(openbao, authority, tmp_path):
+    hba = (*HBA, "host replication postgres 127.0.0.1/32 scram-sha-256")
+    settings = {"max_connections": "25", "wal_sender_timeout": "0"}
+    with (
+        PostgresServer.start(tmp_path, authority, settings=settings, hba=hba) as server,
+        LoginEnvironment(server, openbao, authority, tmp_path) as made,
+    ):
+        made.make_instance()
+        made.create_ready_tenant()
+        yield made
+
+
+def configure(env, name, value):
+    env.operator(f"ALTER SYSTEM SET {name} = '{value}'", "SELECT pg_reload_conf()")
+    until(lambda: env.asked(f"SHOW {name}") == [value])
+
+
+def instance_status(env):
+    ready = manifests.condition({"status": env.sync_instance().status}, "Ready")
+    return ready["reason"], ready["message"]
+
+
+def waiting_sessions(env):
+    return env.asked("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")[0]
+
+
+@contextmanager
+def synchronous_standby(env):
+    """Run pg_receivewal, which confirms commits as a standby does."""
+    server, passwords = env.postgres, env.directory / "pgpass"
+    passwords.touch(mode=0o600)
+    passwords.write_text(f"*:*:*:*:{server.superuser.password}")
+    wal = env.directory / "wal"
+    wal.mkdir()
+    target = f"host={server.hostaddr} port={server.port} user=postgres application_name=standby"
+    receiver = Process(
+        [str(server.programs / "pg_receivewal"), "--synchronous", "-d", target, "-D", str(wal)],
+        log=env.directory / "standby.log",
+        env={"PATH": os.defpath, "PGPASSFILE": str(passwords)},
+    )
+    try:
+        configure(env, "synchronous_standby_names", "standby")
+        until(lambda: env.asked("SELECT sync_state FROM pg_stat_replication") == ["sync"])
+        yield receiver
+    finally:
+        receiver.send(signal.SIGCONT)
+        receiver.stop()
+
+
+def test_read_only_server_is_not_ready_until_it_is_writable_again(env):
+    configure(env, "default_transaction_read_only", "on")
+    assert instance_status(env) == ("DependencyUnavailable", READ_ONLY)
+    configure(env, "default_transaction_read_only", "off")
+    assert instance_status(env)[0] == "Ready"
+
+
+def test_nothing_is_written_to_a_read_only_server_before_the_instance_notices(env):
+    configure(env, "default_transaction_read_only", "on")
+    before, existing = env.snapshot(), env.name
+    with env.session(env.login()) as application:
+        env.edit(extensions=["hstore"])
+        assert READ_ONLY in env.after()[1]
+        assert env.extensions() == set()
+        env.delete()
+        assert READ_ONLY in env.after()[1]
+        assert env.snapshot() == before
+        assert env.secret()["database"] == existing
+        assert application.execute("SELECT 1").fetchall() == [(1,)]
+    env.name = f"{existing}new"
+    env.make_tenant()
+    assert READ_ONLY in env.after()[1]
+    assert env.left() == {"PostgreSQLTenant"}
+
+    configure(env, "default_transaction_read_only", "off")
+    env.sync(existing)
+    assert env.after()[0] == "Ready"
+    assert env.settle(existing) == {}
+
+
+def test_settings_of_an_owner_do_not_stop_the_controller(env):
+    env.owner("ALTER DATABASE {me} SET default_transaction_read_only = on")
+    env.edit(extensions=["hstore"])
+    assert env.after()[0] == "Ready"
+    assert env.extensions() == {"hstore"}
+    env.create_ready_login()
+    env.delete_login()
+
+
+def test_no_commit_is_attempted_while_no_standby_is_connected(env):
+    configure(env, "synchronous_standby_names", "standby")
+    env.name += "new"
+    env.make_tenant()
+    reason, message = env.after()
+    assert (reason, message.endswith(NO_STANDBY)) == ("DependencyUnavailable", True)
+    assert waiting_sessions(env) == 0
+    assert instance_status(env) == ("DependencyUnavailable", NO_STANDBY)
+
+    configure(env, "synchronous_standby_names", "")
+    assert instance_status(env)[0] == "Ready"
+    assert env.after()[0] == "Ready"
+
+
+def test_admin_role_that_commits_locally_needs_no_standby(env):
+    env.operator(f"ALTER ROLE {env.postgres.admin.name} SET synchronous_commit = local")
+    configure(env, "synchronous_standby_names", "standby")
+    env.restart()
+    assert instance_status(env)[0] == "Ready"
+    env.name += "new"
+    env.create_ready_tenant(extensions=["hstore"])
+
+
+def test_one_session_waits_for_a_standby_that_does_not_respond(env):
+    names = [f"{env.name}n{number}" for number in range(25)]
+    with synchronous_standby(env) as standby:
+        assert instance_status(env)[0] == "Ready"
+        standby.send(signal.SIGSTOP)
+        with ThreadPoolExecutor(10) as pool:
+            responses = list(pool.map(env.call, [env.make_tenant(name) for name in names]))
+        last = manifests.condition({"status": responses[-1].status}, "Ready")
+        assert last["message"].endswith(NO_STANDBY)
+        assert instance_status(env) == ("DependencyUnavailable", NO_STANDBY)
+        until(lambda: waiting_sessions(env) == 1)
+        env.owner("SELECT 1")
+
+        standby.send(signal.SIGCONT)
+        until(lambda: instance_status(env)[0] == "Ready")
+        assert {env.settle(name)["status"]["phase"] for name in names} == {"Ready"}
+
+
+def test_full_server_names_the_standby_instead_of_a_role(env):
+    configure(env, "synchronous_standby_names", "standby")
+    env.restart()
+    with ExitStack() as sessions:
+        leak(env, env.login(), sessions)
+        assert instance_status(env)[1].endswith(f"no free connection (53300); {NO_STANDBY}")
