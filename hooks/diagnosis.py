@@ -12,7 +12,7 @@ from typing import Literal
 from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests, report
 from hooks.core.conditions import READY, RECONCILING, Condition, ready_from_status
-from hooks.core.decision import A, Act, Decision, F, Gate, Wait
+from hooks.core.decision import A, Act, Decision, F, Gate, Met, Wait
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 
@@ -72,7 +72,10 @@ def ready_of(found: Manifest) -> Manifest:
 
 def _by_status(found: Manifest) -> Diagnosis:
     ready = ready_of(found)
-    return Diagnosis(ready_from_status(ready)) if ready.get("reason") else never_synced()
+    if not ready.get("reason"):
+        return never_synced()
+    warning = manifests.condition(found, report.WARNING).get("message")
+    return Diagnosis(ready_from_status(ready), details={"warning": str(warning)} if warning else {})
 
 
 def _runbook(reason: str) -> str:
@@ -135,9 +138,10 @@ def of_decision(
     if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
         decision = replace(decision, verdict=replace(decision.verdict, grace=0))
     ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
-    return with_next_attempt(
-        Diagnosis(ready, passed(gates, decision), remedy=decision.remedy), decision
-    )
+    warning = decision.verdict.note if isinstance(decision.verdict, Met) else ""
+    details = {"warning": warning} if warning else {}
+    why = Diagnosis(ready, passed(gates, decision), remedy=decision.remedy, details=details)
+    return with_next_attempt(why, decision)
 
 
 def with_next_attempt(why: Diagnosis, decision: Decision[A]) -> Diagnosis:

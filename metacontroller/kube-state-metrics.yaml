@@ -36,6 +36,7 @@ kube-state-metrics:
                       name: [metadata, name]
                       ready: [status, conditions, "[type=Ready]", status]
                       reason: [status, conditions, "[type=Ready]", reason]
+                      warning: [status, conditions, "[type=Warning]", status]
           - groupVersionKind:
               group: database.ddupan.top
               version: v1alpha1

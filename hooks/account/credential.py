@@ -43,7 +43,11 @@ def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provi
     row = facts.row
     accepted = (row.role,) if row.role_oid is None else row.usernames
     if credential.credentials is not None and credential.credentials.username in accepted:
-        return Met()
+        expiry = (
+            f"the credential at {row.kv_path} will be deleted by delete_version_after: unset that"
+            " and store the credential again; see docs/openbao.md#automatic-deletion"
+        )
+        return Met(expiry if credential.expires else "")
     if row.role_oid is None:  # no password is in use yet
         store = StoreCredential(row.kv_path, row.role, credential.version)
         return Act(store, DEPENDENCY_UNAVAILABLE, "storing the credential")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from copy import deepcopy
 from urllib.parse import quote
 
@@ -12,6 +11,7 @@ from hooks.account.secret_options import MANAGED_BY, Entries
 from hooks.account.secret_template import PASSWORD, expand, literal
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credentials, Endpoint, StoredCredential
+from hooks.clients.openbao.store import version_of
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX
@@ -86,22 +86,31 @@ def _last_valid(option: str, spec: AccountSpec, observed: Manifest) -> Entries:
     return getattr(options, option) or Entries()
 
 
-def following_role(child: Manifest, credential: StoredCredential, *, is_accepted: bool) -> Manifest:
-    """Return an existing ExternalSecret, changed only to project the password that the role has.
+def stamp_of(child: Manifest) -> str:
+    """Return the stamp of the credential that an ExternalSecret was last rendered for."""
+    return manifests.annotations(child).get(FORCE_SYNC, "")
 
-    Until the role accepts a new version of the credential, the previous version is pinned.
-    """
-    stamped = re.match(r"v(\d{1,18})\b", manifests.annotations(child).get(FORCE_SYNC, ""))
-    child = deepcopy(child)
-    references = _references(child)
-    if is_accepted:
-        child["metadata"].setdefault("annotations", {})[FORCE_SYNC] = credential.stamp
-        for reference in references:
-            reference.pop("version", None)
-    elif stamped and int(stamped[1]) < credential.version:
-        for reference in references:
-            reference["version"] = stamped[1]
+
+def pinned(child: Manifest, stamp: str) -> Manifest:
+    """Return the ExternalSecret, changed to project only the version with this stamp."""
+    child = unpinned(child, stamp)
+    for reference in _references(child):
+        reference["version"] = str(version_of(stamp))
     return child
+
+
+def unpinned(child: Manifest, stamp: str) -> Manifest:
+    """Return the ExternalSecret, changed to project the newest version, which has this stamp."""
+    child = deepcopy(child)
+    child["metadata"].setdefault("annotations", {})[FORCE_SYNC] = stamp
+    for reference in _references(child):
+        reference.pop("version", None)
+    return child
+
+
+def is_pinned(child: Manifest) -> bool:
+    """Return whether the ExternalSecret projects a fixed version."""
+    return any("version" in reference for reference in _references(child))
 
 
 def expected_values(

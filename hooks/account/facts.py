@@ -34,6 +34,10 @@ from hooks.core.manifests import Manifest
 FORCE_SYNC = "force-sync"
 """Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
 
+PROJECTED = "CredentialProjected"
+"""The condition of a published Secret, present only while an earlier gate is unmet."""
+_PUBLISHED_PHASES = ("ExternalSecretCreated", "CredentialProjected", "Ready")
+
 
 @dataclass(frozen=True, slots=True)
 class Instance:
@@ -87,12 +91,14 @@ class Previous:
     phase: str
     has_data: bool
     ready: Manifest
+    was_published: bool = False
 
     @classmethod
     def of(cls, parent: Manifest, *, has_data: bool = False) -> Previous:
         """Read the status of the parent."""
         phase = str((parent.get("status") or {}).get("phase") or "")
-        return cls(phase, has_data, manifests.condition(parent, "Ready"))
+        was_published = phase in _PUBLISHED_PHASES or bool(manifests.condition(parent, PROJECTED))
+        return cls(phase, has_data, manifests.condition(parent, "Ready"), was_published)
 
     @property
     def provisioned(self) -> bool:
@@ -157,6 +163,30 @@ class AccountFacts:
         )
         is_foreign = self.username in self.members and not self.members[self.username].is_recorded
         return found if is_recorded and not is_foreign else None
+
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the role accepts the stored password, or all earlier ones were revoked."""
+        credential = self.verified_credential
+        return credential is not None and (
+            isinstance(self.probe, SessionInfo | LimitReached)
+            or credential.stamp == self.row.rotation.revoked_before
+        )
+
+    @property
+    def projected_stamp(self) -> str:
+        """The stamp on this object's ExternalSecret; empty if there is none."""
+        child = self.external_secret
+        if isinstance(child, dict) and manifests.controller_uid(child) == self.spec.identity.uid:
+            return manifests.annotations(child).get(FORCE_SYNC, "")
+        return ""
+
+    @property
+    def has_unverified_version(self) -> bool:
+        """Whether the credential is newer than the projected one, and not known to work."""
+        found = self.credential
+        is_newer = isinstance(found, StoredCredential) and found.follows(self.projected_stamp)
+        return is_newer and not self.is_accepted
 
     @property
     def username(self) -> str:
@@ -250,7 +280,9 @@ def _observe_secret(facts: AccountFacts, session: AccountSession) -> AccountFact
         facts.is_rotating or spec.options.rotate_now or facts.row.rotation.revoked_before
     ):
         facts = replace(facts, members=session.accounts().slots.members(facts.row))
-    return facts if secret is None else with_probe(facts, session)
+    # A new account is tested once it has its Secret, which saves a login.
+    is_new = secret is None and not (facts.previous.was_published or facts.has_unverified_version)
+    return facts if is_new else with_probe(facts, session)
 
 
 def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
@@ -270,11 +302,8 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
 
 def _reject_stale(facts: AccountFacts) -> AccountFacts:
     """Replace the credential with an error if it is older than the ExternalSecret's stamp."""
-    spec, credential, external = facts.spec, facts.credential, facts.external_secret
-    if not isinstance(external, dict) or manifests.controller_uid(external) != spec.identity.uid:
-        return facts
-    stamp = manifests.annotations(external).get(FORCE_SYNC, "")
-    if not (spec.identity.owns(credential) and credential.precedes(stamp)):
+    spec, credential = facts.spec, facts.credential
+    if not (spec.identity.owns(credential) and credential.precedes(facts.projected_stamp)):
         return facts
     stale = (
         f"it returned version {credential.version} of the credential, which is older than the last"

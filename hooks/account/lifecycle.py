@@ -11,9 +11,8 @@ from typing import Generic, TypeVar
 
 from hooks import diagnosis
 from hooks.account import (
-    client_endpoint,
-    external_secret,
     limits,
+    projection,
     role,
     rotation,
     rotation_status,
@@ -21,14 +20,14 @@ from hooks.account import (
     status,
 )
 from hooks.account.deletion import Removal
-from hooks.account.facts import Provision
+from hooks.account.facts import PROJECTED, AccountFacts, Previous, Provision
 from hooks.account.gates import F, evaluate
+from hooks.account.projection import Projection
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.rotation_status import ROTATED
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING
-from hooks.clients import Services, SessionInfo, StoredCredential
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients import Services
 from hooks.core import contract, manifests, report
 from hooks.core.conditions import (
     MAX_BACKOFF_MANUAL,
@@ -62,6 +61,8 @@ class Provisioner(Generic[F]):
     Attributes:
         refresh: observes again after the last action.
         fields: returns the kind's status fields.
+        owns_database: returns whether the ownership of the account's database is verified.
+        kv_path: returns the path of an object's credential, even if its spec is invalid.
         on_effect: receives each action and its outcome.
         urgent: yields actions that run even if a gate is unmet or another action fails. It cannot
             rely on the gates, and must verify ownership itself.
@@ -71,6 +72,8 @@ class Provisioner(Generic[F]):
     gates: Sequence[Gate[F, Provision]]
     refresh: Callable[[F, AccountSession], F]
     fields: Callable[[F], Manifest]
+    owns_database: Callable[[F], bool]
+    kv_path: Callable[[Manifest], str]
     on_effect: Callable[[object, str], None]
     urgent: Callable[[F], Iterable[Act[Provision]]] = role.password_change
     conditions: Callable[[F], Sequence[Condition]] = lambda _facts: ()
@@ -80,13 +83,17 @@ class Provisioner(Generic[F]):
         """The phases of the status, in order."""
         return [gate.phase for gate in self.gates]
 
-    def reject(self, request: Request, problems: list[str], now: datetime) -> Response:
-        """Report an invalid spec, and change nothing else."""
+    def reject(self, request: Request, problems: list[str], services: Services) -> Response:
+        """Report an invalid spec, and leave the Secret as it is."""
+        parent, now = request.parent, services.now
         decision: Decision[Provision] = Decision(
             PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems))
         )
-        reported = status.present({}, decision, request.parent, self.phases, now)
-        return Response(reported, contract.unchanged_children(request), MAX_BACKOFF_MANUAL)
+        reported = status.present({}, decision, parent, self.phases, now)
+        kept = self._keep(request, None, services)
+        others = {PROJECTED: kept.condition, **report.warning(decision, reported)}
+        reported["conditions"] += report.others(others, parent, now)
+        return Response(reported, kept.children, MAX_BACKOFF_MANUAL)
 
     def sync(
         self,
@@ -135,8 +142,13 @@ class Provisioner(Generic[F]):
         if facts.row and facts.row.opened and not result.busy:
             others[ROTATED] = rotation_status.condition(facts.account, last.verdict)
         reported = status.present(self.fields(facts), decision, parent, self.phases, now)
-        reported["conditions"] += status.others(others, parent, now)
-        children = _children(replace(result, decision=decision)) or _kept_children(result, request)
+        children = contract.unchanged_children(request)
+        if not result.busy:
+            projected = self._project(request, facts, decision, services)
+            children = projected.children
+            others[PROJECTED] = None if report.is_ready(reported) else projected.condition
+        others |= report.warning(decision, reported)
+        reported["conditions"] += report.others(others, parent, now)
         if not isinstance(decision.verdict, Met):
             return Response(reported, children, report.recheck(decision, reported, now))
         # The UID spreads the resyncs of Ready objects over time.
@@ -146,6 +158,27 @@ class Provisioner(Generic[F]):
             recheck = min(recheck, rotation_status.recheck(facts.account, last.verdict))
         return Response(reported, children, recheck)
 
+    def _project(
+        self, request: Request, facts: F, decision: Decision[Provision], services: Services
+    ) -> Projection:
+        if decision.gate in _CHILD_GATES:  # Ready reports on the Secret
+            child = projection.desired(facts.account)
+            kept = (child,) if child else self._keep(request, facts.account, services).children
+            return Projection(kept)
+        is_owned = facts.row is not None and facts.row.opened and self.owns_database(facts)
+        maintained = is_owned and projection.maintain(facts.account, request.parent, services.now)
+        return maintained or self._keep(request, facts.observation, services)
+
+    def _keep(self, request: Request, observation: object, services: Services) -> Projection:
+        children, previous = contract.unchanged_children(request), Previous.of(request.parent)
+        if isinstance(observation, AccountFacts):
+            credential, is_accepted = observation.credential, observation.is_accepted
+            return projection.keep(children, credential, previous, is_accepted=is_accepted)
+        # The server was not read, so no new password can be set. The Secret refreshes regardless.
+        read = partial(services.credentials.read, self.kv_path(request.parent))
+        newest = read_or_error(read) if children else None
+        return projection.keep(children, newest, previous, is_accepted=False)
+
     def explain(self, facts: F, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose an object without changing anything."""
         decision = evaluate(self.gates, facts).reworded(services.credentials.named)
@@ -153,7 +186,7 @@ class Provisioner(Generic[F]):
         if facts.row is None:
             return result
         details = rotation_status.summary(facts.row.rotation, found, services.now)
-        return replace(result, details=details)
+        return replace(result, details={**result.details, **details})
 
     def _decide(self, facts: F) -> Decision[Provision]:
         """Prefer a revocation, then the gates, then urgent actions, then a rotation."""
@@ -178,47 +211,6 @@ class Provisioner(Generic[F]):
             result = read_or_error(partial(action, facts.account, session))
             has_failed = isinstance(result, EffectError)
             self.on_effect(action, type(result).__name__ if has_failed else "ok")
-
-
-def _kept_children(result: ReconcileResult[F, Provision], request: Request) -> tuple[Manifest, ...]:
-    """Return the observed ExternalSecret, kept in step with the role's password."""
-    children = contract.unchanged_children(request)
-    if result.busy or result.facts.row is None:
-        return children
-    facts = result.facts.account
-    credential, accepted = (
-        facts.verified_credential,
-        isinstance(facts.probe, SessionInfo | LimitReached),
-    )
-    if credential is None or not (accepted or role.is_password_rejected(facts)):
-        return children
-    return tuple(
-        external_secret.following_role(each, credential, is_accepted=accepted) for each in children
-    )
-
-
-def _children(result: ReconcileResult[F, Provision]) -> tuple[Manifest] | None:
-    """Return the desired ExternalSecret, or None to keep the observed one."""
-    if result.busy or result.decision.gate not in _CHILD_GATES:
-        return None
-    facts = result.facts.account
-    credential, store, before = facts.credential, facts.store, facts.external_secret
-    if (
-        secret.name_conflict(facts)
-        or not isinstance(credential, StoredCredential)
-        or not isinstance(store, str)
-    ):
-        return None
-    return (
-        external_secret.render(
-            facts.spec,
-            client_endpoint.for_secret(facts),
-            credential,
-            store,
-            before,
-            rotating=facts.is_rotating,
-        ),
-    )
 
 
 @dataclass(frozen=True, slots=True)

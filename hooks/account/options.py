@@ -12,8 +12,9 @@ from hooks.account.secret_options import (
     parse_keys,
     parse_labels,
 )
-from hooks.core import durations
-from hooks.core.options import Options, option
+from hooks.account.secret_template import has_foreign_placeholder
+from hooks.core import durations, messages
+from hooks.core.options import PREFIX, Options, option
 
 _SHORTEST_INTERVAL, _LONGEST_INTERVAL = 5, 3650 * 86400
 
@@ -42,3 +43,14 @@ class AccountOptions(Options):
     secret_labels: Entries | None = option(parse_labels, limit=MAX_TEXT)
     secret_annotations: Entries | None = option(parse_annotations, limit=MAX_TEXT)
     secret_keys: Entries | None = option(parse_keys, limit=MAX_TEXT)
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The mistakes in annotations, including those that leave a value valid."""
+        values = self.secret_keys.values if self.secret_keys else {}
+        keys = messages.few(key for key, text in values.items() if has_foreign_placeholder(text))
+        literal = (
+            f"annotation {PREFIX}secret-keys: in {keys}, ${{name}} and {{{{.Name}}}} stay text:"
+            " write placeholders as $(name), such as $(password:url); see docs/secrets.md"
+        )
+        return (*self.problems, literal) if keys else self.problems

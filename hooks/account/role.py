@@ -26,7 +26,7 @@ def name_allowed(facts: AccountFacts) -> Verdict[Provision]:
     """The role is not the admin role. Mistakes in annotations are only noted."""
     if facts.spec.role == facts.server.admin_role:
         return Stuck(INVALID_SPEC, "spec.loginRole: this name is reserved here: choose another")
-    return Met("; ".join(facts.spec.options.problems))
+    return Met("; ".join(facts.spec.options.warnings))
 
 
 def role_ready(facts: AccountFacts) -> Verdict[Provision]:

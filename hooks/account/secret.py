@@ -74,6 +74,8 @@ def projected(facts: AccountFacts) -> Verdict[Provision]:
     assert isinstance(external, dict)  # noqa: S101  guaranteed by the order of the gates
     if isinstance(secret, EffectError):
         return Wait.on(secret, reason=DEPENDENCY_UNAVAILABLE)
+    if facts.has_unverified_version:  # it is not projected, so the login is what fails
+        return can_log_in(facts)
     fault = _sync_fault(facts, external) or _secret_fault(facts, external, secret)
     if fault is None:
         return Met()
@@ -171,8 +173,11 @@ def is_serving(facts: AccountFacts) -> bool:
 
 _NOT_PROJECTED = frozenset({CREDENTIAL_PROJECTION_FAILED})
 
-GATES: tuple[Gate[AccountFacts, Provision], ...] = (
-    Gate("ExternalSecretObserved", observed, "ExternalSecretCreated", _NOT_PROJECTED | {CONFLICT}),
+PROJECTION_GATES: tuple[Gate[AccountFacts, Provision], ...] = (
+    Gate("ExternalSecretObserved", observed, "ExternalSecretCreated", _NOT_PROJECTED),
     Gate("CredentialProjected", projected, "CredentialProjected", _NOT_PROJECTED),
+)
+GATES = (
+    *PROJECTION_GATES,
     Gate("LoginWorks", can_log_in, "Ready", frozenset({PROVISIONING_FAILED})),
 )

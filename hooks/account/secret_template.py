@@ -39,6 +39,14 @@ _TOKEN = re.compile(r"(\$\$\(|\$\([^()]*\)?)")
 _ESCAPE = "$$("
 _ONLY_PASSWORD = "$(password)"  # noqa: S105  a placeholder
 
+_NAMES = "|".join((*_DETAILS, "password", "user", "role", "dbname", "hostname"))
+_FOREIGN = re.compile(rf"(\$\{{|\{{\{{-?) *\.?({_NAMES})(?![\w.])", re.IGNORECASE)
+
+
+def has_foreign_placeholder(text: str) -> bool:
+    """Return whether a value names a connection detail in the syntax of shells or Go templates."""
+    return _FOREIGN.search(text) is not None
+
 
 def literal(text: str) -> str:
     """Return a template that yields this text, whatever template follows it."""

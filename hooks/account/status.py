@@ -5,7 +5,7 @@ The phase stays while the state cannot be read, and moves back only if something
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -15,7 +15,7 @@ from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
 from hooks.account.spec import AccountSpec, Config
 from hooks.clients import Row
 from hooks.core import manifests, report
-from hooks.core.conditions import READY, RECONCILING, Condition, set_conditions
+from hooks.core.conditions import READY, RECONCILING
 from hooks.core.decision import Decision, Met, Stuck, Wait
 from hooks.core.manifests import Manifest
 
@@ -35,19 +35,17 @@ def present(
     rejected = isinstance(verdict, Stuck) and verdict.reason in (INVALID_SPEC, IMMUTABLE_FIELD)
     if rejected and previous.phase in phases:  # a rejected edit undoes nothing
         phase = previous.phase
-    current = report.ready(decision, previous.ready, met=READY_MESSAGE, now=now)
+    if previous.phase in phases and phases.index(phase) > phases.index(previous.phase):
+        decision = replace(decision, reasons=frozenset())  # the gate that failed is met now
+    current = report.ready(
+        _of_this_spec(decision, parent), previous.ready, met=READY_MESSAGE, now=now
+    )
     return report.write(fields | {"phase": phase}, current, parent, now)
 
 
-def others(
-    evaluated: Mapping[str, Condition | None], parent: Manifest, now: datetime
-) -> list[Manifest]:
-    """Return the conditions other than Ready. None removes one; types not evaluated are kept."""
-    before = (parent.get("status") or {}).get("conditions") or ()
-    current = filter(None, evaluated.values())
-    updated = set_conditions(before, current, generation=manifests.generation(parent), now=now)
-    kept = [each for each in before if each.get("type") not in (READY, *evaluated)]
-    return sorted(updated + kept, key=lambda each: str(each.get("type")))
+def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[object]:
+    """Keep the failure of a previous generation from being repeated."""
+    return decision if report.has_failed(parent) else replace(decision, reasons=frozenset())
 
 
 def names(source: Row | AccountSpec, config: Config) -> Manifest:
@@ -62,6 +60,7 @@ def deleting(decision: Decision[object], parent: Manifest, now: datetime) -> Man
     if isinstance(decision.verdict, Met):
         # Not Ready: another finalizer can keep the object for a long time.
         decision = replace(decision, verdict=Wait(RECONCILING, "nothing is left to delete"))
-    current = report.ready(decision, manifests.condition(parent, READY), met="", now=now)
+    before = manifests.condition(parent, READY)
+    current = report.ready(_of_this_spec(decision, parent), before, met="", now=now)
     fields = {} if decision.gate == KNOWN else {"phase": DELETING}
     return report.write(fields, current, parent, now)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -19,6 +19,9 @@ from hooks.core.conditions import (
 )
 from hooks.core.decision import A, Act, Decision, Met, Stuck, Wait
 from hooks.core.manifests import Manifest, condition, generation
+
+WARNING = "Warning"
+"""The condition for problems that leave an object Ready. It is absent while there are none."""
 
 
 def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -> Condition:
@@ -44,6 +47,30 @@ def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -
             in_flight = reason == RECONCILING
             current = Condition(READY, "Unknown" if in_flight else "False", reason, message)
     return current.or_last_failure(before, decision.reasons)
+
+
+def warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | None]:
+    """Return the Warning condition for `others`; it is kept while an earlier Ready=True is."""
+    if isinstance(decision.verdict, Met):
+        note = decision.verdict.note
+        return {WARNING: Condition(WARNING, "True", "NeedsAttention", note) if note else None}
+    return {} if is_ready(reported) else {WARNING: None}
+
+
+def is_ready(status: Manifest) -> bool:
+    """Return whether a status has Ready=True."""
+    return condition({"status": status}, READY).get("status") == "True"
+
+
+def others(
+    evaluated: Mapping[str, Condition | None], parent: Manifest, now: datetime
+) -> list[Manifest]:
+    """Return the conditions other than Ready. None removes one; types not evaluated are kept."""
+    before = (parent.get("status") or {}).get("conditions") or ()
+    current = filter(None, evaluated.values())
+    updated = set_conditions(before, current, generation=generation(parent), now=now)
+    kept = [each for each in before if each.get("type") not in (READY, *evaluated)]
+    return sorted(updated + kept, key=lambda each: str(each.get("type")))
 
 
 def _is_new(before: Manifest, seconds: float, now: datetime) -> bool:

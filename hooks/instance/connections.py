@@ -7,13 +7,14 @@ using all connections. This depends only on the registry, and never affects Read
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
 from hooks.account.limits import SetConnectionLimit
 from hooks.account.policy import CONNECTION_LIMIT, InstanceOptions
 from hooks.clients import Admin, ServerInfo
 from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.limits import AccountLimits
 from hooks.core import messages
 from hooks.core.errors import EffectError, OutOfTime, read_or_error
 from hooks.instance.facts import Facts
@@ -48,21 +49,31 @@ def largest_user(admin: Admin) -> list[str]:
     return []
 
 
-def enforce(
-    admin: Admin, uid: str, options: InstanceOptions, on_effect: Callable[[object, str], None]
-) -> list[str]:
-    """Correct the limits of all managed accounts, and return the first failures."""
-    if not options.has_limits:
-        return []
-    failures = []
-    for account in admin.limits.of_instance(uid):
+def accounts(admin: Admin, uid: str, options: InstanceOptions) -> list[AccountLimits]:
+    """Read the limits of the managed accounts, if the Instance sets any."""
+    return admin.limits.of_instance(uid) if options.has_limits else []
+
+
+def corrections(
+    found: Sequence[AccountLimits], options: InstanceOptions
+) -> Iterator[SetConnectionLimit]:
+    """Yield an action for each account that does not have its limit."""
+    for account in found:
         limit = options.limit_for(account.namespace, account.tenant)
-        if limit is None or account.limits == {limit}:
-            continue
-        error = read_or_error(partial(admin.limits.set_limit, account.role, limit))
+        if limit is not None and account.limits != {limit}:
+            yield SetConnectionLimit(account.role, limit)
+
+
+def enforce(
+    admin: Admin, actions: Iterable[SetConnectionLimit], on_effect: Callable[[object, str], None]
+) -> list[str]:
+    """Correct the limits, and return the first failures."""
+    failures = []
+    for action in actions:
+        error = read_or_error(partial(admin.limits.set_limit, action.role, action.limit))
         if isinstance(error, OutOfTime):
             break  # the next sync continues
-        on_effect(SetConnectionLimit(account.role, limit), type(error).__name__ if error else "ok")
+        on_effect(action, type(error).__name__ if error else "ok")
         if error:
-            failures.append(f"role {account.role!r} does not have its connection limit: {error}")
+            failures.append(f"role {action.role!r} does not have its connection limit: {error}")
     return failures[:_MAX_FAILURES]

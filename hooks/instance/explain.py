@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 
 from hooks import diagnosis
+from hooks.account.policy import InstanceOptions
 from hooks.clients import INSTANCES, Services
 from hooks.clients.instances import InstanceSession, endpoint_of
-from hooks.core import manifests
+from hooks.core import manifests, messages
+from hooks.core.decision import Met
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis, Kind
-from hooks.instance import facts, gates
+from hooks.instance import connections, facts, gates, warnings
 from hooks.instance.gates import INVALID_SPEC
 from hooks.instance.spec import Config, Spec, parse
 
@@ -20,7 +23,7 @@ NEVER = 1e9
 """Seconds between two sweeps of a registry, so that none is due here."""
 
 
-def look(found: Manifest, services: Services, config: Config) -> Diagnosis:
+def look(found: Manifest, services: Services, config: Config, adopt: str) -> Diagnosis:
     """Look as a sync does, and write nothing."""
     if manifests.deleting(found):
         return KIND.by_status(found)
@@ -30,8 +33,26 @@ def look(found: Manifest, services: Services, config: Config) -> Diagnosis:
     with ExitStack() as stack:
         session = InstanceSession(services, config.controller_namespace, stack)
         session.manifest = found
-        decision = gates.ready_despite_sweep(gates.evaluate(facts.gather(spec, session, NEVER)))
+        observed, options = facts.gather(spec, session, NEVER), InstanceOptions.of(found)
+        decision = gates.evaluate(observed)
+        if isinstance(gates.ready_despite_sweep(decision).verdict, Met):
+            notes = _connection_notes(observed, options, session)
+            observed = replace(observed, connection_notes=tuple(notes))
+        decision = warnings.with_warnings(decision, observed, options, adopt)
         return diagnosis.of_decision(gates.PRESENT, decision, found, services.now)
+
+
+def _connection_notes(
+    observed: facts.Facts, options: InstanceOptions, session: InstanceSession
+) -> Iterator[str]:
+    spec, admin, services = observed.spec, session.admin(), session.services
+    accounts = connections.accounts(admin, spec.uid, options)
+    if roles := messages.few(
+        repr(each.role) for each in connections.corrections(accounts, options)
+    ):
+        yield f"role {roles} does not have its connection limit: if this persists, see the status"
+    yield from warnings.unknown_exceptions(accounts, options, spec.name, services)
+    yield from warnings.reachable_standby(observed, options, admin, services)
 
 
 def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:

@@ -29,7 +29,7 @@ class Facts:
             this name, mostly to this one before it was created again.
         hand_over: the statement that gives the admin role the Tenants' roles of another one; empty
             when it may administer them all.
-        connection_notes: who fills the server, and the limits that could not be set.
+        connection_notes: who fills the server, and problems with its limits and its addresses.
     """
 
     spec: Spec

@@ -20,7 +20,7 @@ from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import is_current, recheck
 from hooks.diagnosis import Diagnosis
-from hooks.instance import connections, explain, facts, status
+from hooks.instance import connections, explain, facts, status, warnings
 from hooks.instance.facts import Facts
 from hooks.instance.gates import evaluate, ready_despite_sweep
 from hooks.instance.reserve import ReservedSessions
@@ -65,12 +65,14 @@ class InstanceHooks:
         previous = parent.get("status") or {}
         if outcome.busy and is_current(parent):
             return Response(previous, recheck=MIN_RECHECK)
-        decision = ready_despite_sweep(outcome.decision)
-        met, observed = isinstance(decision.verdict, Met), outcome.facts
+        met = isinstance(ready_despite_sweep(outcome.decision).verdict, Met)
+        observed = outcome.facts
+        options = InstanceOptions.of(parent)
         if met or connections.is_full(observed) or connections.awaits_standby(observed):
-            notes = self._limit_connections(observed, InstanceOptions.of(parent), services)
+            notes = self._limit_connections(observed, options, services)
             observed = replace(observed, connection_notes=notes)
-        reported = status.present(observed, outcome.decision, parent, self._adopt, services.now)
+        decision = warnings.with_warnings(outcome.decision, observed, options, self._adopt)
+        reported = status.present(observed, decision, parent, services.now)
         again = None if met else recheck(decision, reported, services.now)
         return Response(reported, recheck=again)
 
@@ -90,7 +92,12 @@ class InstanceHooks:
                     return (NO_STANDBY,) if is_full else ()
                 if is_full:
                     notes += connections.largest_user(admin)
-                notes += connections.enforce(admin, spec.uid, options, self._on_effect)
+                accounts = connections.accounts(admin, spec.uid, options)
+                corrections = connections.corrections(accounts, options)
+                notes += connections.enforce(admin, corrections, self._on_effect)
+                if not is_full:
+                    notes += warnings.unknown_exceptions(accounts, options, spec.name, services)
+                    notes += warnings.reachable_standby(observed, options, admin, services)
         except EffectError as error:
             if options.has_limits and not connections.is_full(observed):
                 notes.append(f"the connection limits were not verified: {error}")
@@ -120,7 +127,7 @@ class InstanceHooks:
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Say how an object stands, and write nothing."""
-        return explain.look(found, services, self._config)
+        return explain.look(found, services, self._config, self._adopt)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Wait until no Tenant and no login needs this Instance; the server is never touched."""

@@ -64,6 +64,13 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     return Met()
 
 
+def owns_database(facts: LoginFacts) -> bool:
+    """Return whether the Tenant exists, and has the database that this login was created for."""
+    return facts.is_verified and all(
+        isinstance(gate(facts), Met) for gate in (tenant_found, tenant_ready)
+    )
+
+
 def _not_ready(message: str, *, grace: float = 0) -> Wait:
     return Wait(
         TENANT_NOT_READY, f"{message}. An existing Secret is kept", inconclusive=True, grace=grace

@@ -21,7 +21,7 @@ from hooks.diagnosis import Diagnosis
 from hooks.login import facts, privileges, status
 from hooks.login.deletion import DELETION_GATES, KEEPS_CHILD
 from hooks.login.explain import KIND
-from hooks.login.gates import PROVISIONING_GATES
+from hooks.login.gates import PROVISIONING_GATES, owns_database
 from hooks.login.spec import LOGIN, parse
 
 
@@ -39,6 +39,8 @@ class LoginHooks:
             PROVISIONING_GATES,
             facts.refresh,
             status.fields,
+            owns_database,
+            self._kv_path,
             on_effect,
             privileges.urgent,
             privileges.conditions,
@@ -59,7 +61,7 @@ class LoginHooks:
         request = live(request, LOGINS, services.kubernetes)
         parent, spec = request.parent, parse(request.parent, self._config)
         if isinstance(spec, list):
-            return self._provisioner.reject(request, spec, services.now)
+            return self._provisioner.reject(request, spec, services)
         with connect(LOGIN, self._config, services) as session:
             gather = partial(facts.gather, spec, parent, session)
             return self._provisioner.sync(request, session, gather, lock=_lock(parent, spec.tenant))
@@ -85,6 +87,10 @@ class LoginHooks:
                 return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, found, session)
             return self._provisioner.explain(observed, found, services)
+
+    def _kv_path(self, parent: Manifest) -> str:
+        tenant = manifests.spec_text(parent, "tenantRef") or ""
+        return self._config.kv_path(manifests.namespace(parent), tenant, manifests.name(parent))
 
 
 def _lock(login: Manifest, tenant: str) -> str:

@@ -28,6 +28,7 @@ from hooks.core import contract, manifests
 from hooks.core.contract import BadReply, BadRequest, Decoration, Request, Response
 from hooks.core.deadline import REQUEST_SECONDS, Deadline
 from hooks.core.manifests import Manifest
+from hooks.core.report import WARNING
 from hooks.diagnosis import Diagnosis, Kind
 from hooks.serving.in_flight import InFlightLimiter, Overloaded
 from hooks.serving.telemetry import Metrics
@@ -122,6 +123,8 @@ def answer(
         told |= {"ready": response.ready.get("status"), "reason": response.ready.get("reason")}
     if rotated := manifests.condition({"status": response.status}, ROTATED):
         told |= {"rotation": rotated.get("reason")}
+    if manifests.condition({"status": response.status}, WARNING):
+        told |= {"warning": True}
     return RenderedResponse(body, told)
 
 
@@ -236,6 +239,8 @@ class _Calls:
             self.metrics.count_unready(resource, str(outcome.reply.told["reason"]))
         if outcome.reply.told.get("rotation") == OVERDUE:
             self.metrics.rotation_overdue.labels(resource).inc()
+        if outcome.reply.told.get("warning"):
+            self.metrics.warnings.labels(resource).inc()
         return outcome.response(request_id)
 
     def _guarded(

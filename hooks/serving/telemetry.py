@@ -191,6 +191,12 @@ class Metrics:
             ("resource",),
             registry=self.registry,
         )
+        self.warnings = Counter(
+            "hooks_warnings",
+            "Responses that left a Ready object with a Warning condition",
+            ("resource",),
+            registry=self.registry,
+        )
         self._reasons: set[str] = set()
         self.in_flight = Gauge(
             "hooks_in_flight", "Requests in progress", ("resource",), registry=self.registry

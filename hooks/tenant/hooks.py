@@ -23,6 +23,7 @@ from hooks.tenant import deletion, facts, status
 from hooks.tenant.deletion import DELETION_GATES, KEEPS_CHILD, evaluate_removal
 from hooks.tenant.explain import KIND
 from hooks.tenant.gates import PROVISIONING_GATES
+from hooks.tenant.ownership import owns_database
 from hooks.tenant.spec import TENANT, TenantSpec, parse
 
 
@@ -36,7 +37,14 @@ class TenantHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
-        self._provisioner = Provisioner(PROVISIONING_GATES, facts.refresh, status.fields, on_effect)
+        self._provisioner = Provisioner(
+            PROVISIONING_GATES,
+            facts.refresh,
+            status.fields,
+            owns_database,
+            self._kv_path,
+            on_effect,
+        )
         self._finalizer = Finalizer(DELETION_GATES, evaluate_removal, KEEPS_CHILD, on_effect)
 
     def customize(self, request: Request) -> list[Manifest]:
@@ -50,7 +58,7 @@ class TenantHooks:
         request = live(request, TENANTS, services.kubernetes)
         spec, previous = parse(request.parent, self._config), status.previous(request.parent)
         if isinstance(spec, list):
-            return self._provisioner.reject(request, spec, services.now)
+            return self._provisioner.reject(request, spec, services)
         with connect(TENANT, self._config, services) as session:
             gather = partial(facts.gather, spec, previous, session)
             new, uid = _is_provisioning(spec, previous, session), spec.account.identity.uid
@@ -81,6 +89,9 @@ class TenantHooks:
                 return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, status.previous(found), session)
             return self._provisioner.explain(observed, found, services)
+
+    def _kv_path(self, parent: Manifest) -> str:
+        return self._config.kv_path(manifests.namespace(parent), manifests.name(parent))
 
 
 def _is_provisioning(spec: TenantSpec, previous: Previous, session: AccountSession) -> bool:

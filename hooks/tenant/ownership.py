@@ -52,6 +52,16 @@ def has_credential_of_another_instance(facts: AccountFacts) -> bool:
     return identity.owns(stored) and stored.owner.get("instance-uid") != facts.instance.uid
 
 
+def owns_database(facts: TenantFacts) -> bool:
+    """Return whether the database is the recorded one, and the credential is of this Instance."""
+    account, database = facts.account, facts.account.server.database
+    return (
+        database is not None
+        and (database.oid, database.owner_oid) == (account.row.database_oid, account.row.role_oid)
+        and not has_credential_of_another_instance(account)
+    )
+
+
 def retained_row(facts: AccountFacts) -> Row | None:
     """Return the row of a deleted Tenant that retained this database and role."""
     wanted, rows = ("unmanaged", facts.spec.database, facts.spec.role), facts.server.conflicts

@@ -64,6 +64,8 @@ class Stub:
         if do == "rotation":
             rotated = {"type": "CredentialRotated", "reason": request.parent["spec"]["reason"]}
             return Response(status={"conditions": [rotated]})
+        if do == "warning":
+            return Response(status={"conditions": [{"type": "Warning", "status": "True"}]})
         children = {
             "null-child": ({**CONFIG_MAP, "data": {"key": None}},),
             "secret-child": ({**CONFIG_MAP, "kind": "Secret"},),

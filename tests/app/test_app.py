@@ -194,6 +194,12 @@ def test_overdue_rotations_are_counted(client: FlaskClient) -> None:
     assert 'hooks_rotation_overdue_total{resource="stub"} 1.0' in client.get("/metrics").text
 
 
+def test_warnings_are_counted(client: FlaskClient) -> None:
+    for request in (call(), call("warning")):
+        client.post("/stub/sync", data=request, headers=bearer())
+    assert 'hooks_warnings_total{resource="stub"} 1.0' in client.get("/metrics").text
+
+
 def test_calls_are_counted_by_resource_hook_and_result(client: FlaskClient) -> None:
     client.post("/stub/sync", data=call(), headers=bearer())
     with capture_logs():

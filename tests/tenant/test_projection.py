@@ -189,7 +189,10 @@ def test_a_password_that_no_string_can_hold_is_told_and_not_used(env: TenantEnvi
     env.put(username=env.name, password="a-password\n")
     assert env.after() == (
         "ProvisioningFailed",
-        "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters",
+        (
+            "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters:"
+            " store one without others, such as a trailing newline"
+        ),
     )
     with env.session(before):
         assert env.secret()["password"] == before.password

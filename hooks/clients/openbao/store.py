@@ -27,6 +27,12 @@ _OK, _NO_CONTENT, _BAD_REQUEST, _FORBIDDEN, _NOT_FOUND = 200, 204, 400, 403, 404
 _STAMP = re.compile(r"v(?P<version>\d{1,9}) (?P<created>\S+)")
 
 
+def version_of(stamp: str) -> int:
+    """Return the version in a stamp, which older releases wrote without a time; 0 if none."""
+    found = re.match(r"v([0-9]{1,9})\b", stamp)
+    return int(found[1]) if found else 0
+
+
 @dataclass(frozen=True, slots=True)
 class StoredCredential:
     """What KV v2 holds at a path.
@@ -39,6 +45,7 @@ class StoredCredential:
         created: when that version was written, in the server's words; empty for none.
         staged: the credentials that a rotation is about to publish.
         token: the digest of the rotate-now value for which this version was written, if any.
+        expires: delete_version_after has scheduled the deletion of this version.
     """
 
     version: int
@@ -48,11 +55,16 @@ class StoredCredential:
     created: str = field(default="", compare=False)
     staged: Credentials | None = None
     token: str = ""
+    expires: bool = field(default=False, compare=False)
 
     @property
     def stamp(self) -> str:
         """Say which one this is; of a path that was written anew the versions begin again."""
         return f"v{self.version} {self.created}".strip()
+
+    def follows(self, stamp: str) -> bool:
+        """Return whether this is a newer version than the stamp's; False for any other text."""
+        return 0 < version_of(stamp) < self.version
 
     def precedes(self, stamp: str) -> bool:
         """Say whether the one with this stamp was there later; False for any other text.
@@ -228,6 +240,7 @@ class CredentialStore:
             staged=_credentials(values, prefix="next-"),
             token=str(_data(data).get("rotated-for") or ""),
             created=str(metadata.get("created_time") or ""),
+            expires=values is not None and bool(metadata.get("deletion_time")),
         )
 
     def _found(

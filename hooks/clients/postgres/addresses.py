@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable
+from contextlib import closing, suppress
 from dataclasses import replace
 
 from hooks.clients.postgres.connection import CONNECT_FLOOR_SECONDS, Connection
@@ -46,6 +47,21 @@ def connect(endpoint: Endpoint, deadline: Deadline, opened: Open) -> Connection:
     if refusals or not standbys:
         raise (refusals or failures)[0]
     return opened(standbys[0], deadline.left() - spare)
+
+
+def has_standby(endpoint: Endpoint, primary: str, deadline: Deadline, opened: Open) -> bool:
+    """Return whether a standby accepts the login at an address other than the primary's."""
+    try:
+        spare = deadline.left() - deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
+        others = [each for each in resolve(endpoint) if each.hostaddr != primary]
+    except EffectError:
+        return False
+    for tried, address in enumerate(others if endpoint.follows_host else ()):
+        seconds = (deadline.left() - spare) / (len(others) - tried)
+        with suppress(EffectError), closing(opened(address, seconds)) as session:
+            if session.standby:
+                return True
+    return False
 
 
 def resolve(endpoint: Endpoint) -> list[Endpoint]:

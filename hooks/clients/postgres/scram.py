@@ -42,7 +42,11 @@ def proof(credentials: Credentials) -> dict[str, str]:
 def _keys(credentials: Credentials) -> tuple[bytes, bytes]:
     # Other characters would have to be normalized exactly as each driver does it.
     if not (credentials.password.isascii() and credentials.password.isprintable()):
-        raise Refused(SYSTEM, "a Tenant's password must be of printable ASCII characters")
+        raise Refused(
+            SYSTEM,
+            "a Tenant's password must be of printable ASCII characters: store one without others,"
+            " such as a trailing newline",
+        )
     salted = hashlib.pbkdf2_hmac(_HASH, credentials.password.encode(), credentials.salt, ITERATIONS)
     return hmac.digest(salted, b"Client Key", _HASH), hmac.digest(salted, b"Server Key", _HASH)
 

@@ -108,6 +108,14 @@ class Postgres:
         else:
             connection.close()
 
+    def has_standby_address(self, endpoint: Endpoint, admin: Credentials, *, primary: str) -> bool:
+        """Return whether endpoint.host is known to resolve to a standby too.
+
+        With a fixed hostaddr, the admin credentials go to no other address, so it is not known.
+        """
+        opened = self._opener(admin, _admin_auth(endpoint), is_tenant_database=False)
+        return addresses.has_standby(endpoint, primary, self._deadline, opened)
+
     def log_in(
         self, endpoint: Endpoint, credentials: Credentials, *, privileges: bool = False
     ) -> SessionInfo:
@@ -196,19 +204,7 @@ class Postgres:
         An admin session precedes every session in a tenant's database, so it is known by then.
         """
         versions, key = self._servers.versions, (endpoint.host, endpoint.port)
-
-        def opened(place: Endpoint, seconds: float) -> Connection:
-            return Connection.open(
-                place,
-                credentials,
-                self._deadline,
-                seconds=seconds,
-                ca_file=self._servers.ca_file,
-                require_auth=require_auth,
-                server_version=versions.get(key, 0),
-                is_tenant_database=is_tenant_database,
-            )
-
+        opened = self._opener(credentials, require_auth, is_tenant_database=is_tenant_database)
         try:
             connection = addresses.connect(endpoint, self._deadline, opened)
         except Misconfigured as error:
@@ -218,6 +214,20 @@ class Postgres:
             connection = addresses.connect(endpoint, self._deadline, opened)
         versions[key] = connection.pgconn.server_version
         return connection
+
+    def _opener(
+        self, credentials: Credentials, require_auth: str, *, is_tenant_database: bool
+    ) -> addresses.Open:
+        return lambda place, seconds: Connection.open(
+            place,
+            credentials,
+            self._deadline,
+            seconds=seconds,
+            ca_file=self._servers.ca_file,
+            require_auth=require_auth,
+            server_version=self._servers.versions.get((place.host, place.port), 0),
+            is_tenant_database=is_tenant_database,
+        )
 
 
 def _admin_auth(endpoint: Endpoint) -> str:

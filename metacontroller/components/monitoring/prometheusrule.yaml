@@ -33,6 +33,15 @@ spec:
             summary: "At least one {{ $labels.resource }} is not Ready: {{ $labels.reason }}"
             description: >-
               This has lasted 30 minutes. Run kubectl get KIND -A -o wide to see objects and reasons.
+        - alert: DatabaseObjectWarning
+          # A Ready object is synced at least every twelve minutes, by any one replica.
+          expr: sum by (resource) (increase(hooks_warnings_total[30m])) > 0
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: At least one Ready {{ $labels.resource }} has a warning
+            description: The Warning condition of the object gives the problem and the fix.
         - alert: DatabaseRotationOverdue
           # An object with an overdue rotation is synced at least every ten minutes or so.
           expr: sum by (resource) (increase(hooks_rotation_overdue_total[15m])) > 0
@@ -72,6 +81,16 @@ spec:
             description: >-
               This indicates a bug or a wrong webhook path. Metacontroller applies no changes for a
               failed request.
+        - alert: DatabaseHooksParentUnread
+          # Metacontroller retries a failing object at least every 17 minutes.
+          expr: >-
+            sum by (resource) (increase(hooks_duration_seconds_count{result="ParentUnread"}[20m])) > 0
+          for: 25m
+          labels:
+            severity: critical
+          annotations:
+            summary: The controller cannot read {{ $labels.resource }} objects from the API server
+            description: They are not reconciled, and their statuses are frozen, including Ready.
         - alert: DatabaseHooksWritesFailing
           expr: >-
             sum by (resource, operation, outcome) (rate(hooks_effects_total{outcome!="ok"}[15m])) > 0

@@ -119,7 +119,9 @@ def test_a_tenants_password_with_other_characters_is_refused(row: Row, admin: Ad
     admin.tenants.rows.insert_row(row)
     login = replace(tenant(row), password="pässwörd ☃")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, login)) == Refused(
-        "PostgreSQL", "a Tenant's password must be of printable ASCII characters"
+        "PostgreSQL",
+        "a Tenant's password must be of printable ASCII characters: store one without others,"
+        " such as a trailing newline",
     )
 
 

@@ -73,6 +73,19 @@ DAYS = {
     ),
     "another token": (failing("Unauthorized"), ["DatabaseHooksUnauthorized"]),
     "a bug": (failing("InternalError"), ["DatabaseHooksFailing"]),
+    "objects cannot be read": (failing("ParentUnread"), ["DatabaseHooksParentUnread"]),
+    "objects could not be read for two minutes": (
+        FINE | {CALLS + '{resource="tenant",hook="sync",result="ParentUnread"}': "1x578 5 9x20"},
+        [],
+    ),
+    "a Ready object has a warning": (
+        FINE | {'hooks_warnings_total{resource="tenant"}': "0+1x600"},
+        ["DatabaseObjectWarning"],
+    ),
+    "a warning was fixed after ten minutes": (
+        FINE | {'hooks_warnings_total{resource="tenant"}': "1x560 1+1x10 11x29"},
+        [],
+    ),
     "too many calls": (failing("TooManyRequests"), ["DatabaseHooksOverloaded"]),
     "writes that fail": (
         FINE

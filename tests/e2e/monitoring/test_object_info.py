@@ -35,7 +35,7 @@ CRD_RULE = {
     "verbs": ["list", "watch"],
 }
 """The chart gives it by itself where customResourceState is enabled."""
-SHOWN = ("resource", "namespace", "name", "ready", "reason")
+SHOWN = ("resource", "namespace", "name", "ready", "reason", "warning")
 
 
 @pytest.fixture(scope="module")
@@ -118,21 +118,25 @@ def test_each_object_has_a_series_with_its_condition(
         administrator.kubectl("create", "namespace", manifests.namespace(made))
     administrator.apply(instance, tenant, ingestion)
 
-    def write(made: Manifest, condition: Condition) -> None:
-        conditions = set_conditions((), [condition], generation=1, now=NOW)
+    def write(made: Manifest, *current: Condition) -> None:
+        conditions = set_conditions((), current, generation=1, now=NOW)
         status = json.dumps({"status": {"conditions": conditions}})
         namespace = manifests.namespace(made) or "default"
         where = (made["kind"], manifests.name(made), "-n", namespace, "--subresource=status")
         administrator.kubectl("patch", *where, "--type=merge", "-p", status)
 
-    write(instance, Condition(READY, "True", READY, "it is well"))
+    write(
+        instance,
+        Condition(READY, "True", READY, "it is well"),
+        Condition("Warning", "True", "NeedsAttention", "a typo"),
+    )
     write(tenant, Condition(READY, "False", "Conflict", "the database is somebody else's"))
-    unlooked_at = ("ingestion", "druid", "ferry-delays", "", "")
+    unlooked_at = ("ingestion", "druid", "ferry-delays", "", "", "")
     with kube_state_metrics(tmp_path, control_plane, administrator) as url:
         until(lambda: len(series(url)) == 3)
         assert series(url) == {
-            ("instance", "", "shared", "True", READY),
-            ("tenant", "team-a", "orders", "False", "Conflict"),
+            ("instance", "", "shared", "True", READY, "True"),
+            ("tenant", "team-a", "orders", "False", "Conflict", ""),
             unlooked_at,
         }
         write(tenant, Condition(READY, "True", READY, "it was adopted"))
@@ -141,8 +145,8 @@ def test_each_object_has_a_series_with_its_condition(
             lambda: (
                 series(url)
                 == {
-                    ("instance", "", "shared", "True", READY),
-                    ("tenant", "team-a", "orders", "True", READY),
+                    ("instance", "", "shared", "True", READY, "True"),
+                    ("tenant", "team-a", "orders", "True", READY, ""),
                 }
             )
         )

@@ -1,0 +1,93 @@
+"""The problems that leave a PostgreSQLInstance Ready."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import islice
+
+from hooks.account.policy import DATABASE_DEFAULTS, LIMIT_EXCEPTIONS, InstanceOptions
+from hooks.clients import TENANTS, Admin, Credentials, RegistryInfo, ServerInfo, Services
+from hooks.clients.postgres.databases import TIMEOUTS_SINCE
+from hooks.clients.postgres.limits import AccountLimits
+from hooks.core import manifests, messages
+from hooks.core.decision import Decision, Met, Stuck, Wait
+from hooks.core.errors import EffectError, read_or_error
+from hooks.instance.facts import Facts
+from hooks.instance.gates import MIGRATED, ready_despite_sweep
+from hooks.instance.writes import Action
+
+_MAX_TENANT_READS = 10
+
+
+def with_warnings(
+    decision: Decision[Action], facts: Facts, options: InstanceOptions, adopt: str
+) -> Decision[Action]:
+    """Return the decision to report; `adopt` is the command that hands databases over."""
+    reported = ready_despite_sweep(decision)
+    if not isinstance(reported.verdict, Met):
+        return reported.reworded(lambda failure: "; ".join((failure, *facts.connection_notes)))
+    notes = [*options.problems, *_unsupported(options, facts), *facts.connection_notes]
+    return replace(reported, verdict=Met("; ".join([*notes, *_notes(facts, decision, adopt)])))
+
+
+def unknown_exceptions(
+    accounts: Sequence[AccountLimits], options: InstanceOptions, instance: str, services: Services
+) -> list[str]:
+    """Report limit exceptions that name no Tenant of this Instance."""
+
+    def is_missing(key: str) -> bool:
+        namespace, _, name = key.partition("/")
+        found = read_or_error(lambda: services.kubernetes.get(TENANTS, name, namespace))
+        if isinstance(found, EffectError):
+            return False
+        return found is None or manifests.spec_text(found, "instanceRef") != instance
+
+    registered = {f"{each.namespace}/{each.tenant}" for each in accounts}
+    others = (key for key in options.connection_limit_exceptions or () if key not in registered)
+    names = messages.few(filter(is_missing, islice(others, _MAX_TENANT_READS)))
+    problem = f"annotation {LIMIT_EXCEPTIONS} lists {names}, but this Instance has no such Tenant"
+    return [f"{problem}: write namespace/name of the Tenant, or remove the entry"] if names else []
+
+
+def reachable_standby(
+    facts: Facts, options: InstanceOptions, admin: Admin, services: Services
+) -> list[str]:
+    """Report a standby among the addresses of the host that Secrets name."""
+    assert isinstance(facts.credentials, Credentials)  # noqa: S101  the server was contacted
+    if options.client_endpoint or not services.postgres.has_standby_address(
+        facts.spec.endpoint, facts.credentials, primary=admin.adoption.server_address()
+    ):
+        return []
+    problem = "spec.endpoint.host also resolves to a standby, where applications cannot write"
+    fix = "use a name of the primary alone, or have them set target_session_attrs=read-write"
+    return [f"{problem}: {fix}"]
+
+
+def _unsupported(options: InstanceOptions, facts: Facts) -> Iterator[str]:
+    server = facts.server
+    for name in options.database_defaults or ():
+        if isinstance(server, ServerInfo) and server.version_num < TIMEOUTS_SINCE.get(name, 0):
+            yield f"this server has no {name}: remove it from annotation {DATABASE_DEFAULTS}"
+
+
+def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str]:
+    """Yield what an administrator should know although the Instance is Ready."""
+    if decision.gate == MIGRATED and isinstance(decision.verdict, Wait | Stuck):
+        yield decision.verdict.message
+    if isinstance(facts.registry, RegistryInfo) and facts.registry.migration:
+        yield (
+            "the registry needs a migration, and another role owns its tables: run"
+            f" {facts.registry.migration} as a superuser"
+        )
+    if isinstance(facts.hand_over, str) and facts.hand_over:
+        yield (
+            "the admin role may not administer roles of Tenants that another role created: run"
+            f" {facts.hand_over} as that role or as a superuser"
+        )
+    if isinstance(facts.inherited, tuple) and facts.inherited:
+        yield (
+            f"databases of {messages.few(facts.inherited)} belong to another PostgreSQLInstance"
+            " of this name: if this Instance was recreated, run for each of"
+            f" these namespaces: {adopt} instance"
+        )

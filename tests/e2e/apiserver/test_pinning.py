@@ -1,0 +1,53 @@
+"""A refused password on a real API server, and on the real External Secrets if one is given."""
+
+from hooks.core import manifests
+from hooks_demo.servers.openbao import MOUNT
+from tests.app.running import until
+from tests.e2e.apiserver.others import BASE_PATH
+from tests.e2e.apiserver.tenants import log_in, provided
+
+
+def test_refused_password_does_not_reach_the_secret(shared):
+    tenant, made, kubectl = provided(shared), shared.installation, shared.administrator.kubectl
+    name = manifests.name(tenant)
+    target, path = f"shared-{name}-postgresql", f"{BASE_PATH}/team-a/{name}"
+    kv, before = (
+        made.openbao.client(made.openbao.root_token).secrets.kv.v2,
+        shared.secret("team-a", target),
+    )
+
+    def store(password):
+        kv.create_or_update_secret(
+            path, {"username": name, "password": password}, mount_point=MOUNT
+        )
+        kubectl(
+            "annotate", "pgtenant", name, "-n", "team-a", "--overwrite", f"sync={len(password)}"
+        )
+
+    def child():
+        return shared.get("externalsecret", target, "team-a")
+
+    def refresh():
+        """Have External Secrets read again, as it does every hour, and wait for the result."""
+        until(
+            lambda: child()["status"]["syncedResourceVersion"].startswith(
+                f"{manifests.generation(child())}-"
+            )
+        )
+        kubectl("delete", "secret", target, "-n", "team-a")
+        until(lambda: kubectl("get", "secret", target, "-n", "team-a", "--ignore-not-found"))
+
+    store("refused\n")
+    until(lambda: "version" in child()["spec"]["data"][0]["remoteRef"])
+    refresh()
+    assert shared.secret("team-a", target) == before
+    assert log_in(shared, tenant) == (name, name)
+
+    kv.destroy_secret_versions(path, [1], mount_point=MOUNT)
+    kubectl("annotate", "externalsecret", target, "-n", "team-a", "refresh=now")
+    until(lambda: manifests.condition(child(), "Ready")["status"] == "False")
+    assert shared.secret("team-a", target) == before
+
+    store("a-valid-password")
+    until(lambda: shared.secret("team-a", target)["password"] == "a-valid-password")
+    assert log_in(shared, shared.becomes_ready("pgtenant", name, "team-a")) == (name, name)
