@@ -12,7 +12,8 @@ _KEPT = 4096
 _PROBLEM = re.compile(
     rb"psql:(?P<file>[^:]*):(?P<line>\d+): "
     rb"(?!(?:WARNING|NOTICE|INFO|LOG|DEBUG|warning|detail|hint): )"
-    rb"(?P<server>(?:ERROR|FATAL|PANIC):  (?P<code>[0-9A-Z]{5}(?=:|\s*$))?)?"
+    rb"(?P<server>(?:ERROR|FATAL|PANIC|(?P<translated>[^\s:]+)):  "
+    rb"(?P<code>[0-9A-Z]{5}(?=:|\s*$))?)?"
     rb"(?P<connect>error: .connect: (?P<held>definition of service)?"
     rb'(?:.*FATAL:  (?P<missing>database|role) ".*" does not exist)?)?'
 )
@@ -108,6 +109,8 @@ class Problems:
 
     Attributes:
         first: the first failure inside the script.
+        last_translated: the last server message whose severity is not in English. It may be a
+            notice, unless psql stopped there.
         before: the SQLSTATE of a failure before the script was read.
         unconnected: psql got no connection when it started.
         asked: `\password` asked for one, and took the end of its input for it.
@@ -115,6 +118,7 @@ class Problems:
 
     def __init__(self) -> None:
         self.first: Problem | None = None
+        self.last_translated: Problem | None = None
         self.before: str | None = None
         self.unconnected = False
         self.asked = False
@@ -138,7 +142,7 @@ class Problems:
         if match := _BEFORE_THE_SCRIPT.match(line):
             self.before = match[1].decode()
         if self.first is None and (match := _PROBLEM.search(line)):
-            self.first = Problem(
+            problem = Problem(
                 line=int(match["line"]),
                 code=(match["code"] or b"").decode() if match["server"] else None,
                 included=match["file"] != _SCRIPT,
@@ -146,3 +150,7 @@ class Problems:
                 held=match["held"] is not None,
                 missing=(match["missing"] or b"").decode(),
             )
+            if match["translated"]:
+                self.last_translated = problem
+            else:
+                self.first = problem

@@ -18,8 +18,9 @@ psql also drops an open transaction in silence when it connects elsewhere, and n
 So each connection must pass us: libpq reads a service file for it, which is a pipe, and we write
 to it only while the session before is idle.
 
-The server is told to send codes instead of sentences, since these quote statements and values,
-and to keep the context of an error out of its log: it quotes the statements of a DO block.
+psql prints SQLSTATEs instead of error messages, which quote statements and values. The first
+session also keeps failed statements and their context out of the server log. Only a superuser may
+do that, so it uses SET: psql would pass startup options on to every role that `\connect` names.
 """
 
 from __future__ import annotations
@@ -47,8 +48,6 @@ SYSTEM = "PostgreSQL"
 _FRAME = """
 type -P cat head mkfifo mktemp timeout psql >/dev/null || exit 127
 export LC_ALL=C PGCLIENTENCODING=UTF8 PGAPPNAME="$2" PSQL_EDITOR=true
-export PGOPTIONS="${PGOPTIONS:-} -c lc_messages=C -c track_activities=on \
--c log_min_error_statement=panic -c log_error_verbosity=terse"
 script=$(head -c "$1"; printf .)
 script=${script%.}
 [ "${#script}" -eq "$1" ] || exit 97
@@ -65,7 +64,8 @@ log=$(
   printf %s "$script" | PGSERVICE=init-sql PGSERVICEFILE="$dir/service" \
   timeout -s INT -k 10 "$3" psql -Xw --set=ON_ERROR_STOP=1 \
   --set=VERBOSITY=sqlstate --set=SHOW_CONTEXT=never --log-file=/dev/fd/4 --command="$4" \
-  --command='\\unset SQLSTATE' --file=/dev/fd/3 3<&0 </dev/null 4>&1 >&5 |
+  --command='\\unset SQLSTATE' --command='\\unset LASTOID' \
+  --file=/dev/fd/3 3<&0 </dev/null 4>&1 >&5 |
   { head -c 65536; cat >/dev/null; }
   exit "${PIPESTATUS[1]}"
 )
@@ -78,6 +78,9 @@ exit "$code"
 
 # Each answer but 0 is a failure with a code of its own.
 _QUESTION = """
+SET lc_messages = 'C';
+SET log_min_error_statement = panic;
+SET log_error_verbosity = terse;
 SELECT CASE
   WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_backend_pid() / 0
   WHEN EXISTS (
@@ -88,8 +91,14 @@ SELECT CASE
   ELSE 0
 END
 """
+# With track_activities off, only its virtualxid lock shows that a session is in a transaction.
 _STATE = """
-SELECT state FROM pg_catalog.pg_stat_activity
+SELECT CASE
+  WHEN state = 'disabled'
+    AND pid NOT IN (SELECT pid FROM pg_catalog.pg_locks WHERE locktype = 'virtualxid') THEN 'idle'
+  ELSE state
+END
+FROM pg_catalog.pg_stat_activity
 WHERE application_name || '-end' = pg_catalog.current_setting('application_name')
 ORDER BY backend_start DESC LIMIT 1
 """
@@ -99,7 +108,7 @@ _NOT_NOW = {
 }
 
 # The first line undoes what of the script's settings would have a finished script seem unfinished.
-# psql sets SQLSTATE with each statement, LASTOID with \lo_import.
+# psql sets SQLSTATE with each statement, LASTOID with \lo_import and with each command tag.
 _EPILOGUE = rb"""
 \set ON_ERROR_STOP 1 \set AUTOCOMMIT on \set FETCH_COUNT 0 \set SINGLELINE off
 \set init_sql_before :{?SQLSTATE}:{?LASTOID}
@@ -239,7 +248,7 @@ def _not_executed(ended: Ended, problems: Problems) -> None:
 
 def _judge(code: int | None, problems: Problems, *, lines: int) -> None:
     """Raise unless psql says that nothing went wrong."""
-    first = problems.first
+    first = problems.first or (problems.last_translated if code == _SCRIPT_FAILED else None)
     sqlstate = first.code if first else None
     if code is None:
         raise OutcomeUnknown(SYSTEM, "the connection was lost before psql reported a result")

@@ -22,6 +22,7 @@ class LocalContainer:
     Attributes:
         env: over the container's environment.
         cut: bytes of standard input that arrive; None for all.
+        edit_errors: rewrites each line of standard error.
         argv, environments: what was started, for tests of what may not be in it.
     """
 
@@ -29,7 +30,7 @@ class LocalContainer:
     env: Mapping[str, str] = field(default_factory=dict)
     cut: int | None = None
     lose_end: bool = False
-    lose_errors: bool = False
+    edit_errors: Callable[[bytes], bytes] = lambda line: line
     argv: list[Sequence[str]] = field(default_factory=list)
 
     def run(
@@ -79,7 +80,7 @@ class LocalContainer:
         return Ended(None if self.lose_end else code, delivered=delivered)
 
     def _sinks(self, outputs: tuple[Sink, Sink]) -> tuple[Sink, Sink]:
-        return (outputs[0], lambda _: None) if self.lose_errors else outputs
+        return outputs[0], lambda line: outputs[1](self.edit_errors(line))
 
 
 def environment(server: PostgresServer) -> dict[str, str]:
@@ -93,6 +94,6 @@ def environment(server: PostgresServer) -> dict[str, str]:
 
 
 def _copy(stream: object, sink: Sink) -> None:
-    while chunk := stream.read1(65536):  # type: ignore[attr-defined]  # a BufferedReader
+    while chunk := stream.readline(65536):  # type: ignore[attr-defined]  # a BufferedReader
         sink(chunk)
     stream.close()  # type: ignore[attr-defined]

@@ -29,6 +29,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from tests.app.running import until
 from tests.clients.pods.conftest import APPLICATION, trusting_server
 from tests.clients.pods.local import LocalContainer
+from tests.docs.pages import INIT_SQL, fenced, section
 
 MAKE = "CREATE TABLE t AS SELECT 1 AS n;\n"
 OPEN = "BEGIN;\nCREATE TABLE t (n int);\n"
@@ -132,6 +133,61 @@ def test_databases_are_made_and_connected_to(db: Database) -> None:
         assert db.rows("SELECT n FROM t", database=other) == [(1,)]
     finally:
         db.run(f"DROP DATABASE {other};")
+
+
+@pytest.fixture
+def owner(db: Database) -> Iterator[str]:
+    """A role without special attributes that owns the database."""
+    db.rows(f"CREATE ROLE {db.name} LOGIN; ALTER DATABASE {db.name} OWNER TO {db.name}")
+    yield db.name
+    db.rows(f"REASSIGN OWNED BY {db.name} TO CURRENT_USER; DROP ROLE {db.name}")
+
+
+@pytest.mark.parametrize(
+    "connect", ["\\c {0} {0}", "\\c - {0}\n\\c postgres\n\\c {0}", "\\c 'dbname={0} user={0}'"]
+)
+def test_a_script_connects_as_a_role_that_is_not_a_superuser(
+    db: Database, owner: str, connect: str
+) -> None:
+    db.run(f"{connect.format(owner)}\n{MAKE}")
+    assert db.rows("SELECT tableowner FROM pg_tables WHERE tablename = 't'") == [(owner,)]
+
+
+def test_after_connect_only_the_server_logs_a_failed_statement(db: Database, owner: str) -> None:
+    statement = f"CREATE ROLE x PASSWORD '{uuid.uuid4().hex}';"
+    message = db.fails(f"\\c - {owner}\n{statement}")
+    assert message == f"{ON_LINE_2}: insufficient_privilege (42501)"
+    assert f"STATEMENT:  {statement}" in db.server.log_text()
+
+
+def test_a_role_setting_keeps_failed_statements_out_of_the_server_log(
+    db: Database, owner: str
+) -> None:
+    password = uuid.uuid4().hex
+    (recipe,) = fenced(section(INIT_SQL, "What is logged"), "sql")
+    failing = f"DO $$BEGIN CREATE ROLE x PASSWORD '{password}'; END$$;"
+    script = f"{recipe.text}\n\\c shop shop\n{failing}"
+    assert db.fails(script.replace("shop", owner)).endswith("insufficient_privilege (42501)")
+    assert password not in db.server.log_text()
+
+
+def test_connect_detects_transactions_with_track_activities_off(db: Database) -> None:
+    db.rows(f"ALTER DATABASE {db.name} SET track_activities = off")
+    db.run("\\c -\nSELECT 1;\n\\c -\n")
+    assert db.fails(f"{OPEN}\\c -\n").startswith(r"\connect on line 3 is not allowed")
+
+
+def test_translated_server_messages_do_not_change_the_result(db: Database) -> None:
+    """The test server has no translations, so its severities are replaced with the German ones."""
+    db.container.edit_errors = lambda line: line.replace(b"ERROR:", b"FEHLER:").replace(
+        b"NOTICE:", b"HINWEIS:"
+    )
+    notice = "DROP TABLE IF EXISTS missing;\n"
+    db.run(notice)
+    assert db.fails(f"{notice}SELECT 1/0;") == f"{ON_LINE_2}: division_by_zero (22012)"
+    assert db.fails(f"{notice}SELECT 'never closed;") == UNFINISHED
+    message = db.fails(f"\\set ON_ERROR_STOP off\nSELECT 1/0;\n{notice}")
+    assert message == "a statement failed with ON_ERROR_STOP off: division_by_zero (22012)"
 
 
 @pytest.mark.parametrize(
@@ -265,7 +321,8 @@ def test_a_failure_counts_though_the_script_goes_on_and_others_write_beside_psql
 
 def test_a_failure_counts_though_nothing_of_it_can_be_read(db: Database) -> None:
     """As when another program writes into the middle of psql's message."""
-    told = db.fails("\\set ON_ERROR_STOP off\nSELECT 1/0;\nSELECT 1;\n", lose_errors=True)
+    script = "\\set ON_ERROR_STOP off\nSELECT 1/0;\nSELECT 1;\n"
+    told = db.fails(script, edit_errors=lambda _: b"")
     assert told == "a statement failed with ON_ERROR_STOP off: division_by_zero (22012)"
 
 
