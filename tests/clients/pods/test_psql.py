@@ -353,6 +353,41 @@ def test_what_fails_in_an_included_file_has_that_files_line(db: Database, tmp_pa
     assert db.fails(f"{OPEN}\\i {included}\n").startswith(rf"\connect on {place} is not allowed")
 
 
+@pytest.mark.parametrize(
+    "command",
+    [
+        "\\! false",
+        "\\! no-such-program",
+        "\\! psql -Xc 'SELECT 1/0'",
+        "\\set output `false`",
+        "SELECT 1 \\g | cat; false",
+        "\\o | cat; false\nSELECT 1;\n\\o",
+    ],
+)
+def test_a_failed_shell_command_is_detected_only_by_the_documented_check(
+    db: Database, command: str
+) -> None:
+    (example,) = fenced(section(INIT_SQL, "Failures that are not detected"), "sql")
+    check = example.text.partition("\n")[2]
+    db.run(f"{command}\nSELECT 1;")
+    db.run(f"\\! true\n{check}\nSELECT 1;")
+    assert db.fails(f"{command}\n{check}").endswith("raise_exception (P0001)")
+
+
+def test_a_failed_program_of_copy_fails_the_script(db: Database) -> None:
+    script = f"{MAKE}\\copy t from program 'false'\n"
+    assert db.fails(script) == "psql meta-command failed on line 2"
+
+
+def test_work_that_psql_skips_without_an_error_is_not_detected(
+    db: Database, tmp_path: Path
+) -> None:
+    (tmp_path / "more.sql").write_text(f"\\q\n{MAKE}")
+    create = "CREATE TABLE t (n int)"
+    db.run(f"\\i {tmp_path}/more.sql\n{create} \\r\n{create} \\gdesc\n{OPEN}ROLLBACK;")
+    assert db.rows("SELECT to_regclass('t')") == [(None,)]
+
+
 @pytest.mark.parametrize("options", ["", " (FORMAT csv)", " (ENCODING 'LATIN1')"])
 def test_rows_without_an_end_are_not_copied_and_nothing_of_ours_is(
     db: Database, options: str
