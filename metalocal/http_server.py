@@ -227,7 +227,10 @@ class _Handler(BaseHTTPRequestHandler):
     server: _Server
 
     def _serve(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
+        length = int(self.headers.get("Content-Length") or 0)
+        body = self.rfile.read(length)
+        if len(body) < length:
+            raise ConnectionResetError("the client left before it had sent the whole body")
         headers = {name.title(): value for name, value in self.headers.items()}
         answer = self.server.respond(Request(self.command, self.path, headers, body))
         if isinstance(answer, Upgrade):
