@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from copy import deepcopy
 from typing import Any
 
@@ -12,12 +13,12 @@ from tests.demo.test_life import Live
 from tests.ingestion.world import BATCH
 
 
-def post(shared_env: Live, path: str, request: Manifest) -> requests.Response:
-    """Call a hook with the token."""
+def post(shared_env: Live, path: str, request: Manifest | bytes) -> requests.Response:
+    """Call a hook with the token; the request may already be encoded."""
     world = shared_env.world
     return requests.post(
         f"{world.app_url}/{path}",
-        json=request,
+        data=request if isinstance(request, bytes) else json.dumps(request),
         headers={"Authorization": f"Bearer {world.connection.token}"},
         verify=str(world.authority.ca_file),
         timeout=60,

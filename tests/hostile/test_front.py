@@ -128,11 +128,11 @@ def test_many_objects_that_are_dense_do_not_outgrow_its_memory(shared_env: Live)
         nested = {"a": nested}
     parent = tenant("dense")
     parent["spec"]["more"] = [nested] * 720
-    size = len(json.dumps(parent))
-    assert 1_400_000 < size < 1_600_000  # as large as an object can be
+    # Encoding holds the GIL. In each thread, it would stall those that are already connected.
+    body = json.dumps({"parent": parent}).encode()
+    assert 1_400_000 < len(body) < 1_600_000  # as large as an object can be
     with ThreadPoolExecutor(20) as pool:
-        call = {"parent": parent}
-        calls = [pool.submit(post, shared_env, "tenant/customize", call) for _ in range(20)]
+        calls = [pool.submit(post, shared_env, "tenant/customize", body) for _ in range(20)]
         assert serves(shared_env)
         assert {call.result().status_code for call in calls} <= {200, 429}
     assert peak_mb(shared_env.world) < 512
