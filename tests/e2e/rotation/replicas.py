@@ -1,5 +1,6 @@
 """Two controller processes behind one address, as a Service presents them."""
 
+import errno
 import random
 import select
 import socket
@@ -11,6 +12,7 @@ from contextlib import closing, contextmanager, suppress
 from http.client import HTTPSConnection
 
 from metalocal.processes import Process, free_port
+from tests.app.running import until
 from tests.e2e.apiserver import pod
 from tests.e2e.apiserver.installation import NAMESPACE
 
@@ -25,6 +27,19 @@ class Replica:
     def start(self):
         self.process = Process(self._argv, log=self.log, env=self._environment)
         self.process.wait_until(self._is_ready, despite=(OSError,))
+
+    def kill(self):
+        """Kill it, and wait until its worker, which outlives the master, has released the port.
+
+        Until then connections are accepted and reset. If that happens just before the handshake,
+        Python 3.11.7 leaks the SSLSocket.
+        """
+        self.process.kill()
+        until(self._is_port_closed)
+
+    def _is_port_closed(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == errno.ECONNREFUSED
 
     def _is_ready(self):
         tls = ssl.create_default_context(cafile=self._ca_file)
@@ -75,4 +90,4 @@ def running(made, directory, **settings):
         finally:
             service.shutdown()
             for replica in replicas:
-                replica.process.kill()
+                replica.kill()

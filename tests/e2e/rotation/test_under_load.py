@@ -104,7 +104,7 @@ def restart_one(running):
     rng = random.SystemRandom()
     threading.Event().wait(rng.uniform(0, 3))
     replica = rng.choice(running)
-    replica.process.kill()
+    replica.kill()
     replica.start()
     return replica
 
