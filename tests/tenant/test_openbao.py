@@ -14,7 +14,7 @@ from hooks.clients import Credentials, Services
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.commands.onboard import controller_policy
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Denied, EffectError, read_or_error
+from hooks.core.errors import Denied, read_or_error
 from hooks.tenant.adopt import adopt
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
@@ -164,6 +164,11 @@ def test_a_tenant_lives_and_goes_without_a_failure_behind_a_standby(
             assert env.gone() or env.reason() == "Reconciling"
 
 
+def has_wrapping_tokens(openbao: OpenBaoServer) -> bool:
+    """Return whether a read that was forwarded to the active node still has a lease."""
+    return openbao.client(openbao.root_token).list(f"sys/leases/lookup/{MOUNT}/") is not None
+
+
 def test_a_restored_openbao_gives_every_tenant_its_earlier_password(
     postgres: PostgresServer, authority: Authority, tmp_path: Path
 ) -> None:
@@ -174,12 +179,14 @@ def test_a_restored_openbao_gives_every_tenant_its_earlier_password(
         env.make_instance()
         env.create_ready_tenant()
         before, system = env.login(), openbao.client(openbao.root_token).sys
-        backup = system.take_raft_snapshot().content
+        stored, backup = env.credential(), system.take_raft_snapshot().content
         env.put(username=env.name, password="a-new-one")
         env.settle()
         assert env.secret()["password"] == "a-new-one"
-        system.restore_raft_snapshot(backup)
-        until(lambda: not isinstance(read_or_error(env.credential), EffectError))
+        # OpenBao 2.7.2 deadlocks if a restore begins while it revokes an expired wrapping token.
+        until(lambda: not has_wrapping_tokens(openbao))
+        system.restore_raft_snapshot(backup)  # returns before the restore begins
+        until(lambda: read_or_error(env.credential) == stored)
         assert env.login() == before
         env.wait(3600)
         env.project()  # which applications cannot log in with
