@@ -24,6 +24,10 @@ MAX_BACKOFF_TRANSIENT = 60.0
 MAX_BACKOFF_MANUAL = 300.0
 """The longest delay for a failure that needs a manual fix."""
 
+MAX_MESSAGE = 32768
+"""Characters of a message. The API server rejects the whole status for a longer one."""
+_TRUNCATED = " ... (truncated)"
+
 
 @dataclass(frozen=True, slots=True)
 class Condition:
@@ -87,7 +91,7 @@ def _set_condition(
         "type": condition.type,
         "status": condition.status,
         "reason": condition.reason,
-        "message": condition.message,
+        "message": _bounded(condition.message),
         "lastTransitionTime": stamp(now) if moved else before["lastTransitionTime"],
     }
     concluded = condition.conclusive and condition.status != "Unknown"
@@ -95,6 +99,12 @@ def _set_condition(
     if observed is not None:
         settled["observedGeneration"] = observed
     return settled
+
+
+def _bounded(message: str) -> str:
+    if len(message) <= MAX_MESSAGE:
+        return message
+    return message[: MAX_MESSAGE - len(_TRUNCATED)] + _TRUNCATED
 
 
 def stamp(moment: datetime) -> str:

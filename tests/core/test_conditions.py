@@ -47,6 +47,12 @@ def test_the_time_moves_only_when_the_status_flips() -> None:
     ]
 
 
+def test_a_message_is_truncated_to_the_length_that_the_crds_accept() -> None:
+    current = [Condition("Ready", "False", "Conflict", "é" * size) for size in (32768, 32769)]
+    messages = [each["message"] for each in set_conditions([], current, generation=1, now=NOW)]
+    assert messages == ["é" * 32768, "é" * 32752 + " ... (truncated)"]
+
+
 def test_a_time_in_the_future_is_now() -> None:
     before = written("False", lastTransitionTime="2026-03-01T12:10:00Z")
     same = Condition("Ready", "False", "Ready", "before")
