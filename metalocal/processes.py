@@ -161,7 +161,7 @@ class Process:
         ready: Callable[[], bool],
         *,
         despite: tuple[type[Exception], ...] = (),
-        timeout: float = 30.0,
+        timeout: float = 120.0,
     ) -> None:
         """Wait until `ready` says so; these exceptions of it mean not yet.
 

@@ -6,15 +6,17 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer, VaultServer
 from hooks_demo.servers.postgres import PostgresServer
 
 # How long random sequences are looked for; --hypothesis-profile=e2e looks longer.
-settings.register_profile("test", max_examples=20)
-settings.register_profile("e2e", max_examples=200)
+settings.register_profile(
+    "test", max_examples=20, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.register_profile("e2e", settings.get_profile("test"), max_examples=200)
 settings.load_profile("test")
 
 

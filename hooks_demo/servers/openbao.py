@@ -283,7 +283,7 @@ class OpenBaoServer:
     def _wait_until(self, ready: Callable[[], bool]) -> None:
         if self._process is None:
             raise ServerFailed("OpenBao is stopped")
-        self._process.wait_until(ready, despite=(VaultError, requests.ConnectionError))
+        self._process.wait_until(ready, despite=(VaultError, requests.RequestException))
 
 
 class VaultServer(OpenBaoServer):

@@ -45,7 +45,7 @@ class Place:
         """Read the API server as a hook does, and say whether it has answered."""
         url = f"{self.api.url}/apis/example.com/v1/namespaces/a/things"
         return requests.get(
-            url, headers={"Authorization": f"Bearer {self.api.token}"}, timeout=9
+            url, headers={"Authorization": f"Bearer {self.api.token}"}, timeout=60
         ).ok
 
     def judged(

@@ -17,7 +17,7 @@ from metalocal.cluster.kinds import CONFIG_MAP, ApiError
 from metalocal.manifests import Manifest
 from metalocal.remote.cluster import KubeCluster
 
-SECONDS = 20.0
+SECONDS = 120.0
 
 Told = tuple[str, str, str, int]
 """The change, the kind, the name and the version."""

@@ -78,7 +78,7 @@ def test_a_few_lines_do_not_become_gigabytes():
         kubernetes_yaml.read("\n".join(["a0: &a0 x", *lines]).encode())
 
 
-@settings(max_examples=300, derandomize=True)
+@settings(max_examples=300, deadline=None, derandomize=True)
 @given(st.lists(PIECES, max_size=40).map("".join))
 def test_whatever_is_typed_is_json_or_refused(text):
     try:

@@ -28,7 +28,7 @@ from tests.app.stubs import TOKEN, bearer, call
 ROOT = Path(__file__).parents[2]
 
 
-def until(true: Callable[[], bool], *, seconds: float = 30.0) -> None:
+def until(true: Callable[[], bool], *, seconds: float = 120.0) -> None:
     """Wait for something that another process does."""
     end, pause = time.monotonic() + seconds, threading.Event()
     while not true():

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import sys
-
-from hooks.serving import connections, server, telemetry
+from hooks.serving import server, telemetry
 from hooks.serving.app import Limits, create_app
 from hooks.serving.asgi import AsgiApp
 from hooks.serving.telemetry import Metrics
@@ -26,8 +24,6 @@ def build(settings: Settings) -> AsgiApp:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        connections.ARRIVAL_SECONDS = float(sys.argv[1])
     chosen = Settings.from_process()
     telemetry.setup(chosen.log_level)
     server.serve(chosen, build(chosen))

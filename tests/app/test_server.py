@@ -131,18 +131,18 @@ def test_who_does_not_send_a_whole_request_in_time_is_dropped(tmp_path: Path) ->
     trust = ssl.create_default_context(cafile=str(tmp_path / "ca" / "ca.pem"))
     head = f"POST /stub/sync HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\n"
     beginnings = [b"", head.encode(), f"{head}Content-Length: 9\r\n\r\n{{".encode()]
-    with running(tmp_path, "tests.app.stub_server 0.5", tls=trust, **settings) as server:
-        for beginning in (b"", b"\x16\x03"):  # of a handshake
-            with socket.create_connection(("127.0.0.1", server.port), 30) as plain:
-                plain.sendall(beginning)
-                assert ended(plain)
+    with running(tmp_path, tls=trust, **settings) as server, ExitStack() as stack:
+
+        def connect() -> socket.socket:
+            return stack.enter_context(socket.create_connection(("127.0.0.1", server.port), 60))
+
+        peers = [connect(), connect()]
+        peers[1].sendall(b"\x16\x03")  # the beginning of a handshake
         for beginning in beginnings:
-            with (
-                socket.create_connection(("127.0.0.1", server.port), 30) as plain,
-                trust.wrap_socket(plain, server_hostname="127.0.0.1") as secure,
-            ):
-                secure.sendall(beginning)
-                assert ended(secure)
+            secure = trust.wrap_socket(connect(), server_hostname="127.0.0.1")
+            peers.append(stack.enter_context(secure))
+            secure.sendall(beginning)
+        assert [ended(peer) for peer in peers] == [True] * 5
         assert server.post("sync", call())[0] == 200
     assert [line for line in server.lines() if line["event"] == "hook"][:-1] == []
 

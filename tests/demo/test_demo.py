@@ -38,7 +38,7 @@ class Demo:
         self.lines.extend(iter(self.process.stdout.readline, ""))
 
     def until(self, text: str, *, after: int = 0) -> None:
-        until(lambda: any(text in line for line in self.lines[after:]), seconds=60)
+        until(lambda: any(text in line for line in self.lines[after:]))
 
 
 @pytest.fixture

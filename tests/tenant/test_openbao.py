@@ -56,7 +56,7 @@ def test_nothing_is_made_before_openbao_says_that_there_is_nothing(env: TenantEn
         "OpenBao: the server is sealed: unseal it (503)",
     )
     with fronted(env, Fault(silent=True)) as wrap:
-        env.sync(wrap=lambda _services: wrap(env.services(2)))
+        env.sync(wrap=wrap)
     assert env.says() == ("DependencyUnavailable", "OpenBao: the request timed out")
     assert env.snapshot() == NOTHING
     env.settle()

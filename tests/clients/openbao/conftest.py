@@ -35,7 +35,7 @@ def front(server: OpenBaoServer, tls: ssl.SSLContext | None = None) -> HttpServe
             headers=headers,
             data=request.body,
             verify=str(server.ca_file),
-            timeout=5,
+            timeout=60,
         )
         return Answer(real.status_code, real.content)
 

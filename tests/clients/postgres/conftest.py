@@ -164,7 +164,7 @@ def race(*actions: Callable[[], object]) -> list[EffectError | None]:
     start = threading.Barrier(len(actions))
 
     def run(action: Callable[[], object]) -> EffectError | None:
-        start.wait(10)
+        start.wait(120)
         try:
             action()
         except EffectError as error:

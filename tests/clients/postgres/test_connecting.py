@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import secrets
-import threading
 from dataclasses import replace
 
 import psycopg
@@ -13,6 +12,7 @@ from hooks.clients import Admin, Credentials, Endpoint, Row, ServerInfo, Session
 from hooks.clients.postgres.errors import LimitReached, NotByPassword
 from hooks.core.errors import Blocked, Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.postgres import Credentials as ServerLogin
+from tests.app.running import until
 from tests.clients.postgres.conftest import ServerEnvironment, ended, inside, provide, tenant
 from tests.clients.postgres.relay import Relay
 from tests.tables import rows
@@ -297,14 +297,7 @@ def test_a_lock_excludes_a_second_session_until_it_is_closed(env: ServerEnvironm
             assert first.try_lock(env.schema) is True
             assert second.try_lock(env.schema) is False
             assert second.try_lock(f"{env.schema}-other") is True
-        assert _soon(lambda: second.try_lock(env.schema))
-
-
-def _soon(ready: object) -> bool:
-    """The server frees the locks a moment after the client has gone."""
-    assert callable(ready)
-    pause = threading.Event()
-    return any(ready() or pause.wait(0.02) for _ in range(250))
+        until(lambda: second.try_lock(env.schema))  # released when the backend has exited
 
 
 def test_a_session_that_the_server_ends_is_unavailable(env: ServerEnvironment) -> None:

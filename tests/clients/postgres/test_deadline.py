@@ -25,8 +25,11 @@ NOT_ASKED = OutOfTime(
 def test_a_server_that_accepts_and_never_answers_does_not_hold_us(env: ServerEnvironment) -> None:
     with Relay(None) as relay:
         endpoint = replace(env.endpoint, port=relay.port)
-        assert ended(lambda: env.bind(Deadline(3.2)).log_in(endpoint, env.login)) == SILENT
-        assert ended(lambda: env.bind(Deadline(1.2)).certificate(endpoint)) == Unavailable(
+        clock = Clock()
+        servers = env.bind(Deadline(3.2, clock=clock))
+        assert ended(lambda: servers.log_in(endpoint, env.login)) == SILENT
+        clock.now = 2
+        assert ended(lambda: servers.certificate(endpoint)) == Unavailable(
             "PostgreSQL", "no answer in time while connecting"
         )
 

@@ -15,6 +15,7 @@ from hooks.clients.postgres import PostgresServers
 from hooks.clients.postgres.connection import Connection
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
+from tests.builders import Clock
 from tests.clients.postgres.conftest import ServerEnvironment, ended, known, planned
 from tests.clients.postgres.relay import Relay
 from tests.clients.postgres.test_connecting import make_role
@@ -240,7 +241,7 @@ def test_a_session_whose_statement_was_cut_off_is_closed(
         endpoint = replace(env.endpoint, port=relay.port)
 
         def cut_off() -> None:
-            with servers.bind(Deadline(4)).administer(
+            with servers.bind(Deadline(4, clock=Clock())).administer(
                 endpoint, env.login, verified_before=True
             ) as one:
                 relay.lose_these()

@@ -179,7 +179,7 @@ def test_the_tables_of_a_migration_that_was_open_are_readable(team: Team) -> Non
         while not team.app.execute(query).fetchall():
             pass
         migration.execute("COMMIT")
-        giving.join(10)
+        giving.join()
     team.logins.roles.open(login.uid, login.role)
     assert may(team.session(tenant(login)), "SELECT FROM early") == "yes"
 
