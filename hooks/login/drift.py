@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hooks.clients import LoginAccess, Privileges
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
@@ -20,7 +20,7 @@ class Difference:
 
     Attributes:
         statement: removes the difference; empty if no single statement is safe to suggest.
-        runner: the role that must run it.
+        runner: the role that must run it; empty for a superuser.
     """
 
     description: str
@@ -58,7 +58,7 @@ def _excess_grants(
         description = f"{group.listed(privileges)}{option} on {_objects(group)}"
         if grantee == found.role:
             revoke = group.revoke(privileges, _names(group), grantee, option_only=option_only)
-            yield Difference(description, revoke, revoker)
+            yield _runnable(found, group, Difference(description, revoke, revoker))
         else:  # revoking it would affect other roles
             yield Difference(f"{description} through {quote(grantee)}")
 
@@ -68,8 +68,19 @@ def missing(found: Privileges, access: LoginAccess) -> Iterator[Difference]:
     for group in found.groups:
         lacking = INCLUDED[access].get(group.kind, frozenset()) - _usable(group.grants)
         if lacking and group.is_expected and not group.is_owned:
+            description = f"{group.listed(lacking)} on {_objects(group)}"
             grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
-            yield Difference(f"{group.listed(lacking)} on {_objects(group)}", grant, group.owner)
+            yield _runnable(found, group, Difference(description, grant, group.owner))
+
+
+def _runnable(found: Privileges, group: ObjectGroup, difference: Difference) -> Difference:
+    """Adapt a statement on objects in a schema that the database owner cannot use."""
+    if group.closed_schema and difference.runner == group.owner:
+        statement = f"{found.reopen(group)}; {difference.statement}"
+        return replace(difference, statement=statement, runner=found.owner)
+    if not group.is_managed and difference.runner == group.owner == found.owner:
+        return replace(difference, runner="")
+    return difference
 
 
 def has_no_access(found: Privileges) -> bool:
@@ -109,12 +120,13 @@ def open_schema(found: Privileges) -> str | None:
 
 def describe(differences: list[Difference]) -> str:
     """List the first differences, each with its statement and the role that must run it."""
-    shown = [
-        each.description[:_MAX_LENGTH]
-        + (f" (as role {each.runner!r}, run {each.statement})" if each.statement else "")
-        for each in differences[:_MAX_SHOWN]
-    ]
+    shown = [each.description[:_MAX_LENGTH] + _advice(each) for each in differences[:_MAX_SHOWN]]
     return "; ".join(shown) + ("; and more" if len(differences) > _MAX_SHOWN else "")
+
+
+def _advice(difference: Difference) -> str:
+    runner = f"role {difference.runner!r}" if difference.runner else "a superuser"
+    return f" (as {runner}, run {difference.statement})" if difference.statement else ""
 
 
 def _usable(grants: Iterable[Grant]) -> set[str]:

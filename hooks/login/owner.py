@@ -11,9 +11,9 @@ from hooks.account.policy import InstanceOptions
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Role, Row
 from hooks.clients.instances import endpoint_of
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.errors import LimitReached, lockout_fix
 from hooks.clients.postgres.privileges.owner import OwnerSession
-from hooks.core.errors import EffectError, OutOfTime, Unavailable
+from hooks.core.errors import Denied, EffectError, OutOfTime, Unavailable
 
 
 def owner_credentials(tenant: Row, session: AccountSession) -> Credentials | None:
@@ -51,18 +51,22 @@ def as_owner(
             raise
         except EffectError as error:
             found = admin.tenants.roles.role(credentials.username)
-            raise _explained(error, credentials.username, found, instead) from error
+            raise _explained(error, tenant, credentials.username, found, instead) from error
         yield opened
 
 
-def _explained(error: EffectError, name: str, role: Role | None, instead: str) -> EffectError:
+def _explained(
+    error: EffectError, tenant: Row, name: str, role: Role | None, instead: str
+) -> EffectError:
     """Add the role whose login failed, and the fix."""
-    cause, fix = error.detail, ""
+    cause, fix = error.detail, lockout_fix(error, tenant.database, tenant.role, name)
+    # A superuser is locked out as well, unless only a privilege is missing.
+    needs_fix = isinstance(error, LimitReached) or (fix and not isinstance(error, Denied))
     if role is not None and not role.can_login:
         cause, fix = "it has NOLOGIN", f'run ALTER ROLE "{name}" LOGIN'
     elif role is not None and role.expired:
         cause, fix = "it has expired", f"run ALTER ROLE \"{name}\" VALID UNTIL 'infinity'"
-    if instead and not isinstance(error, LimitReached):
+    if instead and not needs_fix:
         fix = instead
     parts = (f"as role {name!r}, which owns the database", cause, fix)
     return type(error)(error.system, ": ".join(filter(None, parts)), code=error.code)

@@ -8,10 +8,11 @@ from hooks.account import role
 from hooks.account.facts import Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
 from hooks.clients import Privileges, SessionInfo
+from hooks.clients.postgres.errors import PreloadFailed, lockout_fix, with_fix
 from hooks.clients.postgres.privileges.plan import wide_defaults
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
-from hooks.core.errors import EffectError, Unavailable
+from hooks.core.errors import Denied, EffectError, Unavailable
 from hooks.login import drift
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import REAPPLY
@@ -75,11 +76,17 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
 
 def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     """The role can use the database, and no schema is open to PUBLIC."""
-    found = facts.privileges
-    if isinstance(found, Unavailable) and isinstance(facts.account.probe, SessionInfo):
+    found, account, probe = facts.privileges, facts.account, facts.account.probe
+    if isinstance(found, Unavailable) and isinstance(probe, SessionInfo):
         return Wait.on(found)
+    if isinstance(probe, PreloadFailed):
+        fix = lockout_fix(probe, account.row.database, account.row.role, account.username)
+        return Wait.on(with_fix(probe, fix), reason=PROVISIONING_FAILED)
+    # The database is closed to the login and to its owner, whose error has the fix.
+    if isinstance(found, EffectError) and account.secret and isinstance(probe, Denied | None):
+        return Wait.on(found, reason=PROVISIONING_FAILED)
     note = "".join(each.message for each in conditions(facts) if each.status != "True")
-    if isinstance(found, Privileges) and facts.account.secret is not None:
+    if isinstance(found, Privileges) and account.secret is not None:
         if problem := drift.open_schema(found):
             return Stuck(PROVISIONING_FAILED, problem)
         if drift.has_no_access(found):

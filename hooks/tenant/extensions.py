@@ -10,7 +10,7 @@ from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Row
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.errors import LimitReached, lockout_fix, with_fix
 from hooks.clients.postgres.extensions import manual_install
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
@@ -48,7 +48,8 @@ def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
     if probe is None and wanted <= row.extensions:
         return Met()
     if isinstance(probe, EffectError):
-        return Wait.on(probe, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
+        error = with_fix(probe, lockout_fix(probe, row.database, row.role, facts.account.username))
+        return Wait.on(error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
     missing = sorted(wanted - (probe.extensions if probe else row.extensions))
     if missing:
         return _install(facts, row, missing)
@@ -69,7 +70,8 @@ def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provis
         PROVISIONING_FAILED,
         f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
         " database that its owner can log in to: remove it from spec.extensions, or"
-        f" {manual_install(missing[0], row.database)}",
+        f" {manual_install(missing[0], row.database)}, with a SCHEMA clause if schema public"
+        " was dropped",
     )
 
 

@@ -318,7 +318,8 @@ def test_an_earlier_registry_is_migrated_once_no_session_holds_its_tables(
             "Ready",
             (
                 f"{READY[1]}; migrating the registry: PostgreSQL: cannot change its"
-                " tables: another session holds a lock (55P03)"
+                " tables: another session holds a lock: if this persists, find its transaction in"
+                " pg_locks or pg_prepared_xacts, and end it (55P03)"
             ),
         )
     world.effects.clear()

@@ -39,7 +39,7 @@ from tests.tenant.world import BASE, INSTANCES, NAMESPACE, TENANTS
 
 _STATEMENT = re.compile(
     r"(?:run|by) ((?:ALTER|CREATE|DROP|GRANT|REVOKE) .*?)(?: there| in '(\w+)')?"
-    r"(?: if unwanted| \(\w{5}\))?$"
+    r"(?: if unwanted|, with a SCHEMA .*| \(\w{5}\))?$"
 )
 
 

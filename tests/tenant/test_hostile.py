@@ -64,7 +64,12 @@ def test_a_setting_that_locks_the_owner_out_is_reported(env: TenantEnvironment) 
     env.owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
     assert env.after() == (
         "ProvisioningFailed",
-        "database 'NAME': PostgreSQL: cannot log in: the server refused (58P01)",
+        (
+            "database 'NAME': PostgreSQL: cannot log in: a library that every session preloads"
+            ' cannot be loaded: as the admin role, run ALTER DATABASE "NAME" RESET'
+            ' local_preload_libraries; ALTER ROLE "NAME" RESET local_preload_libraries; ALTER ROLE'
+            ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries (58P01)'
+        ),
     )
     env.operator("ALTER DATABASE {me} RESET ALL")
     assert env.after()[0] == "Ready"
@@ -134,7 +139,10 @@ def test_what_keeps_an_extension_out_is_named(env: TenantEnvironment) -> None:
         "ProvisioningFailed",
         (
             "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
-            " its objects already exists in the database (42710)"
+            " its objects already exists in the database: rename or drop the object that the"
+            " server's log names; or, to use another schema, as role 'NAME', run CREATE SCHEMA IF"
+            ' NOT EXISTS extensions; CREATE EXTENSION "pg_trgm" SCHEMA extensions CASCADE in'
+            " 'NAME' (42710)"
         ),
     )
     env.owner("DROP TYPE public.gtrgm")
@@ -149,7 +157,8 @@ def test_an_extension_that_needs_an_administrator_waits_for_one(env: TenantEnvir
         (
             "extension dblink needs a superuser, and the controller does not act as one in a"
             " database that its owner can log in to: remove it from spec.extensions, or have a"
-            " superuser run CREATE EXTENSION \"dblink\" CASCADE in 'NAME'"
+            " superuser run CREATE EXTENSION \"dblink\" CASCADE in 'NAME', with a SCHEMA clause if"
+            " schema public was dropped"
         ),
     )
     env.operator("CREATE EXTENSION dblink", database=env.name)
@@ -172,7 +181,8 @@ def test_an_open_transaction_of_the_owner_is_not_waited_for(env: TenantEnvironme
             "ProvisioningFailed",
             (
                 "installing extension hstore: PostgreSQL: cannot install extension hstore: another"
-                " session holds a lock (55P03)"
+                " session holds a lock: if this persists, find its transaction in pg_locks or"
+                " pg_prepared_xacts, and end it (55P03)"
             ),
         )
         session.execute("ROLLBACK")

@@ -12,6 +12,7 @@ from typing import Literal
 
 import psycopg
 
+from hooks.clients.postgres.privileges.model import quote
 from hooks.core.errors import (
     Blocked,
     Denied,
@@ -43,6 +44,9 @@ NO_CHANNEL_BINDING = (
 UNCHECKED = "cannot log in: the server uses external authentication for this role: see pg_hba.conf"
 POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
 
+_SEE_LOG = "see the server's log for the cause"
+_END_IT = "if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it"
+
 _CLASSES: Mapping[str, Meaning] = {
     "08": (Unavailable, "the connection failed"),
     "57P": (Unavailable, "the server is starting up, shutting down or ended the session"),
@@ -54,12 +58,12 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "25006": (Unavailable, "the server is read-only; it may be a standby"),
     "2BP01": (Blocked, "other objects, maybe in another database, still depend on it"),
     "3D000": (Blocked, "the database does not exist"),
-    "3F000": (Blocked, "the schema does not exist"),
+    "3F000": (Blocked, f"the schema does not exist: {_SEE_LOG}"),
     "40001": (Blocked, "it collided with another transaction"),
     "40P01": (Blocked, "it collided with another transaction"),
-    "42501": (Denied, "permission denied"),
+    "42501": (Denied, f"permission denied: {_SEE_LOG}"),
     "42703": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
-    "42704": (Blocked, "an object that it needs does not exist"),
+    "42704": (Blocked, f"an object that it needs does not exist: {_SEE_LOG}"),
     "42710": (Taken, "the name is already in use"),
     "42939": (Blocked, "the name is reserved"),
     "42P01": (Blocked, "the ownership registry does not exist"),
@@ -67,22 +71,26 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "53100": (Blocked, "the server's disk is full"),
     "53300": (Unavailable, "the server has no free connection"),
     "55006": (Blocked, "it is in use"),
-    "55P03": (Blocked, "another session holds a lock"),
+    "55P03": (Blocked, f"another session holds a lock: {_END_IT}"),
     "57014": (Blocked, "the statement timed out"),
     "XX000": (Blocked, "it collided with another change, or the server has an internal problem"),
 }
 
-_NAME_CLASH: Meaning = (Blocked, "one of its objects already exists in the database")
+NAME_CLASHES = frozenset({"42710", "42723", "42P07", "55000"})
+"""The SQLSTATEs of an install script that finds a name in use; the last is for OR REPLACE."""
+
+_SCRIPT_FAILED = (
+    "its install script failed: it may belong in another database: see the server's log, or remove"
+    " it from spec.extensions"
+)
 
 EXTENSIONS: Mapping[str, Meaning] = {
+    **dict.fromkeys(NAME_CLASHES, (Blocked, "one of its objects already exists in the database")),
     "0A000": (Blocked, "it is not available on the server"),
     "3F000": (Blocked, "schema public does not exist in the database"),
     "42501": (Denied, "it is not a trusted extension, or requires one that is not"),
-    "42710": _NAME_CLASH,
-    "42723": _NAME_CLASH,
-    "42P07": _NAME_CLASH,
     "58P01": (Blocked, "it is not available on the server"),
-    "P0001": (Misconfigured, "its install script failed: it may belong in another database"),
+    "P0001": (Misconfigured, _SCRIPT_FAILED),
 }
 
 _AT_COMMIT = (
@@ -132,6 +140,9 @@ _LIMITS: Mapping[str, Literal["role", "database"]] = {
 }
 
 
+_PRELOADERS = frozenset({"internal_load_library", "check_restricted_library_name"})
+
+
 class RefusedAtCommit(psycopg.DatabaseError):
     """The statements succeeded, but a provider's hook rejected the COMMIT."""
 
@@ -140,6 +151,10 @@ class RefusedAtCommit(psycopg.DatabaseError):
 
 class NotByPassword(Refused):
     """The server requires another authentication method, or verifies passwords externally."""
+
+
+class PreloadFailed(Blocked):
+    """A setting names a library that cannot be loaded, so every new session fails."""
 
 
 class LimitReached(Unavailable):
@@ -177,7 +192,39 @@ def of_login(code: str, raised_by: str = "") -> EffectError:
         return reached
     if code == NOT_AUTHORIZED and raised_by == "auth_failed":  # so it was asked for one
         return NotByPassword(SYSTEM, UNCHECKED, code=code)
+    if raised_by in _PRELOADERS:
+        text = "cannot log in: a library that every session preloads cannot be loaded"
+        return PreloadFailed(SYSTEM, text, code=code)
     return _known(code, "cannot log in", _LOGINS)
+
+
+def lockout_fix(error: EffectError, database: str, *roles: str) -> str:
+    """Return the fix for a failed login that an owner can cause, or nothing for any other.
+
+    Args:
+        error: of the login.
+        database: the one that it was for.
+        roles: the account's original role, then the one that logged in.
+    """
+    place = f"DATABASE {quote(database)}"
+    if isinstance(error, PreloadFailed):
+        named = [f"ROLE {quote(role)}" for role in dict.fromkeys(roles)]
+        scopes = (place, *named, *(f"{role} IN {place}" for role in named))
+        statement = "; ".join(f"ALTER {scope} RESET local_preload_libraries" for scope in scopes)
+    elif error.code == "42501":
+        statement = f"GRANT CONNECT ON {place} TO {quote(roles[0])}"
+    elif error.code == "55000":
+        statement = f"ALTER {place} ALLOW_CONNECTIONS true"
+    else:
+        return ""
+    return f"as the admin role, run {statement}"
+
+
+def with_fix(error: EffectError, fix: str) -> EffectError:
+    """Return the error with its fix appended, if there is one."""
+    if not fix:
+        return error
+    return type(error)(error.system, f"{error.detail}: {fix}", code=error.code)
 
 
 def _of_statement(error: psycopg.Error, doing: str, table: Mapping[str, Meaning]) -> EffectError:
@@ -212,5 +259,5 @@ def _of_client(error: psycopg.Error, doing: str) -> EffectError:
 
 def _known(code: str, doing: str, table: Mapping[str, Meaning]) -> EffectError:
     by_class = _CLASSES.get(code[:2]) or _CLASSES.get(code[:3])
-    kind, text = table.get(code) or by_class or (Blocked, "the server refused")
+    kind, text = table.get(code) or by_class or (Blocked, f"the server refused: {_SEE_LOG}")
     return kind(SYSTEM, f"{doing}: {text}", code=code)

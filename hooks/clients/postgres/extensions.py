@@ -1,4 +1,4 @@
-"""Install extensions, with provider-specific advice if that is denied."""
+"""Install extensions, and name the next step if that fails."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.errors import EXTENSIONS, SYSTEM, translating
-from hooks.core.errors import Denied, EffectError
+from hooks.clients.postgres.errors import EXTENSIONS, NAME_CLASHES, SYSTEM, translating, with_fix
+from hooks.clients.postgres.privileges.model import quote
+from hooks.core.errors import Denied, EffectError, Misconfigured
 
 _ATTEMPTS = 3
 
@@ -31,6 +32,12 @@ _MISSING = """
     FROM pg_roles r, pg_roles u WHERE r.rolname = ANY(%s) AND u.rolname = current_user
 """
 
+# An owner can revoke its own privileges.
+_OWNER = """
+    SELECT pg_get_userbyid(datdba)::text, has_database_privilege(datdba, oid, 'CREATE')
+    FROM pg_database WHERE datname = current_database()
+"""
+
 
 def manual_install(extension: str, database: str) -> str:
     """Return the advice for an extension that only a superuser can install."""
@@ -49,13 +56,41 @@ def create(connection: Connection, extension: str) -> None:
                     return connection.run_to_the_end(statement.format(sql.Identifier(extension)))
             return connection.run_to_the_end(statement.format(sql.Identifier(extension)))
     except EffectError as error:
-        steps = _steps(connection) if error.code in _FOR_A_PROVIDER else []
-        if not steps and isinstance(error, Denied):
-            steps = [manual_install(extension, connection.presence.database)]
-        if not steps:
+        if error.code not in EXTENSIONS or isinstance(error, Misconfigured):  # it has its fix
             raise
-        detail = f"{error.detail}: {', and '.join(steps)}"
-        raise type(error)(SYSTEM, detail, code=error.code) from error
+        raise _explained(error, connection, extension) from error
+
+
+@translating("cannot find out why an extension was not installed")
+def _explained(error: EffectError, connection: Connection, extension: str) -> EffectError:
+    """Return an error of CREATE EXTENSION with its next step."""
+    database = connection.presence.database
+    ((role, can_create),) = connection.rows(_OWNER)
+
+    def run(statements: str) -> str:
+        return f"as role {role!r}, run {statements} in {database!r}"
+
+    if not can_create:
+        detail = (
+            f"cannot install extension {extension}: role {role!r} lacks CREATE on the database:"
+            f" {run(f'GRANT CREATE ON DATABASE {quote(database)} TO {quote(role)}')}"
+        )
+        return Denied(SYSTEM, detail, code=error.code)
+    if error.code in _FOR_A_PROVIDER and (steps := _steps(connection)):
+        fix = ", and ".join(steps)
+    elif isinstance(error, Denied):
+        fix = manual_install(extension, database)
+    elif error.code == "3F000":
+        fix = f"create the extension in another schema, or, {run('CREATE SCHEMA public')}"
+    elif error.code in NAME_CLASHES:
+        create = f"CREATE EXTENSION {quote(extension)} SCHEMA extensions CASCADE"
+        fix = (
+            "rename or drop the object that the server's log names; or, to use another schema,"
+            f" {run(f'CREATE SCHEMA IF NOT EXISTS extensions; {create}')}"
+        )
+    else:
+        fix = "have its package installed there, or remove it from spec.extensions"
+    return with_fix(error, fix)
 
 
 @translating("cannot detect the provider")

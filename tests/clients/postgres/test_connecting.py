@@ -278,7 +278,11 @@ def test_a_pooler_that_lets_us_in_is_noticed(env: ServerEnvironment) -> None:
         "unknown": (
             "ZZ999",
             "secret sentence",
-            Blocked("PostgreSQL", "cannot log in: the server refused", code="ZZ999"),
+            Blocked(
+                "PostgreSQL",
+                "cannot log in: the server refused: see the server's log for the cause",
+                code="ZZ999",
+            ),
         ),
     },
 )

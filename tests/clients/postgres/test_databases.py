@@ -337,7 +337,8 @@ def test_an_untrusted_or_unknown_extension_is_named(
     )
     assert ended(lambda: make(inside(env, row), tenant(row), "nonesuch")) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: it is not available on the server",
+        "cannot install extension nonesuch: it is not available on the server: have its package"
+        " installed there, or remove it from spec.extensions",
         code="0A000",
     )
 
@@ -358,7 +359,7 @@ def test_an_untrusted_or_unknown_extension_is_named(
         ),
         pytest.param(
             "RAISE EXCEPTION 'can only create extension in database postgres'",
-            "it may belong in another database (P0001)",
+            "another database: see the server's log, or remove it from spec.extensions (P0001)",
             id="pg_cron-in-a-tenants-database",
         ),
     ],

@@ -91,7 +91,10 @@ def test_a_lock_that_stays_taken_ends_a_statement(
     blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) == Blocked(
-        "PostgreSQL", "cannot create the role: another session holds a lock", code="55P03"
+        "PostgreSQL",
+        "cannot create the role: another session holds a lock: if this persists, find its"
+        " transaction in pg_locks or pg_prepared_xacts, and end it",
+        code="55P03",
     )
     blocker.execute("ROLLBACK")
     assert ended(lambda: admin.tenants.roles.create_role(row.uid, tenant(row))) is None

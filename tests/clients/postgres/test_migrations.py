@@ -128,7 +128,10 @@ def test_a_migration_does_not_wait_for_a_backup(env: ServerEnvironment, admin: A
     with backup(env):
         blocked = ended(admin.registry.migrate)
     assert blocked == Blocked(
-        "PostgreSQL", "cannot change its tables: another session holds a lock", code="55P03"
+        "PostgreSQL",
+        "cannot change its tables: another session holds a lock: if this persists, find its"
+        " transaction in pg_locks or pg_prepared_xacts, and end it",
+        code="55P03",
     )
     admin.registry.migrate()
     assert admin.registry.info() == CURRENT

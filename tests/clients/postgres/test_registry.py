@@ -94,7 +94,8 @@ def test_a_registry_that_may_only_be_read_is_not_writable(
         assert session.tenants.rows.row(row.uid) == row
         assert ended(lambda: session.tenants.rows.delete_row(row.uid)) == Denied(
             "PostgreSQL",
-            "cannot remove the tenant from the ownership registry: permission denied",
+            "cannot remove the tenant from the ownership registry: permission denied: see the"
+            " server's log for the cause",
             code="42501",
         )
 

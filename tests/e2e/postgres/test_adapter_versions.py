@@ -158,7 +158,8 @@ def test_an_extension_that_the_server_lacks_is_told_by_either_code(
     make_extension = env.bind().create_extension
     assert ended(lambda: make_extension(inside(env, row), tenant(row), "nonesuch")) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: it is not available on the server",
+        "cannot install extension nonesuch: it is not available on the server: have its package"
+        " installed there, or remove it from spec.extensions",
         code="0A000" if env.version >= V15 else "58P01",
     )
 

@@ -63,8 +63,11 @@ _QUERY = """
     ), grouped AS (
         SELECT kind, scope, col, owner, acl, lockable, expected, array_agg(name) AS names,
             has_schema_privilege(login, schema, 'USAGE') IS NOT FALSE AS visible,
-            has_schema_privilege(datdba, schema, 'USAGE') IS NOT FALSE AS visible_to_owner
-        FROM objects, db GROUP BY 1, 2, 3, 4, 5, 6, 7, 9, 10 LIMIT %(groups)s
+            has_schema_privilege(datdba, schema, 'USAGE') IS NOT FALSE AS visible_to_owner,
+            CASE WHEN NOT has_schema_privilege(datdba, schema, 'USAGE')
+                AND has_schema_privilege(datdba, schema, 'USAGE WITH GRANT OPTION')
+                AND pg_has_role(datdba, owner, 'USAGE') THEN schema END AS closed_schema
+        FROM objects, db GROUP BY 1, 2, 3, 4, 5, 6, 7, 9, 10, 11 LIMIT %(groups)s
     )
     SELECT pg_get_userbyid(datdba),
         ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members
@@ -74,6 +77,7 @@ _QUERY = """
                 lockable AS is_lockable, expected AS is_expected, visible AS is_visible,
                 visible_to_owner AND pg_has_role(datdba, owner, 'USAGE') AS is_managed,
                 pg_has_role(login, owner, 'MEMBER') AS is_owned,
+                closed_schema::regnamespace::text,
                 ARRAY(SELECT unnest(names) ORDER BY 1 LIMIT %(names)s) AS names,
                 ARRAY(SELECT json_build_array(privilege_type,
                         pg_get_userbyid(nullif(grantee, 0::oid)), pg_get_userbyid(grantor),
@@ -128,7 +132,8 @@ def read(
         raise Blocked(
             SYSTEM,
             f"database {database!r} has more than {MAX_GROUPS} distinct access control lists, which"
-            " is the most that the controller evaluates",
+            " is the most that the controller evaluates: make the grants on its objects more"
+            " uniform, for example with group roles",
         )
     groups = [_group(each) for each in found]
     # pg_default_acl has no row while the built-in defaults apply.

@@ -16,6 +16,7 @@ _POLICIES = """
     FROM pg_policy JOIN pg_class c ON c.oid = polrelid,
         (SELECT quote_ident(%s)::regrole::oid AS login) l
     WHERE login = ANY(polroles) AND pg_has_role(relowner, 'USAGE')
+        AND has_schema_privilege(relnamespace, 'USAGE')
 """
 
 # One example, owned objects first. Grants on the database itself are recorded with dbid 0.
@@ -45,7 +46,7 @@ def require_none(connection: Connection, role: str) -> None:
             statements.insert(0, f"REASSIGN OWNED BY {quote(role)} TO {quote(found.owner)}")
             cause = f"the login owns objects {where}: drop them, or review them and"
         elif dependency == "r":
-            cause = f"policies on another role's tables name the login {where}:"
+            cause = f"policies that the owner cannot change name the login {where}:"
         else:
             cause = f"another role granted the login privileges on objects {where}:"
         raise Blocked(SYSTEM, f"{cause} have a superuser run {'; '.join(statements)} there")

@@ -61,6 +61,8 @@ class ObjectGroup:
         is_visible: the login has USAGE on their schema.
         is_managed: the database owner can act as their owner.
         is_owned: the login can act as their owner.
+        closed_schema: their schema, quoted, if they are only unmanaged because the database owner
+            has revoked its own USAGE on it.
     """
 
     kind: str
@@ -74,6 +76,7 @@ class ObjectGroup:
     is_visible: bool = True
     is_managed: bool = True
     is_owned: bool = False
+    closed_schema: str | None = None
 
     def grant(self, privileges: Iterable[str], name: str, role: str) -> str:
         """Return the GRANT statement for the named objects of this group."""
@@ -117,6 +120,10 @@ class Privileges:
     def direct(self, group: ObjectGroup) -> list[Grant]:
         """Return the grants that name the role itself."""
         return [grant for grant in group.grants if grant.grantee == self.role]
+
+    def reopen(self, group: ObjectGroup) -> str:
+        """Return the statement with which the database owner regains the group's closed schema."""
+        return f"GRANT USAGE ON SCHEMA {group.closed_schema} TO {quote(self.owner)}"
 
     def revoker(self, group: ObjectGroup, grant: Grant) -> str:
         """Return the role whose REVOKE removes a grant: only its grantor's has an effect."""

@@ -154,6 +154,13 @@ class OwnerSession:
             repeats, previous = (repeats + 1 if steps == previous else 0), steps
             block = sql.SQL(_APPLY).format(steps=steps, wait=repeats > 0)
             self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
+        for group in found.groups:
+            if group.closed_schema and found.direct(group):
+                raise Blocked(
+                    SYSTEM,
+                    f"the owner lacks USAGE on schema {group.closed_schema}: as role"
+                    f" {found.owner!r}, run {found.reopen(group)} in {found.database!r}",
+                )
         raise Blocked(
             SYSTEM,
             f"a statement of the owner had no effect in database {found.database!r}: if this"

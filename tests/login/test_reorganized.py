@@ -1,0 +1,180 @@
+"""However an owner reorganizes its database, a failure names a next step that resolves it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+import pytest
+
+from hooks.core import manifests
+from metalocal.cluster.kinds import Kind
+from tests.login.environment import LoginEnvironment, may
+from tests.tables import rows
+from tests.tenant.world import LOGINS, NAMESPACE, TENANTS
+
+_ADVICE = re.compile(
+    r"as (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser), run (?P<sql>.*?)"
+    r"(?: in '\w+')?(?: \(\w{5}\)$|\)|$)"
+)
+
+# What any role but the Tenant's and its logins' may do in the database.
+_OTHERS = """
+    SELECT format('%%s %%s %%s', id, grantee::regrole, privilege_type) FROM (
+        SELECT oid, datacl FROM pg_database WHERE datname = current_database()
+        UNION ALL SELECT oid, nspacl FROM pg_namespace
+        UNION ALL SELECT oid, relacl FROM pg_class WHERE oid >= 16384
+    ) o (id, acl), aclexplode(CASE WHEN cardinality(acl) > 0 THEN acl END)
+    WHERE NOT starts_with(grantee::regrole::text, %s) AND grantee::regrole::text !~ '^pg_'
+"""
+
+CLOSE_SCHEMA = "REVOKE ALL ON SCHEMA public FROM PUBLIC, pg_database_owner"
+PRELOAD = "SET local_preload_libraries = 'nonesuch'"
+
+
+def ready(env: LoginEnvironment, kind: Kind, name: str) -> tuple[str, str]:
+    """Reconcile an object, and return the reason and message of Ready."""
+    found = env.settle(name, kind=kind)
+    condition = manifests.condition(found, "Ready")
+    return (condition["reason"], condition["message"]) if found else ("Deleted", "")
+
+
+def run_advice(env: LoginEnvironment, message: str) -> None:
+    """Run the statements of a message as the role that it addresses."""
+    assert _ADVICE.search(message), message
+    for advice in _ADVICE.finditer(message):
+        if advice["admin"]:
+            env.postgres.sql(advice["sql"].encode(), login=env.postgres.admin)
+        elif advice["role"] == env.name:
+            env.owner(advice["sql"])
+        else:
+            assert advice["role"] in (None, env.postgres.superuser.name)
+            env.operator(advice["sql"], database=env.name)
+
+
+def resolve(env: LoginEnvironment, kind: Kind, name: str, *, steps: int = 1) -> str:
+    """Follow the advice of a failing object, and return the reason that it ends with."""
+    for _ in range(steps):
+        reason, message = ready(env, kind, name)
+        assert reason == "ProvisioningFailed", message
+        run_advice(env, message)
+    return ready(env, kind, name)[0]
+
+
+def access_of_others(env: LoginEnvironment) -> set[object]:
+    return set(env.asked(_OTHERS, env.name, database=env.name))
+
+
+@rows(
+    ("statements", "steps"),
+    {
+        "public-dropped": ("DROP SCHEMA public", 1),
+        "public-renamed": ("ALTER SCHEMA public RENAME TO app", 1),
+        "create-revoked": ("REVOKE CREATE ON DATABASE {me} FROM {me}", 1),
+        "both": ("DROP SCHEMA public; REVOKE CREATE ON DATABASE {me} FROM {me}", 2),
+        "type-collides": ("CREATE TABLE gtrgm ()", 1),
+        "function-collides": ("CREATE FUNCTION show_limit() RETURNS int RETURN 1", 1),
+        "connect-revoked": ("REVOKE CONNECT ON DATABASE {me} FROM {me}", 1),
+        "preload-of-database": (f"ALTER DATABASE {{me}} {PRELOAD}", 1),
+        "preload-of-role": (f"ALTER ROLE {{me}} IN DATABASE {{me}} {PRELOAD}", 1),
+        "preload-with-path": ("ALTER ROLE {me} SET local_preload_libraries = '$libdir/x'", 1),
+    },
+)
+def test_the_advice_gets_an_extension_installed(
+    env: LoginEnvironment, statements: str, steps: int
+) -> None:
+    before = access_of_others(env)
+    env.owner(statements)
+    env.edit(extensions=["pg_trgm"])
+    assert resolve(env, TENANTS, env.name, steps=steps) == "Ready"
+    assert (env.extensions(), access_of_others(env) - before) == ({"pg_trgm"}, set())
+
+
+def as_owner(statement: str) -> Callable[[LoginEnvironment], object]:
+    return lambda env: env.owner(statement)
+
+
+def from_outside(statement: str) -> Callable[[LoginEnvironment], object]:
+    """Run a statement that PostgreSQL rejects in the database that it is about."""
+    return lambda env: env.owner(statement, database="postgres")
+
+
+LOCKOUTS = {
+    "connect-revoked": as_owner("REVOKE CONNECT ON DATABASE {me} FROM {me}"),
+    "connections-disallowed": from_outside("ALTER DATABASE {me} ALLOW_CONNECTIONS false"),
+    "preload": as_owner(f"ALTER DATABASE {{me}} {PRELOAD}"),
+    "schema-closed": as_owner(CLOSE_SCHEMA),
+}
+
+
+@pytest.mark.parametrize("change", LOCKOUTS)
+def test_the_advice_makes_a_new_login_ready(env: LoginEnvironment, change: str) -> None:
+    env.owner("CREATE TABLE t ()")
+    before = access_of_others(env)
+    LOCKOUTS[change](env)
+    env.make_login()
+    assert resolve(env, LOGINS, "reader") == "Ready"
+    with env.session(env.credentials_of("reader")) as session:
+        assert (may(session, "TABLE t"), may(session, "DELETE FROM t")) == ("yes", "42501")
+    assert access_of_others(env) <= before
+
+
+@pytest.mark.parametrize("change", LOCKOUTS)
+def test_the_advice_completes_a_change_to_read_only(env: LoginEnvironment, change: str) -> None:
+    env.owner("CREATE TABLE t (); CREATE TABLE u ()")
+    env.create_ready_login(access="ReadWrite")
+    LOCKOUTS[change](env)
+    env.change("reader", access="ReadOnly")
+    assert resolve(env, LOGINS, "reader") == "Ready"
+    with env.session(env.credentials_of("reader")) as session:
+        assert (may(session, "TABLE u"), may(session, "DELETE FROM u")) == ("yes", "42501")
+
+
+@pytest.mark.parametrize("change", ["connections-disallowed", "preload", "schema-closed"])
+def test_the_advice_completes_the_deletion_of_a_login(env: LoginEnvironment, change: str) -> None:
+    env.owner("CREATE TABLE t (); CREATE TABLE u ()")
+    env.create_ready_login()
+    LOCKOUTS[change](env)
+    env.request_deletion()
+    assert (resolve(env, LOGINS, "reader"), env.left_of_logins()) == ("Deleted", set())
+
+
+@pytest.mark.parametrize("change", ["connections-disallowed", "preload"])
+def test_a_ready_login_that_is_locked_out_names_the_fix(env: LoginEnvironment, change: str) -> None:
+    env.create_ready_login()
+    LOCKOUTS[change](env)
+    assert resolve(env, LOGINS, "reader") == "Ready"
+
+
+def test_a_superuser_grants_on_the_owners_table_in_a_foreign_schema(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE t ()")
+    env.make_login()
+    env.operator(f"{CLOSE_SCHEMA}; ALTER SCHEMA public OWNER TO postgres", database=env.name)
+    assert resolve(env, LOGINS, "reader") == "Ready"
+    with env.session(env.credentials_of("reader")) as reader, env.session(env.login()) as owner:
+        assert (may(reader, "TABLE public.t"), may(owner, "TABLE public.t")) == ("yes", "42501")
+
+
+def test_a_policy_in_a_closed_schema_does_not_hide_the_fix(env: LoginEnvironment) -> None:
+    env.create_ready_login()
+    role = f"{env.name}_reader"
+    env.owner(
+        f"CREATE TABLE t (); REVOKE ALL ON t FROM {role}; CREATE POLICY p ON t TO {role}",
+        CLOSE_SCHEMA,
+    )
+    env.request_deletion()
+    advice = ready(env, LOGINS, "reader")[1].partition("have a superuser run ")[2]
+    env.operator(advice.removesuffix(" there"), database=env.name)
+    assert ready(env, LOGINS, "reader")[0] == "Deleted"
+
+
+def test_a_prepared_transaction_that_locks_a_table_can_be_found(env: LoginEnvironment) -> None:
+    env.owner("CREATE TABLE t ()", "BEGIN", "LOCK t", "PREPARE TRANSACTION 'migration'")
+    env.make_login()
+    env.sync_login()
+    message = manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Ready")["message"]
+    env.owner("ROLLBACK PREPARED 'migration'")
+    assert message.endswith(
+        "find its transaction in pg_locks or pg_prepared_xacts, and end it (55P03)"
+    )
+    assert ready(env, LOGINS, "reader")[0] == "Ready"
