@@ -6,7 +6,8 @@ registry.sql   the schema of the registry, as pg_dump wrote it
 openbao.json   the credentials by their paths, with their marks
 objects.json   the objects with their statuses, and the ExternalSecrets that are their children
 druid.json     what was submitted to Druid, by the endpoint that took it
-program.sql    what the commit's program sends to the registry
+program.sql    what the commit's program sends to the registry, if that has been migrated since
+roles.sql      the server's roles, as pg_dumpall wrote them without passwords, if they were kept
 logins.sql     the memberships and privileges of its PostgreSQLLogins, if it had that kind
 """
 
@@ -33,10 +34,23 @@ from hooks_demo.world import NAMESPACE, World
 HERE = Path(__file__).parent
 COMMITS = sorted(path.parent.name for path in HERE.glob("*/registry.sql"))
 
-_ROLE = "CREATE ROLE {role} LOGIN PASSWORD {password}"
-_GRANT = "GRANT {role} TO CURRENT_USER WITH INHERIT TRUE, SET TRUE"
+_ROLE = "CREATE ROLE {role} LOGIN; GRANT {role} TO CURRENT_USER WITH INHERIT TRUE, SET TRUE"
 _DATABASE = "CREATE DATABASE {database} OWNER {role} TEMPLATE template0"
 _REVOKE = "REVOKE ALL ON DATABASE {database} FROM PUBLIC"
+
+# The state of a rotation, with this server's OIDs and an interval that has just begun.
+_ROTATION = """
+    UPDATE tenant_registry.tenant SET rotation = rotation || jsonb_build_object(
+        'slots', (SELECT jsonb_object_agg(rolname, oid::int8) FROM pg_roles
+            WHERE rotation -> 'slots' ? rolname),
+        'since', extract(epoch FROM now()),
+        'stamp', %s::text,
+        'revoked_before', %s::text)
+    WHERE kv_path = %s
+"""
+
+Stamps = Mapping[tuple[str, str], str]
+"""The stamp of each version of a credential, by its path and its version, such as v1."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,28 +90,41 @@ class Stored:
 
     def put(self, world: World) -> None:
         """Put everything where the commit had it."""
+        self.run("registry.sql", world.postgres, world.postgres.admin)
+        self._put_roles(world.postgres)
         self._put_databases(world.postgres)
         if self.has_logins:
             self._put_logins(world.postgres)
         self._put_druid(world)
-        seen = self._put_credentials(world)
-        self._put_objects(world, seen)
+        stamps = self._put_credentials(world)
+        self._put_rotations(world.postgres, stamps)
+        self._put_objects(world, stamps)
+
+    def _put_roles(self, server: PostgresServer) -> None:
+        """Create the roles as the admin role did, and set the passwords of the credentials."""
+        credentials = [each["data"] for each in self.read("openbao.json").values()]
+        if (HERE / self.commit / "roles.sql").exists():
+            existing = f"CREATE ROLE ({server.superuser.name}|{server.admin.name});"
+            server.sql(re.sub(existing, "", self.text("roles.sql")).encode())
+        else:
+            for each in credentials:
+                role = sql.Identifier(each["username"])
+                server.sql(sql.SQL(_ROLE).format(role=role), login=server.admin)
+        for each in credentials:
+            statement = sql.SQL("ALTER ROLE {} PASSWORD {}")
+            server.sql(statement.format(sql.Identifier(each["username"]), each["password"]))
 
     def _put_databases(self, server: PostgresServer) -> None:
-        """Make the roles and databases as the admin role did, and record their OIDs."""
-        self.run("registry.sql", server, server.admin)
+        """Create the databases as the admin role did, and record the OIDs."""
         credentials = self.read("openbao.json")
         rows = server.sql(
             "SELECT role_name, database_name, kv_path, extensions FROM tenant_registry.tenant"
         )
         for role, database, path, extensions in rows:
-            owner = Credentials(str(role), credentials[path]["data"]["password"])
-            names = {
-                "role": sql.Identifier(owner.name),
-                "database": sql.Identifier(str(database)),
-                "password": sql.Literal(owner.password),
-            }
-            for statement in (_ROLE, _GRANT, _DATABASE, _REVOKE):
+            stored = credentials[path]["data"]
+            owner = Credentials(stored["username"], stored["password"])
+            names = {"role": sql.Identifier(str(role)), "database": sql.Identifier(str(database))}
+            for statement in (_DATABASE, _REVOKE):
                 server.sql(sql.SQL(statement).format(**names), login=server.admin)
             for extension in extensions:  # type: ignore[attr-defined]  # an array of texts
                 install = sql.SQL("CREATE EXTENSION {}").format(sql.Identifier(extension))
@@ -108,13 +135,6 @@ class Stored:
         )
 
     def _put_logins(self, server: PostgresServer) -> None:
-        credentials = self.read("openbao.json")
-        for role, path in server.sql("SELECT role_name, kv_path FROM tenant_registry.login"):
-            names = {
-                "role": sql.Identifier(role),
-                "password": credentials[path]["data"]["password"],
-            }
-            server.sql(sql.SQL(f"{_ROLE}; {_GRANT}").format(**names), login=server.admin)
         self.run("logins.sql", server, server.admin)
         server.sql(
             "UPDATE tenant_registry.login SET role_oid = r.oid, rights_in = d.oid"
@@ -127,24 +147,38 @@ class Stored:
                 url = f"{world.druids.url}/druid/indexer/v1/{endpoint}"
                 requests.post(url, json=document, timeout=5).raise_for_status()
 
-    def _put_credentials(self, world: World) -> dict[str, str]:
-        """Write the credentials; return when each was created, by its path."""
+    def _put_credentials(self, world: World) -> Stamps:
+        """Write the credentials up to their stored versions, and return their stamps."""
         kv = world.openbao.client(world.openbao.root_token).secrets.kv.v2
-        created = {}
+        stamps = {}
         for path, stored in self.read("openbao.json").items():
-            answer = kv.create_or_update_secret(path, stored["data"], mount_point=MOUNT)
+            last = stored.get("version", 1)
+            for version in range(1, last + 1):
+                data = stored["data"] | ({} if version == last else {"password": "superseded"})
+                written = kv.create_or_update_secret(path, data, mount_point=MOUNT)["data"]
+                stamps[path, f"v{version}"] = f"v{version} {written['created_time']}"
             kv.update_metadata(path, custom_metadata=stored["custom_metadata"], mount_point=MOUNT)
-            created[path] = answer["data"]["created_time"]
-        return created
+        return stamps
 
-    def _put_objects(self, world: World, created: Mapping[str, str]) -> None:
+    def _put_rotations(self, server: PostgresServer, stamps: Stamps) -> None:
+        rows: list[Any] = server.sql(
+            "SELECT kv_path, to_jsonb(t) -> 'rotation' FROM tenant_registry.tenant t"
+        )
+        for path, state in rows:
+            if state:
+                now = [stamps[path, state[key].split()[0]] for key in ("stamp", "revoked_before")]
+                server.sql(_ROTATION, [*now, path])
+
+    def _put_objects(self, world: World, stamps: Stamps) -> None:
         """Load the objects, with the addresses, authority, OIDs and times of this world."""
         objects = self.read("objects.json")
         changed = self._changed(objects, world)
         for child in objects:
             if child["kind"] == "ExternalSecret":
-                path = child["spec"]["data"][0]["remoteRef"]["key"]
-                changed[manifests.annotations(child)["force-sync"]] = f"v1 {created[path]}"
+                (source, *_) = child["spec"].get("data") or child["spec"]["dataFrom"]
+                path = (source.get("remoteRef") or source["extract"])["key"]
+                stamp = manifests.annotations(child)["force-sync"]
+                changed[stamp] = stamps[path, stamp.split()[0]]
         for text, now in changed.items():
             objects = _replaced(objects, text, now)
         rows = world.postgres.sql(

@@ -17,6 +17,7 @@ from hooks_demo.servers.postgres import Credentials
 from hooks_demo.session import Line
 from hooks_demo.world import World, started
 from metalocal.cluster.kinds import SECRET
+from tests.builders import merged
 from tests.demo.test_life import TENANTS, Live
 from tests.stored.restored import COMMITS, Stored
 from tests.tenant.world import LOGINS
@@ -119,3 +120,35 @@ def test_all_objects_become_ready_with_the_same_passwords_and_can_be_deleted(wor
         "Delete": {"role": [], "database": [], "row": [], "credential": False},
         "Retain": {"role": [True], "database": [True], "row": ["unmanaged"], "credential": True},
     }
+
+
+@pytest.mark.parametrize("world", ["379ca2a"], indirect=True)
+def test_a_rotation_continues_where_it_was(world: World) -> None:
+    live, server = Live(world), world.postgres
+    state = "SELECT rotation FROM tenant_registry.tenant WHERE name = 'rotated'"
+    roles = "SELECT rolname FROM pg_roles WHERE rolname ~ '^rotated' AND rolcanlogin ORDER BY 1"
+
+    def log_in_with_secret() -> object:
+        secret = live.get(SECRET, "team-a", "shared-rotated-postgresql")["data"]
+        data = {key: base64.b64decode(text).decode() for key, text in secret.items()}
+        assert data["connection"] == data["uri"]
+        login = Credentials(data["username"], data["password"])
+        query = "SELECT session_user::text, current_user::text"
+        return server.sql(query, login=login, database="rotated")
+
+    before = server.sql(state)
+    live.settle(seconds=5)
+    rotated = manifests.condition(live.get(TENANTS, "team-a", "rotated"), "CredentialRotated")
+    assert (rotated["reason"], server.sql(state)) == ("OnSchedule", before)
+    assert server.sql(roles) == [("rotated_a",), ("rotated_b",)]
+    assert log_in_with_secret() == [("rotated_b", "rotated")]
+
+    server.sql("""UPDATE tenant_registry.tenant SET rotation = rotation || '{"since": 1}'""")
+    tenant = live.get(TENANTS, "team-a", "rotated")
+    world.cluster.replace(merged(tenant, {"spec": {"deletionPolicy": "Delete"}}))
+    live.settle(seconds=5)
+    assert log_in_with_secret() == [("rotated_a", "rotated")]
+
+    world.cluster.delete(TENANTS, "team-a", "rotated")
+    live.settle(seconds=10)
+    assert server.sql("SELECT rolname FROM pg_roles WHERE rolname ~ '^rotated'") == []
