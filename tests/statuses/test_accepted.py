@@ -149,8 +149,8 @@ def test_the_status_of_an_ingestion_is_accepted(seed: int) -> None:
         return {
             "spec.ingestion.spec": [spec],
             "spec.ingestion.nativeSpec": [{}, json.loads(spec)],
-            "spec.ingestion.rules[]": [rules],
-            "spec.ingestion.compaction": [{"skipOffsetFromLatest": "P1D"}],
+            "spec.ingestion.rules[]": [rules, rules | {"useDefaultTierForNull": None}],
+            "spec.ingestion.compaction": [{"skipOffsetFromLatest": "P1D"}, {"tuningConfig": None}],
         }
 
     with druid.IngestionWorld() as world:
