@@ -87,6 +87,13 @@ def server(
         yield server
 
 
+@pytest.fixture(autouse=True)
+def _end_ingestions(server: DruidServer) -> Iterator[None]:
+    """Leave the next test an idle Druid, also after a failure."""
+    yield
+    server.end_ingestions()
+
+
 @pytest.fixture(scope="session")
 def kafka(
     server: DruidServer,  # noqa: ARG001  it goes with its Druid

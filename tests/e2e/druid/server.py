@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
+from urllib.parse import quote
 
 import requests
 
@@ -20,6 +21,7 @@ from tests.e2e.druid.releases import COORDINATOR, SERVICES, Release
 from tests.e2e.druid.waiting import NotInTime, until
 
 _START_TIMEOUT = 180.0
+_OVERLORD = "/druid/indexer/v1"
 _ZOOKEEPER = "org.apache.zookeeper.server.ZooKeeperServerMain"
 
 
@@ -139,6 +141,24 @@ class DruidServer:
         """Start it again, with the same metadata, and wait until tasks are taken."""
         self._start(COORDINATOR)
         self._wait_until_ready()
+
+    def end_ingestions(self) -> None:
+        """End all supervisors and tasks, and wait until the Indexer's slots are free."""
+        if COORDINATOR not in self._processes:
+            self.start_overlord()
+
+        def is_idle() -> bool:
+            supervisors = self.call("GET", f"{_OVERLORD}/supervisor")
+            if supervisors:
+                self.call("POST", f"{_OVERLORD}/supervisor/terminateAll")
+            tasks = self.call("GET", f"{_OVERLORD}/tasks?max=1")
+            running = [task["id"] for task in tasks if task["statusCode"] == "RUNNING"]
+            for id_ in running:
+                self.call("POST", f"{_OVERLORD}/task/{quote(id_, safe='')}/shutdown")
+            workers = self.call("GET", f"{_OVERLORD}/workers")
+            return not (supervisors or running or any(one["runningTasks"] for one in workers))
+
+        until(is_idle)
 
     def stop(self) -> None:
         """Stop it, ZooKeeper last. Its files stay."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 
@@ -18,14 +18,12 @@ RELEASES = (STREAMING,)
 
 SUPERVISORS = "/druid/indexer/v1/supervisor"
 NO_BROKER = "127.0.0.1:1"
-
-
-@pytest.fixture(autouse=True)
-def cleared(server: DruidServer) -> Iterator[None]:
-    """Leave no supervisor: the next test would share the Indexer with its tasks."""
-    yield
-    for id_ in server.call("GET", SUPERVISORS):
-        server.call("POST", f"{SUPERVISORS}/{id_}/terminate")
+BAD_AUTOSCALER = {
+    "enableTaskAutoScaler": True,
+    "taskCountMin": 1,
+    "taskCountMax": 2,
+    "lagCollectionIntervalMillis": 0,
+}
 
 
 @pytest.fixture
