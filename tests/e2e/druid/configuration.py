@@ -44,6 +44,8 @@ _OWN = {
         "druid.coordinator.asOverlord.overlordService": "druid/overlord",
         "druid.coordinator.startDelay": "PT5S",
         "druid.coordinator.period": "PT2S",
+        # Seconds after each start, it would delete the configs of datasources without segments.
+        "druid.coordinator.kill.compaction.on": "false",
         "druid.manager.segments.pollDuration": "PT1S",
         "druid.indexer.queue.startDelay": "PT1S",
         "druid.indexer.storage.type": "metadata",
@@ -51,7 +53,8 @@ _OWN = {
     },
     "indexer": {
         "druid.worker.capacity": "4",
-        "druid.indexer.task.gracefulShutdownTimeout": "PT1S",
+        # A stream's task keeps its slot until it sees the handoff: by default, a minute or more.
+        "druid.segment.handoff.pollDuration": "PT1S",
     },
     "broker": {
         "druid.sql.enable": "true",
@@ -87,7 +90,7 @@ def write(release: Release, site: Site, service: str, passwords: Mapping[str, st
         "druid.service": f"druid/{service}",
         "druid.plaintextPort": str(site.ports[service]),
     }
-    settings = _everywhere(release, site) | _places(site.directory) | own
+    settings = _everywhere(release, site) | _places(site.directory) | own | dict(release.properties)
     if release.authenticated:
         settings |= _authentication(passwords)
     directory = site.directory / "conf" / service
@@ -145,6 +148,8 @@ def _authentication(passwords: Mapping[str, str]) -> dict[str, str]:
         "druid.auth.authenticator.passwords.initialAdminPassword": passwords[ADMIN],
         "druid.auth.authenticator.passwords.initialInternalClientPassword": passwords[INTERNAL],
         "druid.auth.authenticator.passwords.credentialsValidator.type": "metadata",
+        # Druid 27 hashes the password for every request, 10,000 times by default.
+        "druid.auth.authenticator.passwords.credentialIterations": "100",
         "druid.auth.authenticator.passwords.skipOnFailure": "false",
         "druid.auth.authenticator.passwords.authorizerName": "permissions",
         "druid.auth.authorizers": '["permissions"]',

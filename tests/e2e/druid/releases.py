@@ -26,6 +26,7 @@ class Release:
     extensions: tuple[str, ...]
     authenticated: bool = False
     heaps: Mapping[str, str] = field(default_factory=dict)
+    properties: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def jars(self) -> Path:
@@ -44,7 +45,17 @@ class Release:
         return self.heaps.get(service) or usual.get(service, "256m")
 
 
-STREAMING = Release("33.0.0", ("druid-kafka-indexing-service",))
+STREAMING = Release(
+    "33.0.0",
+    ("druid-kafka-indexing-service",),
+    properties={
+        # Not for SQL: an Indexer that interrupts the cleanup of a cancelled worker never gets that
+        # worker's processing slot back, and every later statement waits for it.
+        "druid.indexer.task.gracefulShutdownTimeout": "PT1S",
+        # The other release keeps the default, so that both forms of error pages are tested.
+        "druid.server.http.showDetailedJettyErrors": "false",
+    },
+)
 SQL = Release(
     "27.0.0",
     ("druid-multi-stage-query", "druid-basic-security"),

@@ -18,9 +18,11 @@ class HeldSource:
         """Prepare it; tasks that read it run until `release`."""
         content = "\n".join(map(json.dumps, rows)).encode()
         released = self._released = threading.Event()
+        requested = self._requested = threading.Event()
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
+                requested.set()
                 released.wait(_LONGEST)
                 self.send_response(200)
                 self.send_header("Content-Length", str(len(content)))
@@ -47,6 +49,10 @@ class HeldSource:
     def input_source(self) -> dict[str, Any]:
         """Return it as Druid names it."""
         return {"type": "http", "uris": [f"http://127.0.0.1:{self._server.server_port}/rows.json"]}
+
+    def is_requested(self) -> bool:
+        """Return whether a task has started to read the file."""
+        return self._requested.is_set()
 
     def release(self) -> None:
         """Hand the file out."""

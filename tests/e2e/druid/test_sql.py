@@ -83,9 +83,11 @@ def test_a_deletion_ends_a_running_statement(
     auth = ingestions.log_in(users.make_user(server, *INGESTS))
     ingestions.make("sql", specs.replace(datasource, source=held.input_source), auth=auth)
     task_id = ingestions.until("TaskRunning")["taskId"]
+    until(held.is_requested)
     ingestions.delete()
     ingestions.until_gone()
     assert server.tasks(datasource)[task_id] == "FAILED"
+    until(lambda: set(server.tasks(datasource).values()) == {"FAILED"})
 
 
 def test_a_statement_that_is_read_after_we_gave_up_is_adopted(
