@@ -28,7 +28,7 @@ from hooks.ingestion.writes import (
 SOON = 1.0
 """Seconds: the status only has to be written."""
 LOOK_AGAIN = 5.0
-"""Seconds between two looks at what is ending in Druid."""
+"""Seconds between two looks at what is starting or ending in Druid."""
 ASK_AGAIN = 90.0
 """Seconds after which Druid is asked once more to end something; it may take that long."""
 PUBLISHING = 300.0
@@ -271,12 +271,25 @@ def _suspension(facts: Facts) -> Verdict[Action] | None:
 
 
 def healthy(facts: Facts) -> Verdict[Action]:
-    """Druid reports the supervisor as healthy, or it is suspended."""
-    seen = facts.supervisor
-    if seen is None or seen.suspended or seen.healthy is not False:
+    """The supervisor has connected to its stream and is healthy, or it is suspended."""
+    run, seen = _current(facts), facts.supervisor
+    starting = Wait(
+        reasons.SUPERVISOR_STARTING, f"waiting for supervisor {run.id} to start", recheck=LOOK_AGAIN
+    )
+    if seen is None:  # the read after its submission failed
+        return Met() if run.suspended else starting
+    if seen.suspended:
         return Met()
-    state = seen.detailed_state or seen.state
-    text = f"supervisor {seen.id} is {state}: see status.supervisor.errors"
+    if seen.healthy is False:
+        state = seen.detailed_state or seen.state
+        text = f"supervisor {seen.id} is {state}: see status.supervisor.errors"
+    elif seen.is_starting and seen.errors:
+        text = (
+            f"supervisor {seen.id} cannot start: see status.supervisor.errors and the Overlord's"
+            " log, and check the stream's address and credentials in the ingestion spec"
+        )
+    else:
+        return starting if seen.is_starting else Met()
     return Wait(reasons.SUPERVISOR_UNHEALTHY, text, recheck=30.0)
 
 

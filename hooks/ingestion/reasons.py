@@ -35,6 +35,7 @@ TASK_RUNNING = "TaskRunning"
 TASK_SUCCEEDED = "TaskSucceeded"
 TASK_FAILED = "TaskFailed"
 TASK_LOST = "TaskLost"
+SUPERVISOR_STARTING = "SupervisorStarting"
 SUPERVISOR_RUNNING = "SupervisorRunning"
 SUPERVISOR_UNHEALTHY = "SupervisorUnhealthy"
 SUPERVISOR_LOST = "SupervisorLost"
@@ -44,7 +45,9 @@ NOT_SUSPENDED = "NotSuspended"
 COMPACTION_REJECTED = "CompactionRejected"
 RULES_REJECTED = "RulesRejected"
 
-IN_FLIGHT = frozenset({RECONCILING, SUBMITTING, TASK_RUNNING, STOPPING, SUSPENDED})
+IN_FLIGHT = frozenset(
+    {RECONCILING, SUBMITTING, TASK_RUNNING, SUPERVISOR_STARTING, STOPPING, SUSPENDED}
+)
 """Neither good nor bad: a condition with one of these, not met, is Unknown."""
 
 

@@ -108,9 +108,9 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
         return str(spec["dataSources"][0] if "dataSources" in spec else specs.datasource(spec))
 
     def settle(self) -> None:
-        """Let every supervisor that was just changed become what it should be."""
+        """Start every supervisor that was just changed, unless it has an error."""
         for one in self.values():
-            if one.state == "PENDING":
+            if one.state == "PENDING" and not one.errors:
                 one.state = one.detailed_state = "SUSPENDED" if one.suspended else "RUNNING"
 
     def lose_stream(self, named: str, error: str) -> None:

@@ -27,6 +27,7 @@ def minutes(world: IngestionWorld, count: int, *names: str) -> None:
         for name in names or ("load",):
             world.sync(name)
         world.wait(60)
+        world.druid.supervisors.settle()
 
 
 def sent(world: IngestionWorld) -> Manifest:

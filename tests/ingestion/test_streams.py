@@ -8,6 +8,7 @@ from datetime import timedelta
 import pytest
 
 from hooks_demo.druid.server import Fault
+from hooks_demo.druid.supervisors import SimulatedSupervisor
 from tests.ingestion.world import KAFKA, KINESIS, IngestionWorld, edited, text_of
 
 CLICKS = "checkout_clicks"
@@ -32,8 +33,6 @@ def run(
 ) -> None:
     """Create a supervisor and let it become steady."""
     world.make(text, type_, name=name, **spec)
-    world.settle(name)
-    world.druid.supervisors.settle()
     world.settle(name)
 
 
@@ -66,6 +65,63 @@ def test_a_steady_supervisor_is_two_questions_a_sync_and_no_write(
     path = f"GET /druid/indexer/v1/supervisor/{CLICKS}"
     assert sorted(asked) == sorted([path, f"{path}/status"] * 10)
     assert world.writes == written
+
+
+def submit(world: IngestionWorld, **spec: object) -> SimulatedSupervisor:
+    """Create a supervisor that has not started yet."""
+    world.make(KAFKA, "kafka", **spec)
+    world.sync()
+    world.sync()
+    return world.druid.supervisors[CLICKS]
+
+
+@pytest.mark.parametrize(
+    ("state", "detailed_state"),
+    [
+        ("PENDING", "PENDING"),
+        ("RUNNING", "CONNECTING_TO_STREAM"),
+        ("RUNNING", "DISCOVERING_INITIAL_TASKS"),
+        ("RUNNING", "CREATING_TASKS"),
+    ],
+)
+def test_a_supervisor_is_not_ready_before_it_has_started(
+    world: IngestionWorld, state: str, detailed_state: str
+) -> None:
+    supervisor = submit(world)
+    supervisor.state, supervisor.detailed_state = state, detailed_state
+    assert world.sync().recheck == 5
+    assert world.condition() == ("Unknown", "SupervisorStarting")
+    supervisor.errors.append("Failed to construct kafka consumer")
+    world.sync()
+    assert world.condition() == ("False", "SupervisorUnhealthy")
+    assert world.status()["supervisor"]["errors"] == supervisor.errors
+    written = world.writes
+    round_of(world)
+    assert world.writes == written
+
+
+@pytest.mark.parametrize("state", ["RUNNING", "IDLE"])
+def test_errors_from_before_a_supervisor_started_do_not_count(
+    world: IngestionWorld, state: str
+) -> None:
+    supervisor = submit(world)
+    supervisor.errors.append("Timeout expired while fetching topic metadata")
+    supervisor.state = supervisor.detailed_state = state
+    world.sync()
+    assert world.condition() == ("True", "SupervisorRunning")
+
+
+def test_a_suspended_supervisor_is_ready_without_starting(world: IngestionWorld) -> None:
+    submit(world, suspend=True).errors.append("Failed to construct kafka consumer")
+    world.sync()
+    assert world.condition() == ("True", "Suspended")
+
+
+def test_a_supervisor_whose_state_could_not_be_read_is_not_ready(world: IngestionWorld) -> None:
+    world.druid.faults.append(Fault("GET", "/status"))
+    submit(world)
+    assert world.condition("Submitted") == ("True", "Submitted")
+    assert world.condition() == ("Unknown", "SupervisorStarting")
 
 
 def test_an_update_goes_to_the_running_supervisor(world: IngestionWorld) -> None:
@@ -201,7 +257,6 @@ class TestDrift:
         run(world, drift="Restore")
         edit_in_console(world)
         round_of(world)
-        world.druid.supervisors.settle()
         world.settle()
         assert world.druid.supervisors[CLICKS].spec["ioConfig"]["taskDuration"] == "PT1800S"
         assert world.condition() == ("True", "SupervisorRunning")

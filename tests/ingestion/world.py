@@ -313,9 +313,10 @@ class IngestionWorld:
         return self._request(self.parents[name], finalizing=False)
 
     def settle(self, name: str = "load", *, most: int = 12) -> None:
-        """Sync until nothing is written any more, as the controller would."""
+        """Sync until nothing is written any more; supervisors start between the syncs."""
         for _ in range(most):
             before = self.writes
+            self.druid.supervisors.settle()
             self.sync(name)
             if name not in self.parents or self.writes == before:
                 return

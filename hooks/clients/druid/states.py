@@ -92,5 +92,9 @@ def _state(status: dict[str, Any]) -> TaskState:
 def _errors(recent: object) -> tuple[str, ...]:
     """Return the messages newest first; Druid lists the oldest first."""
     events = recent if isinstance(recent, list) else []
-    messages = [traceless(string(one.get("message"))) for one in events if isinstance(one, dict)]
+    messages = [
+        traceless(string(one.get("message") or one.get("exceptionClass")))
+        for one in events
+        if isinstance(one, dict)
+    ]
     return tuple(message for message in reversed(messages) if message)

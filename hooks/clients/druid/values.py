@@ -21,6 +21,11 @@ Document = dict[str, Any]
 Endpoint = Literal["task", "sql", "supervisor"]
 TaskState = Literal["RUNNING", "SUCCESS", "FAILED"]
 
+_FIRST_RUN_STATES = frozenset(
+    {"PENDING", "CONNECTING_TO_STREAM", "DISCOVERING_INITIAL_TASKS", "CREATING_TASKS"}
+)
+"""Druid calls a supervisor in these states healthy, although it may never leave them."""
+
 MAX_DEPTH = 200
 MAX_NUMBER = 1000
 """Characters of a number; reading a long one takes time, and Druid takes none of that length."""
@@ -246,3 +251,8 @@ class Supervisor:
     datasource: str = ""
     stream: str = ""
     errors: tuple[str, ...] = field(default=(), repr=False)
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether it has not completed a run yet, in which it connects to its stream."""
+        return (self.detailed_state or self.state) in _FIRST_RUN_STATES

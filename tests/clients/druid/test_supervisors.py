@@ -77,6 +77,13 @@ def test_the_newest_error_comes_first() -> None:
         assert cluster.supervisor("s") == Supervisor("s", "", errors=("new", "old"))
 
 
+def test_an_error_without_a_message_is_named_by_its_class() -> None:
+    path = "/druid/indexer/v1/supervisor/s/status"
+    body = '{"id":"s","payload":{"recentErrors":[{"message":null,"exceptionClass":"a.B"}]}}'
+    with replayed(Recording("GET", path, 200, {}, body)) as cluster:
+        assert cluster.supervisor("s") == Supervisor("s", "", errors=("a.B",))
+
+
 @pytest.mark.parametrize(
     ("name", "question"),
     [

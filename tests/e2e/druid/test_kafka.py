@@ -82,14 +82,40 @@ def test_a_broker_that_nobody_reaches_is_reported(
     ingestions: IngestionWorld, datasource: str
 ) -> None:
     ingestions.make("kafka", specs.stream(datasource, "nothing", NO_BROKER))
-    status = ingestions.until("SupervisorUnhealthy")
+    ready = set()
+
+    def is_unhealthy() -> bool:
+        ingestions.sync()
+        ready.add(ingestions.ready()[0])
+        return ingestions.status().get("supervisor", {}).get("healthy") is False
+
+    until(is_unhealthy)
     assert ingestions.ready() == ("False", "SupervisorUnhealthy")
-    seen = status["supervisor"]
+    assert ready == {"Unknown", "False"}
+    seen = ingestions.status()["supervisor"]
     assert (seen["state"], seen["detailedState"]) == (
         "UNHEALTHY_SUPERVISOR",
         "UNABLE_TO_CONNECT_TO_STREAM",
     )
     assert any("Timeout" in error for error in seen["errors"])
+
+
+def test_a_supervisor_that_cannot_start_is_not_ready_until_it_is_corrected(
+    ingestions: IngestionWorld, kafka: KafkaBroker, datasource: str
+) -> None:
+    document = specs.stream(datasource, datasource, kafka.address)
+    properties = document["spec"]["ioConfig"]["consumerProperties"]
+    properties["security.protocol"] = "SASL_PLAINTEXT"  # without a JAAS configuration
+    ingestions.make("kafka", document)
+    seen = ingestions.until("SupervisorUnhealthy")["supervisor"]
+    assert ingestions.ready() == ("False", "SupervisorUnhealthy")
+    assert (seen["state"], seen["healthy"]) == ("PENDING", True)
+    assert seen["errors"] == ["Failed to construct kafka consumer"]
+
+    del properties["security.protocol"]
+    kafka.produce(datasource, ROWS)
+    ingestions.edit(document)
+    assert ingestions.until("SupervisorRunning")["supervisor"]["detailedState"] == "RUNNING"
 
 
 def test_an_update_while_it_is_suspended_leaves_it_suspended(

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import socket
 from collections.abc import Iterator
 
 import pytest
 
 from hooks.core.manifests import Manifest
 from tests.e2e.druid import specs
+from tests.e2e.druid.kafka import KafkaBroker
 from tests.e2e.druid.releases import STREAMING
 from tests.e2e.druid.server import DruidServer
 from tests.e2e.druid.waiting import until
@@ -28,19 +28,12 @@ def _by_supervisors(server: DruidServer) -> Iterator[None]:
     server.call("POST", path, {"useSupervisors": False})
 
 
-@pytest.fixture
-def no_broker() -> Iterator[str]:
-    """Reserve an address that refuses connections; port 9092 may be a developer's own Kafka."""
-    with socket.socket() as reserved:
-        reserved.bind(("127.0.0.1", 0))
-        yield f"127.0.0.1:{reserved.getsockname()[1]}"
-
-
 @pytest.mark.parametrize("ingestion", STREAMS.values(), ids=STREAMS)
 def test_a_stream_like_those_of_druid_operator_is_taken_as_it_is(
-    ingestions: IngestionWorld, ingestion: Manifest, no_broker: str
+    ingestions: IngestionWorld, ingestion: Manifest, kafka: KafkaBroker
 ) -> None:
-    ingestion = json.loads(json.dumps(ingestion).replace("localhost:9092", no_broker))
+    ingestion = json.loads(json.dumps(ingestion).replace("localhost:9092", kafka.address))
+    kafka.produce("loads", specs.ROWS)
     ingestions.make("kafka", {}, suspend=False, ingestion=ingestion)
     status = ingestions.until("SupervisorRunning")
     assert (status["taskId"], status["applied"]["compactor"]) == ("lift-loads", "Coordinator")
