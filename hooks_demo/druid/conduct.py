@@ -62,6 +62,7 @@ class Conduct:
         compacts: what runs the automatic compaction; a Coordinator that does not only stores it.
         lingering: whether a task that is shut down runs on until it is told to end.
         creation_error: what the next supervisors throw when they are made; empty for nothing.
+        detailed_errors: druid.server.http.showDetailedJettyErrors.
         hadoop: what becomes of index_hadoop; None: what the version says.
         seconds: after how many of them tasks and supervisors go on by themselves; None: never.
         now: seconds since 1970.
@@ -77,6 +78,7 @@ class Conduct:
     compacts: Literal["Coordinator", "Supervisor"] = "Coordinator"
     lingering: bool = False
     creation_error: str = ""
+    detailed_errors: bool = True
     hadoop: Hadoop | None = None
     seconds: float | None = None
     now: Callable[[], float] = time.time

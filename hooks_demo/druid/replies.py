@@ -82,6 +82,15 @@ def page(status: int, text: str, *, trace: str = "") -> Answer:
     return Answer(status, "\n".join(lines).encode("iso-8859-1", "xmlcharrefreplace"), _PAGE)
 
 
+def without_details(reply: Answer, path: str) -> Answer:
+    """Return an error page as it is with showDetailedJettyErrors=false; other answers as is."""
+    head, trace, _ = reply.body.partition(b"<h3>Caused by:</h3>")
+    if not trace or reply.headers != _PAGE:
+        return reply
+    table = f"<table>\n<tr><th>URI:</th><td>{html.escape(path)}</td></tr>\n</table>\n"
+    return Answer(reply.status, head + f"{table}</body>\n</html>\n".encode(), _PAGE)
+
+
 def thrown(text: str) -> Answer:
     """Answer as the web server does when an exception gets that far."""
     trace = "\n\tat org.apache.druid.Double.handle(Double.java:1)\n\tat java.base/java.lang.Thread"

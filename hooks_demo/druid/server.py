@@ -13,6 +13,7 @@ import threading
 from typing import TYPE_CHECKING
 
 from hooks_demo.druid.conduct import Conduct, Submission, User
+from hooks_demo.druid.replies import without_details
 from hooks_demo.druid.rest import Api
 from metalocal.http_server import Answer, Fault, HttpServer, Request, Upgrade
 
@@ -60,7 +61,8 @@ class DruidServer(HttpServer):
 
     def _respond(self, request: Request) -> Answer:
         with self._one_by_one:
-            return self._api.answer(request)
+            reply = self._api.answer(request)
+        return reply if self.conduct.detailed_errors else without_details(reply, request.path)
 
     def _answer(self, request: Request) -> Answer | Upgrade | None:
         self.seen.append(f"{request.method} {request.path}")

@@ -133,11 +133,10 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
             return given({"id": named})
         if old and self._conduct.honours_ids:
             _check_stream(old.spec, spec)
-        if self._conduct.creation_error:
+        if exception := self._creation_exception(spec):
             # The old one is stopped by now, and stays in the database alone.
             self._supervisors.pop(named, None)
-            text = f"java.lang.IllegalArgumentException: {self._conduct.creation_error}"
-            return thrown(f"java.lang.RuntimeException: {text}")
+            return thrown(f"java.lang.RuntimeException: {exception}")
         now = self._conduct.now()
         restarts = old.restarts + 1 if old else 0
         compacts = self._conduct.compacts == "Supervisor"
@@ -156,6 +155,13 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
         if one is None:
             return plain(404, f"Cannot find any supervisor with id: [{named}]")
         return self._shown(one, what) if method == "GET" else self._changed(one, what)
+
+    def _creation_exception(self, spec: Document) -> str:
+        scaler = spec.get("ioConfig", {}).get("autoScalerConfig") or {}
+        if scaler.get("lagCollectionIntervalMillis") == 0:
+            return "java.lang.ArithmeticException: / by zero"
+        text = self._conduct.creation_error
+        return text and f"java.lang.IllegalArgumentException: {text}"
 
     def _shown(self, one: SimulatedSupervisor, what: str) -> Answer:
         match what:

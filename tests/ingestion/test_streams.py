@@ -175,6 +175,41 @@ def test_an_invalid_update_is_refused_and_the_old_supervisor_runs_on(
     assert world.druid.supervisors[CLICKS].restarts == 0
 
 
+BAD_AUTOSCALER = edited(
+    KAFKA, "spec", "ioConfig", "autoScalerConfig", value={"lagCollectionIntervalMillis": 0}
+)
+
+
+@pytest.mark.parametrize("detailed_errors", [True, False])
+def test_a_supervisor_that_a_rejected_update_stopped_is_restored(
+    world: IngestionWorld, *, detailed_errors: bool
+) -> None:
+    world.druid.conduct.detailed_errors = detailed_errors
+    run(world)
+    before = world.druid.supervisors[CLICKS].spec
+    world.edit(BAD_AUTOSCALER)
+    world.settle()
+    assert world.condition() == ("False", "SubmissionRejected")
+    assert "java.lang.ArithmeticException" in world.message()
+    assert world.druid.supervisors[CLICKS].spec == before
+    assert [one for one in round_of(world) if one.startswith("POST")] == []
+
+
+@pytest.mark.parametrize("body", ["", "<title>Error 500 the page of a proxy</title>"])
+def test_a_supervisor_is_restored_after_an_update_failed_without_a_message(
+    world: IngestionWorld, body: str
+) -> None:
+    run(world)
+    before = world.druid.supervisors[CLICKS].spec
+    world.druid.faults.append(Fault("POST", "/v1/supervisor", acted=True, status=500, body=body))
+    world.edit(BAD_AUTOSCALER)
+    world.sync()
+    world.sync()
+    assert world.condition() == ("False", "SubmissionFailed")
+    assert "proxy" not in world.message()
+    assert world.druid.supervisors[CLICKS].spec == before
+
+
 def test_a_topic_cannot_change_and_what_to_do_is_said(world: IngestionWorld) -> None:
     world.druid.conduct.version = "34.0.0"
     run(world)

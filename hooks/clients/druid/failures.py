@@ -12,12 +12,18 @@ import re
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from hooks.clients.druid.text import MAX_TEXT, document, exception, message, string
+from hooks.clients.druid.text import (
+    EXCEPTION,
+    JAVA_CLASS,
+    MAX_TEXT,
+    document,
+    exception,
+    message,
+    string,
+)
 from hooks.clients.http import HttpResponse
 
-_CLASS = r"(?:[a-z]\w{0,63}\.){1,16}[A-Z][\w$]{0,127}"
-_PREFIX = re.compile(rf"({_CLASS})(?:: |$)")
-_CAUSE = re.compile(rf"(?:^Caused by: |<th>CAUSED BY:</th><td>)({_CLASS})", re.MULTILINE)
+_CAUSE = re.compile(rf"(?:^Caused by: |<th>CAUSED BY:</th><td>)({JAVA_CLASS})", re.MULTILINE)
 _FORWARDED = re.compile(r"Server error \[(\d{3}) ")
 _RPC_ERROR = "org.apache.druid.rpc.HttpResponseException"
 
@@ -118,7 +124,7 @@ class Failure:
 def _unwrap(text: str) -> tuple[list[str], str]:
     """Split Java's `outer.Class: inner.Class: message` into the classes and the message."""
     classes, position = [], 0
-    while found := _PREFIX.match(text, position):
+    while found := EXCEPTION.match(text, position):
         classes.append(found[1])
         position = found.end()
     return classes, text[position:]

@@ -71,7 +71,8 @@ def _refused(reply: HttpResponse, chosen: str = "", *, supervisor: bool = False)
         raise not_found(reply)
     failure = Failure.of(reply)
     text = failure.text
-    if reply.status == _THROWN and not text:
+    # A failed update may have stopped the running supervisor, which the caller must restore.
+    if reply.status == _THROWN and not text and not supervisor:
         raise DruidUnavailable(SYSTEM, "internal server error", code=str(reply.status))
     if chosen and f"[{chosen}] already exists" in text:
         return WriteResult(reply.status, None, text, exists=True)

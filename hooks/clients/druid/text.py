@@ -1,7 +1,7 @@
 """How Druid's answers are read: JSON with exact numbers, and of a refusal Druid's own message.
 
 The content type is not looked at: Druid labels plain text as JSON. What is shown of an answer is a
-member that Druid has, or the exception of a page that names Druid's code, and never another page or
+member that Druid has, or the exception on one of its error pages, and never another page or
 text: something else than Druid may have answered.
 """
 
@@ -19,6 +19,10 @@ MAX_TEXT = 16 * 1024
 """Characters of a text that is used; what a status shows is shorter."""
 _MAX_COUNT = 2**53
 
+JAVA_CLASS = r"(?:[a-z]\w{0,63}\.){1,16}[A-Z][\w$]{0,127}"
+EXCEPTION = re.compile(rf"({JAVA_CLASS})(?:: |$)")
+"""The start of a Java exception's text."""
+_URI = re.compile(rb"<th>URI:</th><td>(?:https?://[^/<]{1,300})?/druid/")
 _FRAME = re.compile(r"\r?\n\t(?:at |\.\.\.).*")
 
 
@@ -68,10 +72,13 @@ def message(reply: HttpResponse) -> str:
 
 
 def exception(reply: HttpResponse) -> str:
-    """Return the exception of an error page, if Druid's own code threw it; empty for any other."""
-    if b"\tat org.apache.druid." not in reply.content:
-        return ""
-    return string(html.unescape(title(reply)).removeprefix(f"Error {reply.status} ")).strip()
+    """Return the exception on one of Druid's error pages; empty for any other page.
+
+    With druid.server.http.showDetailedJettyErrors=false, the page has no stack trace.
+    """
+    text = string(html.unescape(title(reply)).removeprefix(f"Error {reply.status} ")).strip()
+    has_trace = b"\tat org.apache.druid." in reply.content
+    return text if has_trace or (EXCEPTION.match(text) and _URI.search(reply.content)) else ""
 
 
 def traceless(text: str) -> str:

@@ -138,6 +138,8 @@ def test_without_a_message_of_druid_nobody_can_tell_whether_it_passes() -> None:
     [
         "<title>Error 500 java.lang.IllegalStateException: secret</title>\tat com.example.Shop",
         "<title>Error 500 secret</title>",
+        "<title>Error 500 secret</title><th>URI:</th><td>/druid/indexer/v1/task</td>",
+        "<title>Error 500 java.lang.IllegalStateException: secret</title><th>URI:</th><td>/shop",
     ],
 )
 def test_of_a_page_of_somebody_else_nothing_is_shown(page: str) -> None:

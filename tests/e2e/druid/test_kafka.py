@@ -249,16 +249,30 @@ def test_what_druid_refuses_changes_nothing(
     assert copy(server, datasource) == before
 
 
-def test_an_update_that_makes_druid_lose_the_supervisor_is_taken_back(
-    ingestions: IngestionWorld, server: DruidServer, datasource: str, idle: Document
+@pytest.mark.parametrize(
+    ("io_config", "exception"),
+    [
+        ({"topic": None, "topicPattern": "["}, "PatternSyntaxException"),
+        ({"autoScalerConfig": BAD_AUTOSCALER}, "ArithmeticException"),
+    ],
+    ids=["topicPattern", "autoScalerConfig"],
+)
+def test_a_supervisor_that_a_rejected_update_stopped_is_restored(
+    ingestions: IngestionWorld,
+    server: DruidServer,
+    datasource: str,
+    idle: Document,
+    io_config: Document,
+    exception: str,
 ) -> None:
+    """This Druid has showDetailedJettyErrors=false."""
     ingestions.make("kafka", idle)
     ingestions.until("Suspended")
     before = copy(server, datasource)
-    del idle["spec"]["ioConfig"]["topic"]
-    idle["spec"]["ioConfig"]["topicPattern"] = "["
+    idle["spec"]["ioConfig"] |= io_config
     ingestions.edit(idle)
     ingestions.sync()
     ingestions.until("SubmissionRejected")
     assert "is still running with its previous spec" in ingestions.message()
+    assert exception in ingestions.message()
     assert copy(server, datasource) == before
