@@ -46,7 +46,7 @@ def submitted(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
         type=spec.type,
         cluster=spec.connection.druid_cluster,
         state="Running",
-        datasource=datasource_of(stored),
+        datasource=datasource_of(stored)[: document.MAX_ID],
         adopted=True,
         # That controller never read spec.suspend: what runs goes on until somebody edits it.
         suspended=spec.suspend if spec.type in STREAMING else None,

@@ -221,6 +221,7 @@ def task_id(owner: Owner, number: int, type_: str) -> str:
 
 
 MARK = "druid.apache.org/ingestion"
+_HASH_LENGTH = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,7 +245,7 @@ class Mark:
             text = context.get(MARK) if isinstance(context, Mapping) else None
             if isinstance(text, str):
                 uid, _, content = text.partition("/")
-                return cls(uid, content)
+                return cls(uid, content[:_HASH_LENGTH])
         return None
 
 

@@ -219,7 +219,7 @@ class Spec:
     @property
     def reads_stream(self) -> bool:
         """Say whether a supervisor reads a stream into a datasource."""
-        return self.document.get("type") in _STREAMS or _has_schema(self.document)
+        return str(self.document.get("type")) in _STREAMS or _has_schema(self.document)
 
     @property
     def endpoint(self) -> Endpoint:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Document, Supervisor
 from hooks.ingestion import earlier
-from hooks.ingestion.document import canonical, digest
+from hooks.ingestion.document import MAX_ID, canonical, digest
 from hooks.ingestion.facts import Facts, missing
 from hooks.ingestion.reasons import ID_CONFLICT, Fault
 from hooks.ingestion.runs import Mark, Run, following
@@ -106,7 +106,7 @@ def _judged(run: Run | None, id_: str, copy: Document | None, facts: Facts) -> R
     unmarked = bool(copy) and mark is None and same and run is not None and run.accepted
     if unmarked or (mark and mark.uid == spec.owner.uid and spec.means(mark.hash)):
         known = run if run is not None and same else _next(run, id_, facts)
-        known = replace(known, datasource=known.datasource or datasource_of(copy or {}))
+        known = replace(known, datasource=known.datasource or datasource_of(copy or {})[:MAX_ID])
         return replace(known, state="Running", ended="", error="", rejected_with="", tried="")
     if run is None or not same or run.state in ("Stopping", "Stopped"):
         return _next(run, id_, facts)

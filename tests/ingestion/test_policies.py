@@ -229,3 +229,18 @@ def test_an_autocompact_ingestion_keeps_its_supervisor() -> None:
         finish(world, "april")
         world.delete("april")
         assert (writes(world, "april", "load"), world.condition()[0]) == ([], "True")
+
+
+def test_nulls_in_rules_and_compaction_stay_out_of_the_status(world: IngestionWorld) -> None:
+    rules = [{"type": "loadForever", "useDefaultTierForNull": None}]
+    compaction = {"granularitySpec": {"rollup": None}, "taskPriority": None}
+    finish(world, "load", {"rules": rules, "compaction": compaction})
+    status = world.status()
+    assert world.condition() == READY
+    assert status["rules"] == FOREVER
+    assert status["compaction"] == {"granularitySpec": {}}
+    assert [one for one in world.asked(world.sync) if not one.startswith("GET")] == []
+    assert world.status() == status
+    world.edit(ingestion=NEITHER)
+    world.settle()
+    assert in_druid(world) == ([], None)

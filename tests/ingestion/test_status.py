@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from hooks.core.conditions import stamp
-from hooks.ingestion.runs import Run, from_status, to_status
+from hooks.ingestion.runs import MARK, Run, from_status, to_status
 from hooks.ingestion.status import MAX_MESSAGE
 from hooks_demo.druid.server import Fault
 from tests.ingestion.world import (
@@ -22,7 +22,7 @@ from tests.ingestion.world import (
     edited,
     text_of,
 )
-from tests.manifests.manifests import schema, unknown_fields
+from tests.manifests.manifests import problems, schema, unknown_fields
 
 CLICKS = "checkout_clicks"
 
@@ -229,3 +229,27 @@ def test_an_edit_is_not_ready_when_the_sync_runs_out_of_time(world: IngestionWor
     world.sync(wrap=lambda _: world.services(seconds=0))
     assert world.status()["observedGeneration"] == 2
     assert world.condition() == ("Unknown", "Reconciling")
+
+
+@pytest.mark.parametrize("type_", [[], {}])
+def test_a_supervisor_type_that_is_not_a_string_is_invalid(
+    world: IngestionWorld, type_: object
+) -> None:
+    world.start(edited(KAFKA, "type", value=type_), "kafka")
+    assert world.condition() == ("False", "InvalidSpec")
+
+
+def test_long_values_in_the_stored_spec_fit_into_the_history(world: IngestionWorld) -> None:
+    stored = edited(BATCH, "spec", "dataSchema", "dataSource", value="x" * 2000)
+    world.make(BATCH)["status"] = {"taskId": "theirs", "currentIngestionSpec.json": stored}
+    world.sync()
+    assert problems(world.parents["load"]) == []
+
+
+def test_long_values_from_druid_fit_into_the_history(world: IngestionWorld) -> None:
+    world.start(BATCH)
+    context = world.druid.tasks[world.task()].payload["context"]
+    context[MARK] += "0" * 2000
+    del world.parents["load"]["status"]
+    world.sync()
+    assert problems(world.parents["load"]) == []
