@@ -25,6 +25,8 @@ MAX_BYTES = 1_500_000
 """An object of Kubernetes, this one included, ends at about this size."""
 MAX_ID = 255
 """Characters of an id: the width of Druid's column."""
+MAX_DATASOURCE = MAX_ID - 3 * len("_2026-01-01T00:00:00.000Z")
+"""Characters of a datasource: the id of a segment appends its interval and its version."""
 
 
 class Unreadable(Exception):
@@ -163,12 +165,13 @@ _REFUSED = (
         re.compile(r"(?s).*[^\u0000-\uffff]"),
         "it contains characters outside the Basic Multilingual Plane, such as emoji",
     ),
-    (re.compile(rf"(?s).{{{MAX_ID + 1}}}"), f"it is longer than {MAX_ID} characters"),
 )
 
 
-def id_problem(text: str) -> str:
+def id_problem(text: str, longest: int = MAX_ID) -> str:
     """Say what Druid has against an id or the name of a datasource; empty for nothing."""
+    if len(text) > longest:
+        return f"it is longer than {longest} characters"
     return next((why for pattern, why in _REFUSED if pattern.match(text)), "")
 
 

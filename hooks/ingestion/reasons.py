@@ -72,15 +72,17 @@ _FOR_GOOD = {
         "this Druid runs Hadoop tasks only with druid.indexer.task.allowHadoopTaskExecution=true:"
         " set that property, or use type native-batch or sql",
     ),
-    "__query_select": Fault(
-        TASK_FAILED,
-        "the query is a SELECT and ingests nothing: start it with INSERT INTO or REPLACE INTO",
-    ),
 }
+SELECTED = "__query_select"
+"""The datasource that Druid reports for a statement that writes into none, exports included."""
+_NO_INGESTION = Fault(
+    TASK_FAILED,
+    "the query is a SELECT and ingests nothing: start it with INSERT INTO or REPLACE INTO",
+)
 
 
 def for_good(error: str) -> Fault | None:
     """Explain a failure that no repetition heals; None for any other."""
     found = (fault for words, fault in _FOR_GOOD.items() if words.lower() in error.lower())
-    fault = next(found, None)
+    fault = _NO_INGESTION if error == SELECTED else next(found, None)
     return fault and Fault(fault.reason, f"{fault.message}. Druid: {error}")

@@ -410,7 +410,7 @@ def _problems(spec: Spec) -> Iterator[str]:
         yield f"{where}: the id is not a string"
     if spec.own_id and (problem := id_problem(spec.own_id)):
         yield f"{where}: invalid id: {problem}"
-    if spec.datasource and (problem := id_problem(spec.datasource)):
+    if spec.datasource and (problem := id_problem(spec.datasource, document.MAX_DATASOURCE)):
         yield f"{where}: invalid dataSource: {problem}"
     if spec.streaming and spec.names_itself and not spec.datasource:
         holder = "spec" if content.get("type") == "autocompact" else "dataSchema"

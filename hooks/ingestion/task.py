@@ -12,12 +12,9 @@ from hooks.clients.druid.values import Report, Task
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.manifests import Manifest
 from hooks.ingestion.facts import Facts, missing
-from hooks.ingestion.reasons import ID_CONFLICT, TASK_LOST, Fault
+from hooks.ingestion.reasons import ID_CONFLICT, SELECTED, TASK_LOST, Fault
 from hooks.ingestion.runs import Mark, Run, following, task_id
 from hooks.ingestion.statement import first_word
-
-SELECTED = "__query_select"
-"""The datasource that Druid tells of a statement that writes into none, exports included."""
 
 MOST_AT_ONCE = 100
 """Runs that are looked for in one call; who knows of more is asked for them in the next."""
@@ -89,7 +86,7 @@ def _judged(run: Run, task: Task, report: Report | None, facts: Facts) -> Run:
     run = replace(run, error="", rejected_with="", tried="", ended="", rows=_counts(report))
     if task.state == "RUNNING":
         return replace(run, state="Running")
-    selected = task.datasource == SELECTED and not _exports(facts)
+    selected = run.type == "sql" and task.datasource == SELECTED and not _exports(facts)
     if task.state == "SUCCESS" and not selected:
         return replace(run, state="Succeeded", ended=facts.time)
     told = [report.error or task.error, *report.parse_errors] if report else [task.error]

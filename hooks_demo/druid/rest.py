@@ -34,6 +34,15 @@ _ONE = re.compile(r"/druid/indexer/v1/(task|supervisor)/([^/]+)(?:/([a-z]+))?")
 _COMPACTION = re.compile(r"/druid/indexer/v1/compaction/config/datasources/([^/]+)")
 _PARSE = "javax.servlet.ServletException: com.fasterxml.jackson.core.JsonParseException"
 _NULL = 'java.lang.NullPointerException: Cannot invoke "getDestinationResource()"'
+_NOT_A_NAME = frozenset(
+    {
+        *(f"/druid/indexer/v1/supervisor/{verb}All" for verb in ("resume", "suspend", "terminate")),
+        "/druid/indexer/v1/supervisor/history",
+        "/druid/coordinator/v1/rules/history",
+        "/druid/coordinator/v1/config/compaction/taskslots",
+    }
+)
+"""Routes that hide a supervisor or datasource of that name; they are not simulated."""
 _OPEN = frozenset({"/status/health", "/status/ready"})
 
 
@@ -100,6 +109,8 @@ class Api:
             case ("POST", "/druid/indexer/v1/supervisor"):
                 reply = self._submit_supervisor(request, user)
                 return self._noted("supervisor", request, reply, "id")
+            case (_, path) if path in _NOT_A_NAME:
+                raise Refusal(Answer(405))
             case _:
                 pass
         if match := _ONE.fullmatch(request.path):

@@ -35,6 +35,10 @@ SHORT, LONG = 64 * 1024, 2 * 1024 * 1024
 NO_PROXY = "API path not found: set druid.router.managementProxy.enabled=true on the Router"
 NO_SQL = "SQL-based ingestion is not available: load the extension druid-multi-stage-query"
 
+_ROUTES = frozenset(
+    {"history", "resumeAll", "suspendAll", "terminateAll", "cluster", "global", "taskslots"}
+)
+"""Path segments that Druid's APIs for supervisors, rules and compaction use in place of a name."""
 _NO_DESTINATION = "Unable to determine destination"
 _FIRST_REDIRECT, _FIRST_CLIENT_ERROR, _FIRST_SERVER_ERROR = 300, 400, 500
 _ABOUT_THE_QUESTION = frozenset({500, 501})
@@ -128,7 +132,8 @@ def part(name: str) -> str:
         encoded = ""
     if encoded in {"", ".", ".."} or "/" in name:
         raise ProtocolError(SYSTEM, "invalid task, supervisor or datasource name")
-    return encoded
+    # Druid matches routes before it decodes, so an escaped letter selects the one for a name.
+    return f"%{ord(name[0]):02X}{name[1:]}" if name in _ROUTES else encoded
 
 
 def not_found(reply: HttpResponse) -> ProxyDisabled:

@@ -38,6 +38,7 @@ _TASK, _SUPERVISOR = "/druid/indexer/v1/task/", "/druid/indexer/v1/supervisor/"
 _COMPACTIONS = "/druid/indexer/v1/compaction/config/datasources"
 _COMPACTION = "/druid/coordinator/v1/config/compaction"
 _RULES = "/druid/coordinator/v1/rules/"
+_DEFAULT_RULES = "_default"
 _READ, _WRITE = "DATASOURCE READ", "DATASOURCE WRITE"
 _BAD_REQUEST, _NOT_FOUND, _THROWN = 400, 404, 500
 _NONE = (
@@ -196,6 +197,14 @@ class Cluster:
 
     def set_rules(self, datasource: str, rules: Sequence[Mapping[str, object]]) -> WriteResult:
         """Write the retention rules of a datasource; an empty list takes them away."""
+        if datasource == _DEFAULT_RULES:  # neither written nor removed
+            text = (
+                f"Druid applies the rules of {datasource!r} to every datasource: remove the field,"
+                " or use another dataSource"
+            )
+            return (
+                WriteResult(_BAD_REQUEST, None, text) if rules else WriteResult(200, datasource, "")
+            )
         path = f"{_RULES}{part(datasource)}"
         question = DruidRequest("POST", path, _WRITE, _json(list(rules)), SHORT)
         return written(self._asker.ask(question), datasource)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 
+import pytest
+
 from hooks.clients.druid.values import Report, Rows, Task, WriteResult
 from hooks.core.errors import Unavailable
 from tests.clients.druid.contract import World, name, native, noop
@@ -154,6 +156,17 @@ def test_rules_are_written_and_removed(druid: World) -> None:
     for rules in ([{"type": "loadForever"}, {"type": "dropForever"}], []):
         assert cluster.set_rules(datasource, rules) == WriteResult(200, datasource, "")
     assert not taken(lambda: cluster.set_rules(datasource, [{"type": "no_such_rule"}]))
+
+
+@pytest.mark.parametrize("datasource", ["history", "taskslots"])
+def test_a_datasource_may_have_the_name_of_a_route(druid: World, datasource: str) -> None:
+    cluster = druid.cluster()
+    assert cluster.set_rules(datasource, [{"type": "dropForever"}]).accepted
+    assert cluster.rules(datasource) == [{"type": "dropForever"}]
+    assert cluster.set_compaction(datasource, {"skipOffsetFromLatest": "P2D"}).accepted
+    cluster.delete_compaction(datasource)
+    assert cluster.compaction(datasource) is None
+    assert cluster.supervisor_spec(datasource) is None
 
 
 def test_a_running_task_is_found_by_its_datasource_until_it_ends(druid: World) -> None:

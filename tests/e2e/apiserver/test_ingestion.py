@@ -116,6 +116,8 @@ def test_objects_that_share_a_datasource_find_each_other(operation: Operation) -
     with druid(operation, "sharing", seconds=0.2) as server:
         for name in ("april", "may"):
             wanted = sample("native-batch") | {"metadata": {"name": name, "namespace": "sharing"}}
+            schema = wanted["spec"]["ingestion"]["nativeSpec"]["spec"]["dataSchema"]
+            schema["dataSource"] = "a,b!=c\\ d"  # has the operators of a field selector
             wanted["spec"]["ingestion"]["compaction"] = {"skipOffsetFromLatest": "P1D"}
             operation.administrator.apply(wanted)
             operation.becomes_ready("druidin", name, "sharing")
