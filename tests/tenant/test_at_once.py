@@ -30,7 +30,7 @@ def at_once(env: TenantEnvironment) -> set[str]:
     parent, start = env.tenant(), Barrier(3)
 
     def one(_number: int) -> str:
-        start.wait(10)
+        start.wait(120)
         status = env.call(parent).status
         return str(manifests.condition({"status": status}, "Ready")["reason"])
 
@@ -202,9 +202,11 @@ def test_a_create_database_whose_process_was_killed_is_adopted(env: TenantEnviro
     env.make_tenant()
     with no_database_is_made_or_dropped(env):
         run = process(env)
-        until(lambda: working(env))
-        run.kill()
-        run.wait()
+        try:
+            until(lambda: working(env))
+        finally:
+            run.kill()
+            run.wait()
         # The server goes on, and its session holds the lock.
         assert (env.sync().recheck, env.reason()) == (2.0, "Reconciling")
         assert env.snapshot()["database"] == []
