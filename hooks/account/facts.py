@@ -26,9 +26,9 @@ from hooks.clients import (
     StoredCredential,
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.core import manifests, report
-from hooks.core.errors import EffectError, Refused, Unavailable, read_or_error
+from hooks.core.errors import Denied, EffectError, Refused, Unavailable, read_or_error
 from hooks.core.manifests import Manifest
 
 FORCE_SYNC = "force-sync"
@@ -37,6 +37,8 @@ FORCE_SYNC = "force-sync"
 PROJECTED = "CredentialProjected"
 """The condition of a published Secret, present only while an earlier gate is unmet."""
 _PUBLISHED_PHASES = ("ExternalSecretCreated", "CredentialProjected", "Ready")
+_AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
+"""The results of a login that PostgreSQL gives only after it has accepted the password."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +171,7 @@ class AccountFacts:
         """Whether the role accepts the stored password, or all earlier ones were revoked."""
         credential = self.verified_credential
         return credential is not None and (
-            isinstance(self.probe, SessionInfo | LimitReached)
+            isinstance(self.probe, _AUTHENTICATED)
             or credential.stamp == self.row.rotation.revoked_before
         )
 

@@ -144,6 +144,10 @@ UNRELATED = {
         lambda env: env.edit(extensions=["citext", "dblink"]),
         "ProvisioningFailed",
     ),
+    "revoked CONNECT": (
+        lambda env: env.owner("REVOKE CONNECT ON DATABASE {me} FROM {me}"),
+        "ProvisioningFailed",
+    ),
     "role attribute": (lambda env: env.operator("ALTER ROLE {me} CREATEDB"), "ProvisioningFailed"),
 }
 
