@@ -6,7 +6,7 @@ When it is Ready is decided in gates.py.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Literal
+from typing import Literal
 
 from hooks.core import manifests
 from hooks.core.conditions import READY, Condition, set_conditions, stamp
@@ -231,17 +231,8 @@ def _written(
         generation=generation,
         now=facts.now,
     )
-    status = _without_nulls(status)
+    status = manifests.without_nulls(status)  # rules and compaction can have them
     status |= {"observedGeneration": generation, "conditions": conditions}
     before = {**previous, "lastUpdateTime": status.get("lastUpdateTime")}
     moved = status != before or "lastUpdateTime" not in previous
     return {**status, "lastUpdateTime": stamp(facts.now) if moved else previous["lastUpdateTime"]}
-
-
-def _without_nulls(value: Any) -> Any:  # noqa: ANN401  JSON
-    """Remove nulls at any depth: a response cannot have them, but rules and compaction can."""
-    if isinstance(value, dict):
-        return {key: _without_nulls(item) for key, item in value.items() if item is not None}
-    if isinstance(value, list):
-        return [_without_nulls(item) for item in value if item is not None]
-    return value
