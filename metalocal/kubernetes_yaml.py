@@ -124,7 +124,7 @@ def _json(text: str) -> list[Any]:
     at = len(text) - len(text.lstrip())
     while at < end:
         document, at = decoder.raw_decode(text, at)
-        _require_shallow(document, _DEEPEST)
+        require_shallow(document)
         found.append(document)
         while at < end and text[at].isspace():
             at += 1
@@ -135,14 +135,15 @@ def _refuse_constant(name: str) -> None:
     raise BadYaml(f"{name} is not JSON")
 
 
-def _require_shallow(value: object, left: int) -> None:
+def require_shallow(value: object, left: int = _DEEPEST) -> None:
+    """Raise BadYaml if a value is nested too deeply to be processed."""
     if isinstance(value, dict):
         value = list(value.values())
     if isinstance(value, list):
         if not left:
             raise BadYaml(f"nesting exceeds {_DEEPEST} levels")
         for each in value:
-            _require_shallow(each, left - 1)
+            require_shallow(each, left - 1)
 
 
 class _Reader:

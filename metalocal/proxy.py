@@ -38,7 +38,7 @@ def record(
         address: where to listen.
         stopped: ends it.
     """
-    proxy = _Proxy(connection, Recorder(directory))
+    proxy = _Proxy(connection, Recorder(directory, say))
     with HttpServer(proxy.answer, address=address) as server:
         say(f"listening at {server.url}, calling {connection.base_url}")
         stopped.wait()

@@ -1,7 +1,9 @@
 """Recorded calls of hooks: JSON files that people can read and that show no secret.
 
 A file has the `path` that was called, the `request`, and the `answer`, with its `status` unless it
-was 200. What differs from run to run is made the same. In a file it is always the first moment of
+was 200. `hooks test` adds the `state` of the servers.
+
+What differs from run to run is made the same. In a file it is always the first moment of
 the year 2000, and what the API server and controllers wrote is as many minutes older as it was;
 every resourceVersion is 1. Values of Secrets, and what looks like a credential elsewhere, are
 replaced wherever they occur.
@@ -19,14 +21,17 @@ import json
 import re
 import threading
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from operator import methodcaller
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from metalocal import manifests
 from metalocal.files import CALL
+from metalocal.kubernetes_yaml import require_shallow
+from metalocal.masking import MASK, Masker, masked_fields
 from metalocal.metacontroller.events import Called, Event
 
 if TYPE_CHECKING:
@@ -50,6 +55,7 @@ _CREDENTIALS = (
 _TEMPLATE = re.compile(r"\{\{ *\.\w+ *\}\}")
 _SHORTEST_INSIDE = 4
 """Of a secret value to be looked for inside of longer texts."""
+_MOST_SEARCHED = 200
 
 
 class BadRecording(Exception):
@@ -58,12 +64,13 @@ class BadRecording(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """One call."""
+    """One call, and the resulting state of the servers if that was read."""
 
     path: str
     request: Manifest
     answer: object
     status: int = _OK
+    state: object = None
 
     @classmethod
     def of(
@@ -77,16 +84,28 @@ class Recording:
         seen = cleaned({"request": request, "answer": answer}, now=now)
         return cls(path, seen["request"], seen["answer"], status)
 
+    def cleaned(self) -> Recording:
+        """Return it as it would be recorded today; older releases masked less."""
+        seen = cleaned({"request": self.request, "answer": self.answer}, now=_MOMENT)
+        return replace(self, request=seen["request"], answer=seen["answer"])
+
+    def review(self) -> list[str]:
+        """Return what to tell the user before the file is committed."""
+        masked = [f"masked {path}" for path in masked_fields(self.request)]
+        return [*masked, "review SQL and other free text for credentials before you commit it"]
+
     def sent(self, now: datetime) -> Manifest:
         """Return the request to send now: everything in it is as old as it was."""
         moved: Manifest = _moved(self.request, lambda time: now + (time - _MOMENT))
         return moved
 
     def diff(self, other: Recording, mask: Callable[[str], str]) -> str:
-        """Return a unified diff from this response to another, after masking both."""
+        """Return a unified diff from this response and state to another's, after masking both."""
 
         def lines(recording: Recording) -> list[str]:
             document = {"status": recording.status, "answer": recording.answer}
+            if self.state is not None and other.state is not None:
+                document["state"] = recording.state
             text = json.dumps(document, indent=2, sort_keys=True, ensure_ascii=False)
             return mask(text).splitlines()
 
@@ -97,7 +116,8 @@ class Recording:
         """Return what stands in the file."""
         status = {} if self.status == _OK else {"status": self.status}
         document = {"path": self.path, "request": self.request, **status, "answer": self.answer}
-        return json.dumps(document, indent=2, ensure_ascii=False) + "\n"
+        state = {} if self.state is None else {"state": self.state}
+        return json.dumps(document | state, indent=2, ensure_ascii=False) + "\n"
 
 
 def read(path: Path) -> Recording:
@@ -108,6 +128,7 @@ def read(path: Path) -> Recording:
     """
     try:
         found = json.loads(path.read_bytes())
+        require_shallow(found)
     except (OSError, ValueError, RecursionError) as error:
         raise BadRecording(f"it is not JSON: {error}") from error
     if not isinstance(found, dict) or not isinstance(found.get("request"), dict):
@@ -120,16 +141,17 @@ def read(path: Path) -> Recording:
         raise BadRecording("its path does not begin with /")
     if not str(found.get("status", _OK)).isdecimal():
         raise BadRecording("its status is not an HTTP status code")
-    return Recording(
-        found["path"], found["request"], found["answer"], int(found.get("status", _OK))
-    )
+    status = int(found.get("status", _OK))
+    return Recording(found["path"], found["request"], found["answer"], status, found.get("state"))
 
 
 class Recorder:
     """Writes each call into a directory, but for those that bring nothing new."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, say: Callable[[str], None] = lambda _: None) -> None:
         directory.mkdir(parents=True, exist_ok=True)
+        self._say = say
+        self._said: set[str] = set()
         self._directory = directory
         self._lock = threading.Lock()
         self._known: dict[str, set[str]] = {}
@@ -153,6 +175,10 @@ class Recorder:
                 return
             known.add(digest)
             number = len(known)
+            news = [line for line in recording.review() if line not in self._said]
+            self._said.update(news)
+        for line in news:
+            self._say(f"recording: {line}")
         (self._directory / f"{name}-{number}{CALL}").write_text(recording.text())
 
 
@@ -176,6 +202,18 @@ def cleaned(call: Manifest, *, now: datetime, keep_templates: bool = False) -> M
         if isinstance(meta.get("annotations"), dict):
             meta["annotations"].pop(_NOISE, None)
     _replace_secrets(call, keep_templates=keep_templates)
+    return _masked(call)
+
+
+def _masked(call: Manifest) -> Manifest:
+    """Mask by position, and remove the same values from the answer unless they are public."""
+    masker = Masker()
+    call = {key: masker.masked(value) for key, value in call.items()}
+    public = "\n".join(_texts(call["request"]))
+    removed = (each for each in masker.removed if len(each) >= _SHORTEST_INSIDE)
+    for secret in sorted(removed, key=lambda each: (-len(each), each))[:_MOST_SEARCHED]:
+        if secret not in public:
+            call["answer"] = _changed(call["answer"], methodcaller("replace", secret, MASK))
     return call
 
 
@@ -207,7 +245,7 @@ def _replace_secrets(call: Manifest, *, keep_templates: bool) -> None:
     """Put a placeholder in the place of each secret value, the same one wherever it occurs."""
     found: dict[str, str] = {}
     for text in _secret_texts(call):
-        if not (keep_templates and _TEMPLATE.fullmatch(text)):
+        if text not in ("", MASK) and not (keep_templates and _TEMPLATE.fullmatch(text)):
             found.setdefault(text, f"replaced-{len(found) + 1}")
     encoded = {_encoded(text): _encoded(new) for text, new in found.items()}
     # The longest first: one may be a part of another.

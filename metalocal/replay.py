@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from xml.etree import ElementTree as ET
@@ -79,7 +79,9 @@ def replay(
             def rerun(recording: Recording) -> Recording:
                 request = recording.sent(now())
                 server.serve(_world(request, base))
-                return _post(recording.path, request, reached)
+                actual = _post(recording.path, request, reached)
+                is_same = not recording.cleaned().diff(actual, str)
+                return recording if is_same else replace(actual, state=recording.state)
 
             return compare(found, rerun, update=update, junit=junit)
 
@@ -103,6 +105,7 @@ def compare(
     """
     outcomes = [_compare_file(path, rerun, mask, update=update) for path in paths]
     if junit:
+        junit.parent.mkdir(parents=True, exist_ok=True)
         junit.write_bytes(_report(outcomes))
     differ = sum(bool(outcome.difference) for outcome in outcomes)
     broken = sum(bool(outcome.error) for outcome in outcomes)
@@ -125,8 +128,9 @@ def _compare_file(
         say(f"{path}: cannot be replayed: {error}")
         return Outcome(path, error=str(error))
     difference = recording.diff(actual, mask)
-    say(f"{path}: {'response differs' if difference else 'ok'}")
-    if difference and update:
+    what = "response" if recording.diff(replace(actual, state=None), mask) else "server state"
+    say(f"{path}: {f'{what} differs' if difference else 'ok'}")
+    if update and (difference or recording.state != actual.state):
         path.write_text(actual.text(), encoding="utf-8")
     elif difference:
         print(difference, flush=True)  # noqa: T201  command output

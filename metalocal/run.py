@@ -129,7 +129,7 @@ class AtWork:
         self._endless = EndlessSyncs()
         self._tells = [self._view.take, inspector.take, self._endless.take]
         if options.record:
-            self._tells.append(Recorder(options.record).take)
+            self._tells.append(Recorder(options.record, say).take)
         self._runner: Runner | None = None
         self._not_started = 0
         self._used: object = None

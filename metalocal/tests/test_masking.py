@@ -1,0 +1,109 @@
+"""A credential in any position that is documented as masked reaches no recording."""
+
+import json
+from datetime import UTC, datetime
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from metalocal.masking import Masker
+from metalocal.recording import Recorder, Recording
+
+NOW = datetime(2026, 5, 4, tzinfo=UTC)
+MARKER = "m4rk3r"
+KEYS = ("password", "sasl.jaas.config", "secretAccessKey", "accessKeyId", "ssl.key.password")
+KEYS += ("sessionToken", "sharedAccessStorageKey", "PASSPHRASE", "credentials", "api_key")
+
+values = st.text(st.characters(min_codepoint=32, codec="utf-8"), max_size=6).map(
+    lambda text: f"{MARKER}{text}{MARKER}"
+)
+members = st.builds(
+    lambda key, value, nest: {key: nest(value)},
+    st.sampled_from(KEYS),
+    values,
+    st.sampled_from([str, lambda value: [value], lambda value: {"type": "plain", "value": value}]),
+)
+statements = st.one_of(
+    values.map(lambda value: "CREATE ROLE a PASSWORD '{}';".format(value.replace("'", "''"))),
+    st.sampled_from(
+        [
+            f"alter role a with encrypted password\r\n  E'{MARKER}\\'{MARKER}'",
+            f"ALTER ROLE a PASSWORD $x${MARKER}'\n{MARKER}$x$",
+            f"EXECUTE 'ALTER ROLE a PASSWORD ''{MARKER}'''",
+            f"CONNECTION 'host=db password={MARKER}'",
+            f"jdbc:mysql://db/x?user=a&password={MARKER}&ssl=true",
+            f"type: kafka\n  sasl.jaas.config: Module required x={MARKER}",
+        ]
+    ),
+)
+documents = st.recursive(
+    members | statements,
+    lambda inner: st.one_of(
+        inner.map(lambda each: {"ioConfig": [each, "other"]}),
+        inner.map(lambda each: json.dumps({"spec": each})),
+        inner.map(lambda each: json.dumps({"spec": each}, indent=1, ensure_ascii=False)[:-2]),
+        members.map(lambda each: "FROM EXTERN('{}')".format(json.dumps(each).replace("'", "''"))),
+    ),
+    max_leaves=4,
+)
+
+
+def request_with(spec):
+    return {"parent": {"kind": "Thing", "metadata": {"name": "t"}, "spec": {"of": spec}}}
+
+
+def recorded(spec, answer=None):
+    return Recording.of("/sync", request_with(spec), 200, json.dumps(answer).encode(), now=NOW)
+
+
+@settings(max_examples=300, derandomize=True, deadline=None, database=None)
+@given(documents)
+def test_marker_in_a_credential_position_is_not_recorded(document):
+    recording = recorded(document, {"status": {"copy": document}})
+    assert MARKER not in recording.text()
+    assert recording.review()[0].startswith("masked parent.spec.of")
+
+
+@settings(max_examples=300, derandomize=True, deadline=None, database=None)
+@given(documents)
+def test_masking_twice_changes_nothing(document):
+    once = Masker().masked(document)
+    assert Masker().masked(once) == once
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        '{ "maxRows" : 1.50,\n "password": {"type": "environment", "variable": "PW"} }',
+        {"credential": {"secretName": "orders"}, "auth": {"passwordKey": "pw"}},
+        {"data": [{"secretKey": "username", "remoteRef": {"key": "a/b"}}]},
+        {"secret": {"secretName": "tls", "items": [{"key": "ca.crt", "path": "ca"}]}},
+        "user=a&password={{ .password | urlquery }}",
+        "PGPASSWORD: $(password)\ndsn: password=$(password:libpq)\n",
+        "SET password_encryption = 'scram-sha-256'; ALTER ROLE a PASSWORD NULL",
+    ],
+)
+def test_references_templates_and_layout_are_kept(spec):
+    assert recorded(spec).request == request_with(spec)
+
+
+def test_password_that_equals_a_name_is_masked_only_as_a_password():
+    recording = recorded("CREATE ROLE postgres PASSWORD 'postgres'", {"role": "postgres"})
+    assert recording.request == request_with("CREATE ROLE postgres PASSWORD '***'")
+    assert recording.answer == {"role": "postgres"}
+
+
+def test_value_that_a_hook_copies_is_masked_in_its_answer():
+    assert recorded({"accessKeyId": MARKER}, {"id": f"({MARKER})"}).answer == {"id": "(***)"}
+
+
+def test_recorder_reports_each_masked_field_once(tmp_path):
+    said = []
+    recorder = Recorder(tmp_path, said.append)
+    for size in (1, 2):
+        recorder.write("thing", "/sync", request_with({"jaas": MARKER, "size": size}), 200, b"{}")
+    assert said == [
+        "recording: masked parent.spec.of.jaas",
+        "recording: review SQL and other free text for credentials before you commit it",
+    ]
