@@ -13,7 +13,7 @@ from hooks.initsql.status import STATE
 from hooks.initsql.status import ready as init_sql_ready
 from hooks_demo.commands import script, service
 from hooks_demo.druids import INGESTION
-from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
+from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER, as_stored
 from hooks_demo.samples import INSTANCE, localized
 from hooks_demo.world import NAMESPACE, World
 from metalocal.cluster.kinds import SECRET, ApiError, Kind
@@ -69,6 +69,14 @@ def _is_refused(manifest: Manifest, cluster: Cluster) -> bool:
     return False
 
 
+def _is_for_other_tools(manifest: Manifest) -> bool:
+    """Return whether this is a Kustomization, or a Job that only a GitOps tool can create."""
+    is_generated = manifests.metadata(manifest).get("generateName") and not manifests.name(manifest)
+    return manifest.get("kind") == "Kustomization" or (
+        manifest.get("kind") == "Job" and bool(is_generated)
+    )
+
+
 def _place(kind: str) -> int:
     """Return how early a kind is shown."""
     return _FIRST.index(kind) if kind in _FIRST else len(_FIRST)
@@ -91,6 +99,7 @@ class Demo:
         """Begin one with the user's files."""
 
         def fit(objects: list[Manifest]) -> list[Manifest]:
+            objects = [as_stored(one) for one in objects if not _is_for_other_tools(one)]
             if world.pods is None:
                 objects = [one for one in objects if one.get("kind") != POSTGRES_CLUSTER.kind]
             refused = [one for one in objects if _is_refused(one, world.cluster)]

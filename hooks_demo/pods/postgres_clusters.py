@@ -1,7 +1,7 @@
 """A double of the operator that makes PostgresClusters: each gets a member that is a real server.
 
 Limits: one member, whatever the spec says, and no status: what the hooks write there is not
-anybody else's.
+anybody else's. `spec.users` is applied once, when the member starts, without passwords or options.
 """
 
 from __future__ import annotations
@@ -9,6 +9,9 @@ from __future__ import annotations
 import contextlib
 import threading
 from typing import TYPE_CHECKING
+
+import psycopg
+from psycopg import sql
 
 from hooks.core import manifests
 from hooks_demo.pods.follower import Follower
@@ -27,6 +30,35 @@ POSTGRES_CLUSTER = Kind(
     "postgresclusters",
     namespaced=True,
 )
+
+
+def as_stored(manifest: Manifest) -> Manifest:
+    """Convert a v1 PostgresCluster as the API server does with PGO's CRD: the fields stay."""
+    if (manifest.get("apiVersion"), manifest.get("kind")) == (
+        f"{POSTGRES_CLUSTER.group}/v1",
+        POSTGRES_CLUSTER.kind,
+    ):
+        return manifest | {"apiVersion": POSTGRES_CLUSTER.api_version}
+    return manifest
+
+
+def _create_users(server: MemberServer, cluster: Manifest) -> None:
+    """Create the roles and databases of spec.users; by default, one named after the cluster."""
+    name, given = manifests.name(cluster), cluster["spec"].get("users")
+    users = given if isinstance(given, list) else [{"name": name, "databases": [name]}]
+    for user in (each for each in users if isinstance(each, dict) and each.get("name")):
+        role, databases = sql.Identifier(str(user["name"])), user.get("databases")
+        statements = [sql.SQL("CREATE ROLE {} LOGIN").format(role)]
+        for database in map(
+            sql.Identifier, map(str, databases if isinstance(databases, list) else ())
+        ):
+            statements += [
+                sql.SQL("CREATE DATABASE {}").format(database),
+                sql.SQL("GRANT ALL ON DATABASE {} TO {}").format(database, role),
+            ]
+        for statement in statements:
+            with contextlib.suppress(psycopg.ProgrammingError):  # it exists, or the name is invalid
+                server.sql(statement)
 
 
 class PostgresClusters:
@@ -75,6 +107,7 @@ class PostgresClusters:
         server = self._start_server(self._directory / manifests.uid(cluster))
         owner = manifests.namespace(cluster), manifests.name(cluster)
         try:
+            _create_users(server, cluster)
             return PostgresPod(self._where, server, owner=owner)
         except BaseException:
             server.stop()

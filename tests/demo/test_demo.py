@@ -83,6 +83,33 @@ def test_once_every_sample_becomes_ready_and_every_tenant_logs_in(
     assert "everything is Ready" in told
 
 
+PUBLISHED = """
+apiVersion: postgres-operator.crunchydata.com/v1
+kind: PostgresCluster
+metadata: {name: hippo, labels: {database.ddupan.top/init-sql: enabled}}
+spec:
+  users: [{name: shop, databases: [app]}]
+  databaseInitSQL: {name: sql, key: init.sql}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: sql}
+data:
+  init.sql: |
+    \\c app
+    GRANT CREATE ON SCHEMA public TO shop;
+---
+{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps}}
+---
+{apiVersion: batch/v1, kind: Job, metadata: {generateName: migrate-}}
+"""
+
+
+def test_v1_cluster_with_users_becomes_ready_beside_objects_of_gitops_tools(tmp_path, capsys):
+    (tmp_path / "cluster.yaml").write_text(PUBLISHED)
+    assert main(["demo", "--once", str(tmp_path)]) == 0, capsys.readouterr().out
+
+
 def test_a_misspelt_field_is_refused(files, capsys):
     full = files / "postgresqltenant-full.yaml"
     full.write_text(full.read_text().replace("extensions:", "extension:"))
