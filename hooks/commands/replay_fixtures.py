@@ -14,7 +14,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("-R", "--recursive", action="store_true", help="also read subdirectories")
     parser.add_argument(
-        "--update", action="store_true", help="overwrite the expected responses that differ"
+        "--update", action="store_true", help="save the current responses and server states"
     )
     parser.add_argument("--junit", type=Path, metavar="FILE", help="write a JUnit XML report")
 

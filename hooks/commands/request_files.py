@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 import sys
+from collections.abc import Iterable
 from contextlib import nullcontext
+from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 STDIN = "-"
 MAX_BYTES = 10 * 2**20
-"""The same limit as for a request over HTTP."""
+"""Of a file, or of each line of a log: the same limit as for a request over HTTP."""
 
 _LOG_MESSAGE = re.compile(r'"msg": ?"Webhook request"|\sWebhook request\s+\{')
+_LOG_LINE = re.compile(r'^(\[\S+\] )?([\d:.TZ+-]+ )?(\{"level": ?"|[\d:.eTZ+-]+\t\w+\b\S*\t)', re.M)
+_LOG_HEAD = 64 * 1024
+_NO_REQUESTS = "the log has no requests: start Metacontroller with --zap-log-level=6"
+_TOO_LARGE = f"larger than {MAX_BYTES // 2**20} MiB"
 
 
 class InvalidInput(Exception):
@@ -26,17 +34,36 @@ def display_name(path: str) -> str:
 
 
 def read(path: str) -> bytes:
-    """Return the content of a file, or of standard input for `-`."""
+    """Return the content of a file, or of standard input for `-`; of a large log, its requests."""
     if path == STDIN and sys.stdin.isatty():
         raise InvalidInput("no input: name a file, or redirect one to standard input")
     try:
         with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
             data = file.read(MAX_BYTES + 1)
+            if len(data) <= MAX_BYTES:
+                return data
+            return _requests_of(chain([data], iter(partial(file.read, 2**20), b"")), data)
     except OSError as error:
         raise InvalidInput(error.strerror) from error
-    if len(data) > MAX_BYTES:
-        raise InvalidInput(f"the input is larger than {MAX_BYTES // 2**20} MiB")
-    return data
+
+
+def _requests_of(chunks: Iterable[bytes], head: bytes) -> bytes:
+    """Return a log with all lines but the requests emptied, so that line numbers stay."""
+    encoding = json.detect_encoding(head)
+    start = head.decode(encoding, errors="replace")
+    if not (is_log(start) or _LOG_LINE.search(start, 0, _LOG_HEAD)):
+        raise InvalidInput(f"the input is {_TOO_LARGE}")
+    kept: list[str] = []
+    rest = ""
+    for chunk in chain(codecs.iterdecode(chunks, encoding, errors="replace"), ["\n"]):
+        *lines, rest = (rest + chunk).split("\n")
+        for number, line in enumerate((*lines, rest), len(kept) + 1):
+            if len(line) > MAX_BYTES:
+                raise InvalidInput(f"line {number} is {_TOO_LARGE}")
+        kept += (line if is_log(line) else "" for line in lines)
+    if not any(kept):
+        raise InvalidInput(_NO_REQUESTS)
+    return "\n".join(kept).encode()
 
 
 def decode(data: bytes) -> str:
@@ -48,6 +75,8 @@ def decode(data: bytes) -> str:
         raise InvalidInput(f"line {line}: invalid encoding: save the file as UTF-8") from error
     if not text.strip():
         raise InvalidInput("the input is empty")
+    if _LOG_LINE.search(text, 0, _LOG_HEAD) and not is_log(text):
+        raise InvalidInput(_NO_REQUESTS)
     return text
 
 
@@ -57,14 +86,22 @@ def parse_json(text: str) -> list[Any]:
         return [_loads(text)]
     except InvalidInput:
         entries = [
-            # Blank out the prefix of the line, so that an error has the right column.
-            _loads(line[line.index("{") :].rjust(len(line)), first_line=number)
+            _entry(line, number)
             for number, line in enumerate(text.split("\n"), 1)
             if "{" in line and _LOG_MESSAGE.search(line)
         ]
         if not entries:
             raise
         return entries
+
+
+def _entry(line: str, number: int) -> object:
+    """Parse a line of a log. In the console format, the time precedes the JSON."""
+    prefix = line[: line.index("{")]
+    # Blank out the prefix of the line, so that an error has the right column.
+    entry = _loads(line[len(prefix) :].rjust(len(line)), first_line=number)
+    stamp = re.search(r"(?<!\S)\d\S*(?=\t)", prefix)
+    return {"ts": stamp[0], **entry} if stamp and isinstance(entry, dict) else entry
 
 
 def is_log(text: str) -> bool:

@@ -5,15 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 
-from hooks.commands.answer import RECORDED_AT
 from hooks.commands.request_files import InvalidInput
 from hooks.serving.app import Hook
 from hooks_demo.external_secrets import EXTERNAL_SECRET
-from hooks_demo.local import objects
+from hooks_demo.local import objects, state
 from hooks_demo.local.environment import Environment
-from hooks_demo.local.fixture import POSTGRES_CLUSTER, Fixture, lookup
+from hooks_demo.local.fixture import (
+    INGESTION,
+    INSTANCE,
+    KINDS,
+    POSTGRES_CLUSTER,
+    USED_KINDS,
+    Fixture,
+    lookup,
+)
 from hooks_demo.local.provision import provision, was_provisioned
 from hooks_demo.local.servers import Servers
 from hooks_demo.local.supply import Dependencies, Report
@@ -21,16 +28,26 @@ from metalocal import manifests
 from metalocal.cluster.kinds import SECRET, ApiError
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.manifests import Manifest
+from metalocal.metacontroller.labels import matches
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A completed hook call. The request includes the supplied objects, but no Secrets."""
+    """A completed hook call.
+
+    Attributes:
+        request: with the supplied objects, but without Secrets.
+        state: of the servers that the hook can reach; None if there are none.
+        inputs: the given and the supplied objects, other than the parent and its children.
+        used: the UIDs of the objects that the hook read, or that were provisioned for it.
+    """
 
     request: Manifest
     response: Manifest
     effects: list[str]
-    time: datetime
+    state: dict[str, list[str]] | None
+    inputs: list[Manifest]
+    used: set[str]
 
 
 def run(
@@ -44,11 +61,27 @@ def run(
     """
     try:
         with prepared(servers, hook, fixture, report) as (environment, request):
-            environment.effects.lines.clear()
+            for earlier in (environment.effects.lines, environment.druid.seen):
+                earlier.clear()
+            environment.druid.submissions.clear()
             response = environment.call(resource, hook, request)
-            return Call(request, response, environment.effects.lines, environment.now)
+            result = None if hook == "customize" else _state(fixture.parent["kind"], environment)
+            effects, inputs = environment.effects.lines, environment.inputs
+            return Call(request, response, effects, result, inputs, environment.used)
     except ApiError as error:
         raise InvalidInput(f"the API server would reject this object: {error}") from error
+
+
+def _state(kind: str, environment: Environment) -> dict[str, list[str]] | None:
+    postgres, openbao = environment.servers.postgres, environment.servers.openbao
+    if kind == INGESTION:
+        return {"druid": state.of_druid(environment.druid)}
+    if kind == POSTGRES_CLUSTER or postgres is None:
+        return None
+    found = {"postgresql": state.of_postgres(postgres)}
+    return (
+        found if kind == INSTANCE or not openbao else found | {"openbao": state.of_openbao(openbao)}
+    )
 
 
 @contextmanager
@@ -56,7 +89,7 @@ def prepared(
     servers: Servers, hook: Hook, fixture: Fixture, report: Report
 ) -> Iterator[tuple[Environment, Manifest]]:
     """Yield an environment in the state that a fixture describes, and the complete request."""
-    now = RECORDED_AT if fixture.is_recorded else datetime.now(UTC)  # noqa: TID251  the clock of the run
+    now = fixture.now
     empty = objects.new_cluster(now)
     fixture = _admit(fixture, empty, report)
     parent = fixture.parent
@@ -65,6 +98,7 @@ def prepared(
             yield environment, {"controller": fixture.controller, "parent": parent}
         return
     _require_matching_hook(fixture, hook)
+    _report_if_unlabelled(parent, report)
     must_provision = was_provisioned(parent)
     if hook == "finalize" and _mark_deleted(fixture, now, report):
         must_provision |= not objects.has_status(parent) and parent["kind"] != POSTGRES_CLUSTER
@@ -73,27 +107,43 @@ def prepared(
     # An ExternalSecret or Secret from the original cluster would conflict with the new ones.
     inputs = [each for each in needed.related if not (needed.chain and _is_projection(each))]
     with Environment(servers, now, [*inputs, *needed.secrets]) as environment:
-        for obj in needed.chain:
-            is_new = obj in needed.related and not objects.has_status(obj)
-            if must_provision or is_new or was_provisioned(obj):
-                _provision(environment, obj, report)
+        for obj in _to_provision(needed, is_parent_provisioned=must_provision):
+            _provision(environment, obj, report)
         if must_provision:
             _provision(environment, parent, report)
         children, secrets = _children(fixture, environment.cluster, report)
         environment.reset_cluster([parent, *needed.related, *children, *secrets, *needed.secrets])
+        environment.inputs = needed.related
+        environment.used = set(map(manifests.uid, needed.chain))
         yield environment, _request(fixture, hook, children, needed.related)
 
 
+def _to_provision(needed: Dependencies, *, is_parent_provisioned: bool) -> Iterator[Manifest]:
+    for obj in needed.chain:
+        is_new = obj in needed.related and not objects.has_status(obj)
+        if is_parent_provisioned or is_new or was_provisioned(obj):
+            yield obj
+
+
 def _admit(fixture: Fixture, empty: MemoryCluster, report: Report) -> Fixture:
-    served = {kind.kind for kind in empty.kinds} - {"CustomResourceDefinition"}
-    for kind in sorted({each["kind"] for each in fixture.related} - served):
-        report(f"ignored objects of kind {kind}")
+    served = {(kind.api_version, kind.kind) for kind in empty.kinds}
+    related, ignored = [], set()
+    for each in fixture.related:
+        is_known = each["kind"] in KINDS.values() or (each["apiVersion"], each["kind"]) in served
+        if not is_known or each["kind"] not in USED_KINDS:
+            ignored.add(f"objects of kind {each['kind']} ({each['apiVersion']})")
+        elif not manifests.name(each):
+            ignored.add(f"a {each['kind']} without a name")
+        else:
+            related.append(objects.admit(empty, each))
+    for what in sorted(ignored):
+        report(f"ignored {what}")
     is_named = lookup(fixture.controller, "metadata", "name")
     return replace(
         fixture,
         parent=objects.admit(empty, fixture.parent),
         children=fixture.children and [objects.admit(empty, each) for each in fixture.children],
-        related=[objects.admit(empty, each) for each in fixture.related if each["kind"] in served],
+        related=related,
         controller=fixture.controller
         if is_named
         else objects.controller_of(fixture.parent["kind"]),
@@ -106,6 +156,16 @@ def _require_matching_hook(fixture: Fixture, hook: Hook) -> None:
         raise InvalidInput("the object is being deleted: run `hooks finalize`")
     if hook == "finalize" and fixture.finalizing is False:
         raise InvalidInput('"finalizing" is false: set it to true, or run `hooks sync`')
+
+
+def _report_if_unlabelled(parent: Manifest, report: Report) -> None:
+    for rule in objects.controller_of(parent["kind"])["spec"].get("resources", ()):
+        if not matches(rule["labelSelector"], parent):
+            label = rule["labelSelector"]["matchExpressions"][0]
+            report(
+                f"a cluster would ignore {manifests.title(parent)} and create no Job: add the label"
+                f" {label['key']}={label['values'][0]}"
+            )
 
 
 def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:

@@ -17,12 +17,13 @@ from hooks.commands.answer import NotAnswered
 from hooks.commands.request_files import InvalidInput
 from hooks.serving import telemetry
 from hooks_demo.local import call, fixture, replay
+from hooks_demo.local.record import record
 from hooks_demo.local.servers import Servers
 from hooks_demo.servers.programs import NotDownloaded
 from metalocal.files import CALL, Files
 from metalocal.manifests import Manifest
 from metalocal.processes import ServerFailed
-from metalocal.recording import BadRecording, Recording, cleaned
+from metalocal.recording import BadRecording
 from metalocal.replay import compare
 
 _INTERRUPTED = 130
@@ -40,16 +41,23 @@ def run_hook(arguments: argparse.Namespace) -> bytes:
     if arguments.record and not arguments.record.endswith(CALL):
         raise NotAnswered(f"--record: the file name must end with {CALL}")
     entries: list[fixture.Fixture | Manifest] = []
-    for path in arguments.files:
-        with _naming(path):
-            entries += fixture.parse(request_files.read(path))
+    for file in arguments.files:
+        with _naming(file):
+            entries += fixture.parse(request_files.read(file))
     with _naming(*arguments.files), _servers() as servers:
         selected = fixture.select(entries, resource, hook, arguments.name or "")
-        result = call.run(servers, resource, hook, selected, partial(_report, "setup"))
+        setup = partial(_report, "setup")
+        if arguments.record:
+            recording, result = record(servers, resource, hook, selected, setup)
+            path = Path(arguments.record)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(recording.text(), encoding="utf-8")
+            for line in recording.review():
+                _report("recording", line)
+        else:
+            result = call.run(servers, resource, hook, selected, setup)
         for line in result.effects or ["none"]:
             _report("effect", line)
-        if arguments.record:
-            _record(servers, f"/{resource}/{hook}", result, Path(arguments.record))
     return json.dumps(result.response, indent=2).encode()
 
 
@@ -72,14 +80,6 @@ def run_tests(arguments: argparse.Namespace) -> int:
             )
     except NotAnswered as error:
         return complain(str(error), code=error.code)
-
-
-def _record(servers: Servers, route: str, result: call.Call, path: Path) -> None:
-    """Save a call. The hook runs again, because redacting the request can change the response."""
-    document = {"request": result.request, "answer": None}
-    request = cleaned(document, now=result.time, keep_templates=True)["request"]
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(replay.rerun(servers, Recording(route, request, None)).text(), encoding="utf-8")
 
 
 def _report(label: str, line: str) -> None:

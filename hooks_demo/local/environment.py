@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import json
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import datetime
 from functools import cached_property
-from typing import cast
+from typing import Any, cast
 
 from hooks import wiring
-from hooks.clients import Services
+from hooks.clients import Kubernetes, Secret, Services
 from hooks.commands import NOT_DONE
 from hooks.commands.answer import NotAnswered
 from hooks.core import contract
@@ -44,6 +44,8 @@ class Environment(ExitStack):
 
     Attributes:
         last_call: the most recent request and its response.
+        inputs: the objects of the fixture and the supplied ones, except parent and children.
+        used: the UIDs of the objects that hooks have read from the cluster.
     """
 
     def __init__(self, servers: Servers, now: datetime, contents: list[Manifest]) -> None:
@@ -54,6 +56,8 @@ class Environment(ExitStack):
         self.druid = self.enter_context(DruidServer(Conduct(now=now.timestamp)))
         self.effects = EffectList(self.druid)
         self.last_call: tuple[Manifest, Manifest] = ({}, {})
+        self.inputs: list[Manifest] = []
+        self.used: set[str] = set()
         self._api = self.enter_context(ApiServer(self.cluster))
         self._settings = self._build_settings(contents)
         served = wiring.controllers(self._settings, self.effects)
@@ -70,9 +74,9 @@ class Environment(ExitStack):
             parsed = contract.parse(json.dumps(request).encode())
             rendered = answer(self._controllers[resource], hook, parsed, self._services)
         except Exception as error:  # where the server would respond with an HTTP error
-            frame = traceback.extract_tb(error.__traceback__)[-1]
-            cause = f"{type(error).__name__}: {error} ({frame.filename}:{frame.lineno})"
-            raise NotAnswered(f"the hook failed with {cause}", NOT_DONE) from error
+            trace = "".join(traceback.format_exception(error)).rstrip()
+            text = f"the hook failed with {type(error).__name__}\n{trace}"
+            raise NotAnswered(text, NOT_DONE) from error
         response: Manifest = json.loads(rendered.body)
         self.last_call = (request, response)
         return response
@@ -115,6 +119,9 @@ class Environment(ExitStack):
 
     def _services(self) -> Services:
         services = replace(self._bind(Deadline(self._settings.request_seconds)), now=self.now)
+        services = replace(
+            services, kubernetes=cast("Any", _Traced(services.kubernetes, self.used))
+        )
         return redirect(services, self.servers.postgres, self.druid.url)
 
     def _build_settings(self, contents: list[Manifest]) -> Settings:
@@ -140,6 +147,32 @@ class Environment(ExitStack):
         # Every Router may be allowed, because all of them are redirected to the simulator.
         hosts = tuple(_host(each) for each in contents if each["kind"] == "Service")
         return settings.model_copy(update={"druid_router_hosts": hosts})
+
+
+class _Traced:
+    """A Kubernetes client that collects the UIDs of the objects that it returns."""
+
+    def __init__(self, client: Kubernetes, uids: set[str]) -> None:
+        self._client = client
+        self._uids = uids
+
+    def __getattr__(self, name: str) -> Callable[..., object]:
+        def method(*args: object, **kwargs: object) -> object:
+            result = getattr(self._client, name)(*args, **kwargs)
+            self._uids.update(_uids(result))
+            return result
+
+        return method
+
+
+def _uids(result: object) -> Iterator[str]:
+    if isinstance(result, Secret):
+        yield result.uid
+    elif uid := lookup(result, "metadata", "uid"):
+        yield uid
+    elif isinstance(result, dict | list):
+        for each in result.values() if isinstance(result, dict) else result:
+            yield from _uids(each)
 
 
 def _host(service: Manifest) -> str:

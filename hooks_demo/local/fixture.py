@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
 from hooks.commands import request_files
+from hooks.commands.answer import RECORDED_AT
 from hooks.commands.request_files import InvalidInput
 from hooks.serving.app import Hook
 from metalocal import kubernetes_yaml, manifests
@@ -29,6 +31,11 @@ KINDS = {
     "initsql-pgo": POSTGRES_CLUSTER,
 }
 """The parent kind of each resource."""
+USED_KINDS = frozenset(KINDS.values()) | {
+    *("ConfigMap", "ExternalSecret", "Job", "Pod", "Role", "RoleBinding"),
+    *("Secret", "SecretStore", "Service", "ServiceAccount"),
+}
+"""The kinds that hooks read. Objects of other kinds are neither validated nor loaded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +47,7 @@ class Fixture:
         related: all other objects of the input.
         absent: the empty groups of `related`, for which Metacontroller found no object.
         finalizing: None if the input does not specify it.
-        is_recorded: its timestamps are relative to RECORDED_AT.
+        time: of the request, if it comes from a recording or a log.
     """
 
     parent: Manifest
@@ -49,7 +56,12 @@ class Fixture:
     absent: tuple[str, ...] = ()
     controller: Manifest | None = None
     finalizing: bool | None = None
-    is_recorded: bool = False
+    time: datetime | None = None
+
+    @property
+    def now(self) -> datetime:
+        """The time at which the hook is evaluated."""
+        return self.time or datetime.now(UTC)  # noqa: TID251  the clock of the run
 
 
 def lookup(value: object, *keys: str) -> Any:  # noqa: ANN401  a JSON value
@@ -103,8 +115,12 @@ def select(entries: list[Fixture | Manifest], resource: str, hook: Hook, name: s
     return replace(chosen, related=[*chosen.related, *others])
 
 
-def from_request(request: Any, *, is_recorded: bool) -> Fixture:  # noqa: ANN401  a JSON value
+def from_request(request: Any, *, time: datetime | None = None) -> Fixture:  # noqa: ANN401  a JSON value
     """Return the fixture of a Metacontroller request, or raise InvalidInput."""
+    try:
+        kubernetes_yaml.require_shallow(request)
+    except kubernetes_yaml.BadYaml as error:
+        raise InvalidInput(str(error)) from error
     _validate(_Request, request)
     parent = request.get("parent") or request.get("object")
     if not parent:
@@ -118,7 +134,7 @@ def from_request(request: Any, *, is_recorded: bool) -> Fixture:  # noqa: ANN401
         absent=tuple(key for key, group in related.items() if not group),
         controller=request.get("controller"),
         finalizing=request.get("finalizing"),
-        is_recorded=is_recorded,
+        time=time,
     )
 
 
@@ -135,12 +151,43 @@ def _documents(text: str) -> list[Any]:
 
 def _entries(document: Any) -> Iterator[Fixture | Manifest]:  # noqa: ANN401  a JSON value
     if isinstance(document, dict) and document.keys() & {"kind", "apiVersion"}:
-        is_list = "items" in document
-        _validate(_List if is_list else _Object, document)
-        yield from document["items"] if is_list else [document]
+        if isinstance(items := document.get("items"), list):
+            document = {"items": list(map(_unless_unused, items))}
+            _validate(_List, {"items": [each for each in document["items"] if _is_used(each)]})
+            yield from document["items"]
+        else:
+            if _is_used(document):
+                _validate(_Object, document)
+            yield _unless_unused(document)
     else:
         request, is_recorded = request_files.unwrap(document)
-        yield from_request(request, is_recorded=is_recorded)
+        yield from_request(request, time=RECORDED_AT if is_recorded else _logged_at(document))
+
+
+def _is_used(obj: object) -> bool:
+    """Return False for an object that no hook can read, whatever else it contains."""
+    kind, metadata = lookup(obj, "kind"), lookup(obj, "metadata")
+    if not isinstance(kind, str) or kind.lower() in map(str.lower, KINDS.values()):
+        return True
+    is_generated = lookup(metadata, "generateName") and not lookup(metadata, "name")
+    return kind in USED_KINDS and not is_generated
+
+
+def _unless_unused(obj: Any) -> Any:  # noqa: ANN401  a JSON value
+    if _is_used(obj):
+        return obj
+    return {"apiVersion": str(obj.get("apiVersion")), "kind": obj["kind"], "metadata": {}}
+
+
+def _logged_at(entry: object) -> datetime | None:
+    """Return the time of a log entry, which is in seconds since the epoch or in RFC 3339."""
+    stamp = lookup(entry, "ts")
+    try:
+        if isinstance(stamp, str) and not stamp.replace(".", "").replace("e+", "").isdecimal():
+            return datetime.fromisoformat(stamp).astimezone(UTC)
+        return datetime.fromtimestamp(float(stamp), UTC)
+    except (TypeError, ValueError, OverflowError, OSError):
+        return None
 
 
 def _flatten(groups: Manifest) -> list[Manifest]:

@@ -10,6 +10,7 @@ from datetime import datetime
 
 from hooks.commands.request_files import InvalidInput
 from hooks_demo.local.fixture import INGESTION, INSTANCE, KINDS, LOGIN, TENANT, lookup
+from hooks_demo.pods.postgres_clusters import as_stored
 from hooks_demo.shipped import controllers, crds
 from metalocal import manifests
 from metalocal.cluster.kinds import NAMESPACE, ApiError, Kind
@@ -48,7 +49,7 @@ def admit(empty: MemoryCluster, given: Manifest) -> Manifest:
     Raises:
         InvalidInput: The API server would reject the object.
     """
-    cluster, obj = empty.fork(lambda _: True), deepcopy(given)
+    cluster, obj = empty.fork(lambda _: True), as_stored(deepcopy(given))
     obj["metadata"] = metadata = {key: value for key, value in obj["metadata"].items() if value}
     if kind_of(cluster, obj).namespaced:
         metadata.setdefault("namespace", "default")

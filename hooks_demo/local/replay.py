@@ -33,20 +33,18 @@ def mask(text: str) -> str:
 
 
 def rerun(servers: Servers, recording: Recording) -> Recording:
-    """Return a recording with the response that the hook gives now, or raise BadRecording."""
+    """Return a recording with the current response and server state, or raise BadRecording."""
     if recording.path not in _ROUTES:
         raise BadRecording(f"path: {recording.path} is not a hook of database-hooks")
     resource, hook = _ROUTES[recording.path]
     try:
-        given = fixture.from_request(recording.request, is_recorded=True)
-        response = call.run(
-            servers, resource, hook, fixture.select([given], resource, hook)
-        ).response
+        given = fixture.from_request(recording.request, time=RECORDED_AT)
+        result = call.run(servers, resource, hook, fixture.select([given], resource, hook))
     except (InvalidInput, NotAnswered) as error:
         raise BadRecording(str(error)) from error
     # `metalocal --record` redacts the password template of an ExternalSecret too.
-    body = json.dumps(response).encode()
+    body = json.dumps(result.response).encode()
     redacted = Recording.of(recording.path, recording.request, 200, body, now=RECORDED_AT)
     if not recording.diff(redacted, mask):
-        return recording
-    return replace(recording, answer=response, status=200)
+        return replace(recording, state=result.state)
+    return replace(recording, answer=result.response, status=200, state=result.state)

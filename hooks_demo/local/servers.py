@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import tempfile
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
@@ -17,7 +18,7 @@ from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer, installed
 
 BASE_PATH = "postgresql"
-_FIRST_USER_OID = 16384
+FIRST_USER_OID = 16384
 
 
 class Servers(ExitStack):
@@ -51,7 +52,9 @@ class Servers(ExitStack):
 
     def _prepare_openbao(self) -> None:
         if self.openbao:
-            _delete_secrets(self.openbao, f"{BASE_PATH}/")
+            store = self.openbao.client(self.openbao.root_token).secrets.kv.v2
+            for path in credential_paths(self.openbao):
+                store.delete_metadata_and_all_versions(path, mount_point=MOUNT)
             return
         program = shutil.which("bao")
         self.openbao = self.enter_context(
@@ -78,20 +81,18 @@ def _empty_postgres(server: PostgresServer) -> None:
             FROM pg_roles WHERE oid >= %s AND rolname <> %s HAVING count(*) > 0
         ORDER BY 1
         """,
-        [_FIRST_USER_OID, admin, _FIRST_USER_OID, admin],
+        [FIRST_USER_OID, admin, FIRST_USER_OID, admin],
     )
     for _, statement in statements:
         server.sql(str(statement).encode())
 
 
-def _delete_secrets(server: OpenBaoServer, folder: str) -> None:
+def credential_paths(server: OpenBaoServer, folder: str = f"{BASE_PATH}/") -> Iterator[str]:
+    """Yield every path below a folder."""
     store = server.client(server.root_token).secrets.kv.v2
     try:
         keys = store.list_secrets(folder, mount_point=MOUNT)["data"]["keys"]
     except InvalidPath:
         return
     for key in keys:
-        if key.endswith("/"):
-            _delete_secrets(server, folder + key)
-        else:
-            store.delete_metadata_and_all_versions(folder + key, mount_point=MOUNT)
+        yield from credential_paths(server, folder + key) if key.endswith("/") else [folder + key]

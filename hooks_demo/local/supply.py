@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
+from hooks.account.policy import MAX_LOGINS
 from hooks.ingestion.secrets import ALLOWED
+from hooks.tenant.spec import child_name
 from hooks_demo.local import objects
 from hooks_demo.local.environment import NAMESPACE
 from hooks_demo.local.fixture import INGESTION, INSTANCE, LOGIN, TENANT, Fixture, lookup
+from hooks_demo.local.provision import was_provisioned
 from hooks_demo.local.servers import Servers, create_admin_database
 from metalocal import manifests
 from metalocal.cluster.memory import MemoryCluster
@@ -30,6 +33,7 @@ class Dependencies:
         secrets: the supplied Secrets, which are never part of a request.
         chain: the Instance and Tenant to provision before the parent, in that order. They are
             listed even if absent from the cluster: they existed when the parent was provisioned.
+            They are followed by the provisioned objects that hold a name of a new parent.
     """
 
     def __init__(self, fixture: Fixture, empty: MemoryCluster, report: Report) -> None:
@@ -51,6 +55,26 @@ class Dependencies:
         elif parent["kind"] != INSTANCE:
             self._supply_primary(parent)
             self._supply_sql(parent)
+        if self.chain and not was_provisioned(parent):
+            self.chain += [each for each in self._rivals(parent) if each not in self.chain]
+
+    def _rivals(self, parent: Manifest) -> Iterator[Manifest]:
+        """Yield the provisioned accounts that can keep a new one out, each after its Tenant."""
+        instance, own = self.chain[0], self.chain[-1]
+        wanted = _claims(parent, own if parent["kind"] == LOGIN else None)
+        provisioned = list(filter(was_provisioned, self.related))
+        tenants = {
+            (manifests.namespace(each), manifests.name(each)): each
+            for each in provisioned
+            if each["kind"] == TENANT and each["spec"]["instanceRef"] == manifests.name(instance)
+        }
+        rivals = [each for each in tenants.values() if wanted & _claims(each)]
+        has_quota = MAX_LOGINS in manifests.annotations(instance)
+        for login in (each for each in provisioned if each["kind"] == LOGIN):
+            tenant = tenants.get((manifests.namespace(login), login["spec"]["tenantRef"]))
+            if tenant and (wanted & _claims(login, tenant) or (has_quota and tenant is own)):
+                rivals += [login] if tenant in rivals else [tenant, login]
+        yield from rivals
 
     def prepare_servers(self, servers: Servers) -> None:
         """Start the servers that the parent needs, and supply the admin Secret."""
@@ -168,6 +192,31 @@ class Dependencies:
                 data = {str(key): "SELECT 1;\n"}
                 config_map = _object("ConfigMap", manifests.namespace(cluster), name, data=data)
                 self._require(config_map, "placeholder SQL")
+
+
+def _claims(obj: Manifest, tenant: Manifest | None = None) -> set[tuple[str, ...]]:
+    """Return the names that a Tenant, or a login of this Tenant, has or asks for."""
+
+    def effective(each: Manifest, *keys: str) -> str:
+        return str(lookup(each, "status", *keys) or lookup(each, "spec", *keys) or "")
+
+    name = manifests.name(obj)
+    if tenant is not None:
+        owner = effective(tenant, "loginRole") or manifests.name(tenant)
+        return {("role", effective(obj, "loginRole") or re.sub(r"\W", "_", f"{owner}_{name}"))}
+    given = obj if was_provisioned(obj) else {"spec": obj["spec"]}
+    secret = lookup(given, "status", "credential", "secretRef", "name") or lookup(
+        obj, "spec", "credential", "secretName"
+    )
+    return {
+        ("database", effective(given, "database") or name),
+        ("role", effective(given, "loginRole") or name),
+        (
+            "Secret",
+            manifests.namespace(obj),
+            secret or child_name(obj["spec"]["instanceRef"], name),
+        ),
+    }
 
 
 def _object(kind: str, namespace: str, name: str, **fields: object) -> Manifest:

@@ -43,17 +43,67 @@ def test_all_fixtures_replay_without_a_difference():
     assert (result.returncode, result.stderr) == (0, ""), result.stdout
 
 
-def test_a_broken_template_fails_the_replay_with_a_diff(tmp_path):
+FAULTS = {
+    "a broken template": (
+        ("account/secret_template.py", "{{ .password", "{{ .pasword"),
+        "tenant-first-sync",
+        '+ "password": "{{ .pasword }}"',
+    ),
+    "Retain drops the database": (
+        (
+            "tenant/deletion.py",
+            "action(session)",
+            "action(session); DropDatabase(row.database, row.database_oid)(session)",
+        ),
+        "tenant-finalize-retain",
+        '- "database orders: owner orders"',
+    ),
+    "Delete leaves the role": (
+        ("account/deletion.py", "not (facts.role or facts.members)", "True"),
+        "tenant-finalize-delete",
+        '+ "role orders: NOLOGIN"',
+    ),
+    "ReadOnly grants INSERT": (
+        (
+            "clients/postgres/privileges/model.py",
+            'frozenset({"SELECT"}),\n',
+            'frozenset({"SELECT", "INSERT"}),\n',
+        ),
+        "login-first-sync",
+        '+ "database orders: INSERT, SELECT on new tables of orders to orders_reader"',
+    ),
+    "PUBLIC keeps CONNECT": (
+        ("clients/postgres/databases.py", "a.grantee = 0", "false", "REVOKE ALL", "REVOKE TEMP"),
+        "tenant-first-sync",
+        '+ "database orders: CONNECT to PUBLIC"',
+    ),
+    "a task is submitted twice": (
+        (
+            "clients/druid/cluster.py",
+            "return submitted(",
+            "first = submitted(",
+            "ask(question), id)",
+            "ask(question), id); self._asker.ask(question); return first",
+        ),
+        "ingestion-task-submitted",
+        '+ "received POST /druid/indexer/v1/task"',
+    ),
+}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_fault_fails_the_replay_with_a_diff(tmp_path, fault):
+    (file, *edits), fixture, expected = FAULTS[fault]
     shutil.copytree(ROOT / "hooks", tmp_path / "hooks")
     for name in ("crds", "metacontroller", "samples"):
         (tmp_path / name).symlink_to(ROOT / name)
-    for source in (tmp_path / "hooks").rglob("*.py"):
-        if "{{ .password" in (text := source.read_text()):
-            source.write_text(text.replace("{{ .password", "{{ .pasword"))
-    result = hooks_test(ROOT / CALLS / "tenant-first-sync.call.json", cwd=tmp_path)
-    lines = {" ".join(line.split()) for line in result.stdout.splitlines()}
+    source = tmp_path / "hooks" / file
+    for old, new in zip(edits[::2], edits[1::2], strict=True):
+        assert old in source.read_text()
+        source.write_text(source.read_text().replace(old, new))
+    result = hooks_test(ROOT / CALLS / f"{fixture}.call.json", cwd=tmp_path)
     assert result.returncode == 1, result.stderr
-    assert {'- "password": "{{ .password }}",', '+ "password": "{{ .pasword }}",'} <= lines
+    assert expected in {" ".join(line.split()).rstrip(",") for line in result.stdout.splitlines()}
 
 
 @pytest.mark.parametrize("name", SCENARIOS)

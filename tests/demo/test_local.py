@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 import select
 import socket
 from contextlib import suppress
@@ -13,7 +14,8 @@ import pytest
 import yaml
 
 from hooks.__main__ import main
-from hooks.commands.request_files import MAX_BYTES, InvalidInput
+from hooks.commands.answer import RECORDED_AT
+from hooks.commands.request_files import MAX_BYTES, InvalidInput, read
 from hooks_demo.local import call, fixture, replay
 from hooks_demo.local.effects import EffectList
 from hooks_demo.local.servers import Servers
@@ -151,20 +153,25 @@ FORMS = {
     "whole log": f'starting\n[pod/metacontroller-0] {LOG_LINE}\n{{"msg":"Webhook response"}}\n',
     "console log": f"2000-01-01T00:00:00Z\tLEVEL(-6)\tWebhook request\t{json.dumps(ENTRY)}\n",
 }
+TIMES = {"console log": RECORDED_AT}
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])
 @pytest.mark.parametrize("form", FORMS)
 def test_every_form_of_a_request_is_the_same_fixture(form, encoding):
     data = FORMS[form].replace("\n", "\r\n").encode(encoding)
-    assert fixture.parse(data) == [fixture.from_request(REQUEST, is_recorded=False)]
+    assert fixture.parse(data) == [fixture.from_request(REQUEST, time=TIMES.get(form))]
 
 
+NESTED = "[" * 600 + "]" * 600
 BAD_INPUT = {
     "the input is empty": "",
     "the input is larger than 10 MiB": " " * (MAX_BYTES + 1),
     "line 2, column 15: invalid JSON": '{\n "parent": {} "related": {}}',
     "line 1, column 1: invalid JSON": '// a comment\n{\n"parent": {}}',
+    "line 2 is larger than 10 MiB": f"{LOG_LINE}\n{' ' * (MAX_BYTES + 1)}",
+    "--zap-log-level=6": '{"level":"info","msg":"Starting"}\n' * 2,
+    "nesting exceeds 200 levels": LOG_LINE.replace('"spec": {', f'"spec": {{"a": {NESTED},', 1),
     "line 2": "a:\n\tb: 1",
     "top level: expected an object": "[]",
     "parent.metadata.name: is required": "parent: {apiVersion: v1, kind: A, metadata: {}}",
@@ -213,8 +220,11 @@ def test_a_recorded_fixture_replays_differs_after_an_edit_and_is_updated(tmp_pat
 def test_a_replay_fails_without_fixtures_or_with_a_broken_one(tmp_path):
     assert main(["test", str(tmp_path)]) == 2
     (tmp_path / "broken.call.json").write_text("{")
-    assert main(["test", str(tmp_path), "--update", "--junit", str(tmp_path / "report.xml")]) == 1
-    assert 'failures="1"' in (tmp_path / "report.xml").read_text()
+    assert (
+        main(["test", str(tmp_path), "--update", "--junit", str(tmp_path / "new" / "report.xml")])
+        == 1
+    )
+    assert 'failures="1"' in (tmp_path / "new" / "report.xml").read_text()
 
 
 def test_only_values_that_vary_between_runs_are_masked():
@@ -241,3 +251,82 @@ def test_an_unknown_action_is_listed_without_its_secrets():
         "rotate key pair: role=orders password=***",
         "rotate key pair failed (Denied): role=orders password=***",
     ]
+
+
+def run_files(servers, resource, text, name=""):
+    """Return the call on the manifests in a text, and the lines about its setup."""
+    lines, given = [], fixture.select(fixture.parse(text.encode()), resource, "sync", name)
+    return call.run(servers, resource, "sync", given, lines.append), lines
+
+
+@pytest.mark.parametrize(
+    ("holder", "spec"),
+    [
+        ("tenant", {"database": "orders", "loginRole": "other"}),
+        ("login", {"database": "other", "loginRole": "orders_reader"}),
+    ],
+)
+def test_name_of_a_ready_object_in_the_input_is_a_conflict(servers, holder, spec):
+    request, new = request_of(f"{holder}-ready"), yaml.safe_load(TENANT)
+    new["metadata"] = {"name": "other", "namespace": "team-b"}
+    new["spec"] |= spec
+    others = [each for group in request["related"].values() for each in group.values()]
+    text = yaml.safe_dump_all([request["parent"], *others, new])
+    assert reason(run_files(servers, "tenant", text, "other")[0]) == "Conflict"
+
+
+def test_postgrescluster_without_the_label_is_reported(servers):
+    text = (SAMPLES / "postgrescluster-minimal.yaml").read_text()
+    hint = "a cluster would ignore PostgresCluster team-a/hippo and create no Job: add the label"
+    assert not any(hint in line for line in run_files(servers, "initsql", text)[1])
+    unlabelled = text.replace("init-sql: enabled", "other: enabled")
+    assert (
+        f"{hint} database.ddupan.top/init-sql=enabled"
+        in run_files(servers, "initsql", unlabelled)[1]
+    )
+
+
+UNRELATED = """
+---
+{apiVersion: kustomize.config.k8s.io/v1beta1, kind: Kustomization, resources: [a.yaml]}
+---
+{apiVersion: batch/v1, kind: Job, metadata: {generateName: migrate-}}
+---
+{apiVersion: serving.knative.dev/v1, kind: Service, metadata: {name: web}}
+"""
+
+
+def test_published_forms_give_the_same_response(servers):
+    text = (SAMPLES / "postgrescluster-minimal.yaml").read_text()
+    result, lines = run_files(servers, "initsql", text.replace("v1beta1", "v1") + UNRELATED)
+    expected = run_files(servers, "initsql", text)[0].response
+    assert replay.mask(json.dumps(result.response)) == replay.mask(json.dumps(expected))
+    assert sum(line.startswith("ignored") for line in lines) == 3
+
+
+@pytest.mark.parametrize("stamp", [86400.5, "1970-01-02T00:00:00Z", "1970-01-02T01:00:00.000+0100"])
+def test_logged_request_is_evaluated_at_its_own_time(servers, stamp):
+    entry = {"level": "debug", "ts": stamp, "msg": "Webhook request"}
+    line = json.dumps(entry | {"body": request_of("ingestion-first-sync")})
+    ready = manifests.condition(run_files(servers, "ingestion", line)[0].response, "Ready")
+    assert ready["lastTransitionTime"] == "1970-01-02T00:00:00Z"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_size_limit_applies_to_each_line_of_a_log(tmp_path, encoding):
+    other = json.dumps({"level": "info", "msg": "ä" * 100_000}, ensure_ascii=False) + "\r\n"
+    file = tmp_path / "log"
+    file.write_bytes((other * 60 + LOG_LINE).encode(encoding))
+    assert file.stat().st_size > MAX_BYTES
+    assert fixture.parse(read(str(file))) == [fixture.from_request(REQUEST)]
+    file.write_bytes((other * 60).encode(encoding))
+    with pytest.raises(InvalidInput, match="--zap-log-level=6"):
+        read(str(file))
+
+
+def test_crash_of_a_hook_shows_its_traceback(monkeypatch, capsys):
+    monkeypatch.setattr("hooks.initsql.hooks.evaluate", lambda _: 1 / 0)
+    assert main(["sync", "initsql", "--local", str(SAMPLES / "postgrescluster-minimal.yaml")]) == 1
+    assert re.search(
+        r"(?s)Traceback.*initsql/hooks\.py.*ZeroDivisionError", capsys.readouterr().err
+    )

@@ -1,0 +1,77 @@
+"""Turn a fixture into a recording: without credentials, and with only the objects that it needs."""
+
+from __future__ import annotations
+
+import base64
+from dataclasses import replace
+
+from hooks.commands.answer import RECORDED_AT
+from hooks.serving.app import Hook
+from hooks_demo.local import call, fixture, objects
+from hooks_demo.local.fixture import INGESTION, Fixture
+from hooks_demo.local.servers import Servers
+from hooks_demo.local.supply import Report
+from metalocal import manifests
+from metalocal.manifests import Manifest
+from metalocal.masking import MASK
+from metalocal.metacontroller.labels import matches
+from metalocal.recording import Recording, cleaned
+
+
+def record(
+    servers: Servers, resource: str, hook: Hook, given: Fixture, report: Report
+) -> tuple[Recording, call.Call]:
+    """Return the recording of a call, and the run that it shows.
+
+    A first run completes the masked input. The second is the replay of what is saved.
+    """
+    masked = _masked(given)
+    first = call.run(servers, resource, hook, masked, report)
+    request = first.request
+    if hook != "customize":
+        rules = call.run(servers, resource, "customize", masked).response["relatedResources"]
+        needed = [each for each in first.inputs if _is_needed(each, first, rules)]
+        absent: Manifest = {key: {} for key in given.absent}
+        request = request | {"related": absent | objects.group(needed)}
+    request = cleaned({"request": request, "answer": None}, now=RECORDED_AT, keep_templates=True)
+    saved = fixture.from_request(request["request"], time=RECORDED_AT)
+    result = call.run(servers, resource, hook, saved)
+    route = f"/{resource}/{hook}"
+    return Recording(route, request["request"], result.response, state=result.state), result
+
+
+def _masked(given: Fixture) -> Fixture:
+    related = [
+        _without_values(each) if each["kind"] == "Secret" else each for each in given.related
+    ]
+    request = {"parent": given.parent, "children": given.children, "related": related}
+    document = cleaned({"request": request, "answer": None}, now=given.now, keep_templates=True)
+    return replace(given, **document["request"], time=RECORDED_AT)
+
+
+def _without_values(secret: Manifest) -> Manifest:
+    """Keep the keys of a Secret, and which of them are empty."""
+    values = (secret.get("data") or {}) | (secret.get("stringData") or {})
+    mask = base64.b64encode(MASK.encode()).decode()
+    rest = {key: value for key, value in secret.items() if key != "stringData"}
+    return rest | {"data": {key: value and mask for key, value in values.items()}}
+
+
+def _is_needed(obj: Manifest, run: call.Call, rules: list[Manifest]) -> bool:
+    """Return whether the hook read an object, or Metacontroller would send it."""
+    if obj["kind"] == "Secret":  # those of PostgreSQL come from the local servers
+        return (
+            run.request.get("parent", {}).get("kind") == INGESTION
+            and manifests.uid(obj) in run.used
+        )
+    return manifests.uid(obj) in run.used or any(_selects(rule, obj) for rule in rules)
+
+
+def _selects(rule: Manifest, obj: Manifest) -> bool:
+    name, namespace = manifests.name(obj), manifests.namespace(obj)
+    return (
+        rule["resource"] == f"{obj['kind'].lower()}s"
+        and rule.get("namespace", namespace) == namespace
+        and name in rule.get("names", [name])
+        and matches(rule.get("labelSelector"), obj)
+    )

@@ -1,0 +1,110 @@
+"""`--record`: what a fixture contains, and that it agrees with its run."""
+
+import json
+
+import pytest
+import yaml
+
+from hooks.__main__ import main
+from hooks.core import manifests
+from hooks.ingestion.document import hide
+from tests.demo.test_local import SAMPLES, restore_logging
+
+__all__ = ["restore_logging"]
+
+MARKER = "m4rk3r"
+
+
+def sample(name):
+    return list(yaml.safe_load_all((SAMPLES / f"{name}.yaml").read_text()))
+
+
+def an_object(kind, namespace, name, **fields):
+    metadata = {"name": name, "namespace": namespace}
+    return {"apiVersion": "v1", "kind": kind, "metadata": metadata, **fields}
+
+
+@pytest.fixture
+def record(tmp_path, capsys):
+    """Record a call and replay it; return the file's content and standard error."""
+
+    def run(resource, *objects):
+        given, saved = tmp_path / "input.yaml", tmp_path / "calls" / "new.call.json"
+        given.write_text(yaml.safe_dump_all(objects))
+        assert main(["sync", resource, "--local", str(given), "--record", str(saved)]) == 0
+        out, err = capsys.readouterr()
+        assert json.loads(out) == json.loads(saved.read_text())["answer"]
+        assert MARKER not in saved.read_text()
+        assert main(["test", str(saved)]) == 0
+        return json.loads(saved.read_text()), err
+
+    return run
+
+
+def related_names(recording):
+    return {name for group in recording["request"]["related"].values() for name in group}
+
+
+@pytest.mark.parametrize("form", ["nativeSpec", "spec"])
+def test_credentials_of_an_ingestion_are_masked(record, form):
+    (ingestion,) = sample("druidingestion-kafka")
+    spec = ingestion["spec"]["ingestion"].pop("nativeSpec")
+    spec["spec"]["ioConfig"]["consumerProperties"] |= {
+        "sasl.jaas.config": f'PlainLoginModule required username="a" password="{MARKER}";',
+        "secretAccessKey": MARKER,
+    }
+    assert hide(MARKER, spec) == "***"
+    ingestion["spec"]["ingestion"][form] = spec if form == "nativeSpec" else json.dumps(spec)
+    recording, err = record("ingestion", ingestion)
+    assert recording["answer"]["status"]["state"] == "Submitting"
+    assert f"recording: masked parent.spec.ingestion.{form}" in err
+
+
+def test_password_in_sql_is_masked_and_unrelated_objects_are_left_out(record):
+    sql, cluster = sample("postgrescluster-minimal")
+    sql["data"]["init.sql"] = f"CREATE ROLE app LOGIN PASSWORD '{MARKER}';"
+    unrelated = [
+        an_object("ConfigMap", "team-b", manifests.name(sql), data={"a": MARKER}),
+        an_object("ConfigMap", "team-a", "other", data={"a": MARKER}),
+        *sample("postgresqltenant-minimal"),
+    ]
+    recording, err = record("initsql", sql, cluster, *unrelated)
+    assert related_names(recording) == {"team-a/hippo-init-sql", "team-a/hippo-instance1-0"}
+    assert "review SQL" in err
+
+
+@pytest.mark.parametrize(
+    ("keys", "reason"),
+    [
+        (("user", "pass"), "SecretNotFound"),
+        (("OperatorUserName", "OperatorPassword"), "Submitting"),
+    ],
+)
+def test_keys_of_a_druid_secret_are_recorded_without_their_values(record, keys, reason):
+    (ingestion,) = sample("druidingestion-kafka")
+    ingestion["spec"]["auth"] = {"type": "basic-auth", "secretRef": {"name": "login"}}
+    secret = an_object("Secret", "druid", "login", stringData=dict.fromkeys(keys, MARKER))
+    recording, _ = record("ingestion", ingestion, secret)
+    assert manifests.condition(recording["answer"], "Ready")["reason"] == reason
+    saved = recording["request"]["related"]["Secret.v1"]["druid/login"]
+    assert saved["data"] == dict.fromkeys(keys, "Kioq")
+
+
+def test_state_of_the_servers_is_recorded_and_optional(record, tmp_path):
+    (tenant,) = sample("postgresqltenant-minimal")
+    tenant["spec"]["extensions"] = ["citext"]
+    recording, _ = record("tenant", tenant)
+    assert recording["state"] == {
+        "postgresql": [
+            "database orders: extension citext",
+            "database orders: owner orders",
+            "registry",
+            "registry row of Tenant team-a/orders: managed",
+            "role orders: LOGIN",
+        ],
+        "openbao": ["postgresql/team-a/orders: version 1 with password, username"],
+    }
+    older = tmp_path / "older.call.json"
+    older.write_text(json.dumps({key: recording[key] for key in ("path", "request", "answer")}))
+    assert main(["test", "--update", str(older)]) == 0
+    assert json.loads(older.read_text()) == recording
