@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from hooks.ingestion import statement
+
 RECONCILING = "Reconciling"
 
 INVALID_SPEC = "InvalidSpec"
@@ -73,8 +75,6 @@ _FOR_GOOD = {
         " set that property, or use type native-batch or sql",
     ),
 }
-SELECTED = "__query_select"
-"""The datasource that Druid reports for a statement that writes into none, exports included."""
 _NO_INGESTION = Fault(
     TASK_FAILED,
     "the query is a SELECT and ingests nothing: start it with INSERT INTO or REPLACE INTO",
@@ -84,5 +84,5 @@ _NO_INGESTION = Fault(
 def for_good(error: str) -> Fault | None:
     """Explain a failure that no repetition heals; None for any other."""
     found = (fault for words, fault in _FOR_GOOD.items() if words.lower() in error.lower())
-    fault = _NO_INGESTION if error == SELECTED else next(found, None)
+    fault = _NO_INGESTION if error == statement.SELECTED else next(found, None)
     return fault and Fault(fault.reason, f"{fault.message}. Druid: {error}")

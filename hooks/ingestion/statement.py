@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 
+SELECTED = "__query_select"
+"""The datasource that Druid reports for a statement that writes into none, exports included."""
+
 _BEFORE = re.compile(r"\s+|--[^\n]*|/\*.*?\*/|SET\b(?:[^';]|'[^']*')*;", re.DOTALL | re.IGNORECASE)
 _WORD = re.compile(r"[A-Za-z]+")
 _BEGINNING = re.compile(r"\(|[A-Za-z]+\b(?!\s*:)")

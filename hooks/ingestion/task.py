@@ -12,9 +12,9 @@ from hooks.clients.druid.values import Report, Task
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.manifests import Manifest
 from hooks.ingestion.facts import Facts, missing
-from hooks.ingestion.reasons import ID_CONFLICT, SELECTED, TASK_LOST, Fault
+from hooks.ingestion.reasons import ID_CONFLICT, TASK_LOST, Fault
 from hooks.ingestion.runs import Mark, Run, following, task_id
-from hooks.ingestion.statement import first_word
+from hooks.ingestion.statement import SELECTED, first_word
 
 MOST_AT_ONCE = 100
 """Runs that are looked for in one call; who knows of more is asked for them in the next."""
