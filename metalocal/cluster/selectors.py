@@ -75,14 +75,12 @@ def page(items: list[Manifest], query: Mapping[str, str]) -> tuple[list[Manifest
 
 
 def _terms(text: str) -> Iterator[tuple[str, str, bool]]:
-    for term in filter(None, text.split(",")):
-        for operator, equal in (("!=", False), ("==", True), ("=", True)):
-            key, found, value = term.partition(operator)
-            if found:
-                yield key.strip(), value.strip(), equal
-                break
-        else:
+    """Yield key, value and whether they must be equal; a backslash escapes `,`, `=` and itself."""
+    for term in re.findall(r"(?:\\.|[^,])+", text):
+        found = re.fullmatch(r"([^=]*?)(!=|==|=)(.*)", term)
+        if found is None:
             raise bad_request(f"unable to parse requirement: {term} is not equality-based")
+        yield found[1].strip(), re.sub(r"\\([,=\\])", r"\1", found[3].strip()), found[2] != "!="
 
 
 def _field(obj: Manifest, path: str) -> str:

@@ -275,6 +275,16 @@ def test_name_of_a_ready_object_in_the_input_is_a_conflict(servers, holder, spec
     assert reason(run_files(servers, "tenant", text, "other")[0]) == "Conflict"
 
 
+def test_datasource_may_contain_the_operators_of_a_field_selector(servers):
+    request = request_of("ingestion-ready")
+    ingestion = request["parent"]["spec"]["ingestion"]
+    ingestion["nativeSpec"]["spec"]["dataSchema"]["dataSource"] = "a,b!=c"
+    ingestion["rules"] = [{"type": "loadForever"}]
+    del request["parent"]["status"]
+    result = run(servers, "ingestion", request | {"finalizing": True}, "finalize")
+    assert 'rules of a,b!=c: [{"type": "loadForever"}]' in result.state["druid"]
+
+
 def test_postgrescluster_without_the_label_is_reported(servers):
     text = (SAMPLES / "postgrescluster-minimal.yaml").read_text()
     hint = "a cluster would ignore PostgresCluster team-a/hippo and create no Job: add the label"
