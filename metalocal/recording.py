@@ -3,10 +3,10 @@
 A file has the `path` that was called, the `request`, and the `answer`, with its `status` unless it
 was 200. `hooks test` adds the `state` of the servers.
 
-What differs from run to run is made the same. In a file it is always the first moment of
-the year 2000, and what the API server and controllers wrote is as many minutes older as it was;
-every resourceVersion is 1. Values of Secrets, and what looks like a credential elsewhere, are
-replaced wherever they occur.
+What differs from run to run is made the same. In a file it is always the first moment of the year
+2000, and what the API server and controllers wrote is as many minutes older as it was; every
+resourceVersion is 1. Values of Secrets, and what looks like a credential elsewhere, are replaced
+wherever they occur. `masking` then handles the positions that this misses.
 
 Limits: a credential in a place that does not look like one is written as it is.
 """
@@ -245,7 +245,8 @@ def _replace_secrets(call: Manifest, *, keep_templates: bool) -> None:
     """Put a placeholder in the place of each secret value, the same one wherever it occurs."""
     found: dict[str, str] = {}
     for text in _secret_texts(call):
-        if text not in ("", MASK) and not (keep_templates and _TEMPLATE.fullmatch(text)):
+        is_masked = text in ("", MASK, _encoded(MASK))
+        if not is_masked and not (keep_templates and _TEMPLATE.fullmatch(text)):
             found.setdefault(text, f"replaced-{len(found) + 1}")
     encoded = {_encoded(text): _encoded(new) for text, new in found.items()}
     # The longest first: one may be a part of another.

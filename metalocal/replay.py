@@ -131,7 +131,8 @@ def _compare_file(
     what = "response" if recording.diff(replace(actual, state=None), mask) else "server state"
     say(f"{path}: {f'{what} differs' if difference else 'ok'}")
     if update and (difference or recording.state != actual.state):
-        path.write_text(actual.text(), encoding="utf-8")
+        saved = actual if difference else replace(recording, state=actual.state)
+        path.write_text(saved.text(), encoding="utf-8")
     elif difference:
         print(difference, flush=True)  # noqa: T201  command output
     return Outcome(path, recording.path, difference, seconds=(now() - began).total_seconds())
