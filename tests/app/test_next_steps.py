@@ -117,7 +117,8 @@ def test_a_reason_has_a_next_step(
 
 
 def test_a_failure_that_was_mended_shows_what_the_next_sync_does_and_how_to_have_it_now() -> None:
-    failed = {"type": READY, "status": "False", "reason": "Conflict", "message": "it was retained"}
+    reason = "CredentialProjectionFailed"
+    failed = {"type": READY, "status": "False", "reason": reason, "message": "it took too long"}
     found = tenant(status={"conditions": [failed]})
     seen = facts(external_secret=None, secret=None)
     shown = why.text(
@@ -127,7 +128,8 @@ def test_a_failure_that_was_mended_shows_what_the_next_sync_does_and_how_to_have
         controller_namespace=HOME,
     )
     assert (
-        "Conflict: it was retained\n   The next sync tries again: creating ExternalSecret" in shown
+        f"{reason}: it took too long\n   The next sync tries again: creating ExternalSecret"
+        in shown
     )
     assert "  kubectl -n team-a annotate pgtenant orders look=$(date +%s) --overwrite\n" in shown
 

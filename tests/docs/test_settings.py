@@ -18,7 +18,7 @@ PAGES = [
 ]
 OF_OTHERS = {"RUNNING", "SUCCESS", "FAILED", "LOST", "DATASOURCE", "EXTERNAL", "CONFIG"} | {
     *("WRITE", "READ", "EXTERN", "BEGIN", "COMMIT", "REVOKE", "NOT_ENABLED", "WATCH_NAMESPACE"),
-    *("DAY", "SELECT", "INVALID_INPUT", "UNSUPPORTED"),
+    *("DAY", "SELECT", "INVALID_INPUT", "UNSUPPORTED", "GRANT", "ROLLBACK", "SHELL_ERROR"),
 }
 """Words of Druid, of druid-operator and of SQL."""
 

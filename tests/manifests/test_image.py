@@ -83,6 +83,9 @@ def test_a_release_changes_the_version_wherever_it_is_named(tmp_path: Path) -> N
         shutil.copy(ROOT / name, tmp_path / name)
     subprocess.run([tmp_path / ".ci" / "version", "123.4.5"], check=True)
     old = re.compile(rf"(?<![\d.]){re.escape(VERSION)}(?![\d.])")
-    files = [path for path in tmp_path.rglob("*") if path.is_file() and path.name != "CHANGELOG.md"]
+    about_releases = ("CHANGELOG.md", "upgrade.md", "stored-formats.md")
+    files = [
+        path for path in tmp_path.rglob("*") if path.is_file() and path.name not in about_releases
+    ]
     assert [path for path in files if old.search(path.read_text())] == []
     assert "\n## [Unreleased]\n\n## [123.4.5] - " in (tmp_path / "CHANGELOG.md").read_text()

@@ -235,7 +235,8 @@ def test_a_password_is_set_again_and_only_that(
 def test_a_password_for_no_role_is_reported(admin: Admin) -> None:
     assert ended(lambda: admin.tenants.roles.set_password(Credentials("nonesuch", "x"))) == Blocked(
         "PostgreSQL",
-        "cannot set the role's password: an object that it needs does not exist",
+        "cannot set the role's password: an object that it needs does not exist: see the server's"
+        " log for the cause",
         code="42704",
     )
 
