@@ -192,7 +192,7 @@ spec:
                   description: >-
                     Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
                     are Reconciling, Ready, InvalidSpec, DependencyUnavailable, AuthenticationFailed
-                    and InsufficientPrivileges.
+                    and InsufficientPrivileges. Warning reports problems that leave it Ready.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

@@ -241,6 +241,8 @@ spec:
                     InstanceNotReady, TenantNotReady, Conflict, ProvisioningFailed and
                     CredentialProjectionFailed. PrivilegesMatch reports whether the catalog agrees
                     with spec.access, and CredentialRotated the state of credential rotation.
+                    Warning reports problems that leave the object Ready. CredentialProjected
+                    reports the state of the Secret while it is not Ready.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

@@ -292,6 +292,8 @@ spec:
                     are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
                     InstanceNotReady, Conflict, ProvisioningFailed and CredentialProjectionFailed.
                     CredentialRotated reports the state of credential rotation, if it is in use.
+                    Warning reports problems that leave the object Ready. CredentialProjected
+                    reports the state of the Secret while it is not Ready.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
