@@ -1,21 +1,24 @@
 """What the pages name is there: pages, headings, files, make targets, commands."""
 
 import re
+from difflib import get_close_matches
 from pathlib import Path
 
 import pytest
 
 from hooks.__main__ import main
 from hooks.serving.telemetry import Metrics
+from metalocal import __main__ as metalocal
 from tests.docs.pages import OPERATIONS, ROOT, anchors, blocks, code, label, links, pages, section
 
-_PATH = re.compile(
-    r"(?<![\w./-])((?:hooks\w*|metalocal|tests|docs|crds|charts|samples|metacontroller|bench|\.ci)/[\w./-]*\w"
-    r"|(?:crds|samples)(?![\w.-])"
-    r"|Makefile|Dockerfile|LICENSE|pyproject\.toml|requirements(?:-dev)?\.txt|[A-Z]+\.md)"
-)
+_PATH = re.compile(r"(?<![\w./$:~-])([\w.-]+)((?:/[\w./-]*\w)?)")
 _TARGET = re.compile(r"\bmake ([a-z][\w-]*)")
-_COMMAND = re.compile(r"\bhooks (serve|sync|finalize|customize|why|adopt|onboard|make-secrets)\b")
+_COMMAND = re.compile(r"(?m)(?:^|^\$ |-m |&& |\| |/bin/)(hooks|metalocal) ([a-z][\w-]*)")
+_PROGRAMS = {"hooks": main, "metalocal": metalocal.main}
+_FOLDERS = (".ci", "bench", "charts", "crds", "docs", "hooks", "hooks_demo", "metacontroller")
+_FOLDERS += ("metalocal", "samples", "tests")
+_FILES = ("Makefile", "Dockerfile", "LICENSE", "pyproject.toml", "requirements.txt", "README.md")
+_FILES += ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 
 PRINTED = {
     "database-init-sql.md": "when-it-fails",
@@ -73,10 +76,36 @@ def test_a_heading_is_there_once_so_that_links_are_clear(page: Path) -> None:
     assert sorted(set(found)) == sorted(found)
 
 
+def missing_files(piece: str) -> list[str]:
+    """Return the paths that resemble one in the repository, but do not exist."""
+    return [
+        first + rest
+        for first, rest in _PATH.findall(piece)
+        if get_close_matches(first, _FOLDERS if rest else _FILES, cutoff=0.85 if rest else 0.9)
+        and not first.endswith(".io")  # the prefix of an annotation or a finalizer
+        and not (ROOT / (first + rest)).exists()
+    ]
+
+
+def unknown_commands(piece: str) -> list[str]:
+    unknown = []
+    for program, command in sorted(set(_COMMAND.findall(piece))):
+        with pytest.raises(SystemExit) as ended:
+            _PROGRAMS[program]([command, "--help"])
+        unknown += [f"{program} {command}"] if ended.value.code else []
+    return unknown
+
+
+def test_misspelt_files_and_commands_are_noticed() -> None:
+    files = ["doc/install.md", "docs/instal.md", "Makefle", "CONTRIBUTNG.md"]
+    assert missing_files(" ".join([*files, "docs/install.md", "team-a/orders"])) == files
+    typed = "hooks adpot team-a\npython -m hooks why\n$ metalocal replya calls"
+    assert unknown_commands(typed) == ["hooks adpot", "metalocal replya"]
+
+
 @pytest.mark.parametrize("page", pages(), ids=label)
 def test_a_file_that_is_named_is_there(page: Path) -> None:
-    named = {path for piece in code(page) for path in _PATH.findall(piece)}
-    assert [path for path in sorted(named) if not (ROOT / path).exists()] == []
+    assert missing_files("\n".join(code(page))) == []
 
 
 @pytest.mark.parametrize("page", pages(), ids=label)
@@ -87,12 +116,8 @@ def test_a_target_that_is_named_is_in_the_makefile(page: Path) -> None:
 
 
 @pytest.mark.parametrize("page", pages(), ids=label)
-def test_a_command_that_is_named_exists(page: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    for command in sorted({name for piece in code(page) for name in _COMMAND.findall(piece)}):
-        with pytest.raises(SystemExit) as ended:
-            main([command, "--help"])
-        assert (command, ended.value.code) == (command, 0)
-    assert capsys.readouterr().err == ""
+def test_a_command_that_is_named_exists(page: Path) -> None:
+    assert unknown_commands("\n".join(code(page))) == []
 
 
 def test_the_metrics_that_are_named_are_those_that_there_are() -> None:
