@@ -8,6 +8,8 @@ STAMP := $(VENV)/.requirements-dev
 
 # The tests spend half their time waiting for servers, so use two workers per core.
 WORKERS ?= 4
+# Ends a test that hangs. The slowest one takes about a minute on an idle machine.
+TEST_SECONDS ?= 900
 NODE := tests/e2e/node
 NODE_PACKAGES := containerd containernetworking-plugins debootstrap nftables runc
 POSTGRES := tests/e2e/postgres
@@ -33,7 +35,7 @@ demo: $(STAMP) ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: re
 		$(if $(DRUID_URL),--druid-url $(DRUID_URL)) $(SAMPLES)
 
 test: $(STAMP) ## Run the tests, with a real PostgreSQL and OpenBao
-	@$(BIN)/python -m pytest -m "not e2e" -n $(WORKERS) --dist loadfile $(TESTS)
+	@$(BIN)/python -m pytest -m "not e2e" -n $(WORKERS) --dist loadfile --timeout $(TEST_SECONDS) $(TESTS)
 
 check: $(STAMP) ## Check formatting, lint, types and import rules
 	@$(BIN)/ruff format --check --quiet . || { echo "run make format" >&2; exit 1; }

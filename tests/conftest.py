@@ -14,7 +14,11 @@ from hooks_demo.servers.postgres import PostgresServer
 
 # How long random sequences are looked for; --hypothesis-profile=e2e looks longer.
 settings.register_profile(
-    "test", max_examples=20, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "test",
+    max_examples=20,
+    derandomize=True,
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
 )
 settings.register_profile("e2e", settings.get_profile("test"), max_examples=200)
 settings.load_profile("test")
