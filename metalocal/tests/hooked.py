@@ -37,6 +37,8 @@ class HookServer(HttpServer):
         return [body for path, body in self.requests if path == f"/{hook}"]
 
     def _call(self, request: Request) -> HttpAnswer:
+        if request.method != "POST":  # a redirected request
+            return HttpAnswer(405)
         body = json.loads(request.body)
         self.requests.append((request.path, body))
         self.tokens.add(request.headers.get("Authorization"))
