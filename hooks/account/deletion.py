@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import Instance, Previous, read_instance
+from hooks.account.facts import Instance, Previous
+from hooks.account.observation import read_instance
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,

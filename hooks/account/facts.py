@@ -1,4 +1,4 @@
-"""The observed state of an account, read without a cache.
+"""The observed state of an account; `observation` reads it.
 
 A failed read is an EffectError in place of its value. None means not found, or not read because an
 earlier read failed; the gate of that earlier read then stops the evaluation.
@@ -9,13 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import TypeGuard
 
-from hooks.account import history, refill, stores
 from hooks.account.session import AccountSession
-from hooks.account.spec import AccountSpec, Identity
+from hooks.account.spec import AccountSpec
 from hooks.clients import (
-    EXTERNAL_SECRETS,
     AccountRoles,
     Credentials,
     Endpoint,
@@ -26,9 +23,9 @@ from hooks.clients import (
     StoredCredential,
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
-from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed, PreloadFailed
+from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.core import manifests, report
-from hooks.core.errors import Denied, EffectError, Refused, Unavailable, read_or_error
+from hooks.core.errors import Denied, EffectError
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.manifests import Manifest
 
@@ -53,8 +50,7 @@ otherwise absent. See docs/guides/pooler.md#on-a-busy-server.
 """
 
 _PUBLISHED_PHASES = ("ExternalSecretCreated", "CredentialProjected", "Ready")
-_POSTPONED = "the test login is postponed while the server has few free connections"
-_AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
+AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
 """The results of a login that PostgreSQL gives only after it has accepted the password."""
 
 
@@ -203,7 +199,7 @@ class AccountFacts:
         """Whether the role accepts the stored password, or all earlier ones were revoked."""
         credential = self.verified_credential
         return credential is not None and (
-            isinstance(self.probe, _AUTHENTICATED)
+            isinstance(self.probe, AUTHENTICATED)
             or credential.stamp == self.row.rotation.revoked_before
         )
 
@@ -277,132 +273,6 @@ failed or its outcome is unknown.
 """
 
 
-def read_instance(name: str, session: AccountSession) -> Instance | EffectError | None:
-    """Read an Instance."""
-    manifest = read_or_error(lambda: session.instance(name))
-    return Instance.of(manifest) if isinstance(manifest, dict) else manifest
-
-
-def is_reachable(instance: object) -> TypeGuard[Instance]:
-    """Return whether this is an Instance whose server may be read."""
-    return isinstance(instance, Instance) and (instance.usable or instance.deleting)
-
-
-def observe(
-    spec: AccountSpec, previous: Previous, instance: Instance, session: AccountSession
-) -> AccountFacts:
-    """Observe an account. Raises EffectError if the server cannot be read."""
-    server = session.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
-    managed = server.row is not None and server.row.state != "unmanaged"
-    credential = read_or_error(lambda: session.services.credentials.read(spec.kv_path))
-    live = None if managed else read_or_error(lambda: _is_live(spec.identity, session))
-    now = session.services.now.timestamp()
-    facts = AccountFacts(spec, previous, now, instance, server, credential, live=live)
-    return _observe_secret(facts, _read_child(spec, session), session)
-
-
-def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Observe, after the last action, what was created and which names were taken meanwhile."""
-    wanted = intent(facts.spec, facts.instance)
-    server = session.accounts().snapshot(wanted.uid, intent=wanted)
-    facts = replace(facts, server=server, probe=None, client_probe=None)
-    return _observe_secret(facts, _read_child(facts.spec, session), session)
-
-
-def _read_child(spec: AccountSpec, session: AccountSession) -> Manifest | EffectError | None:
-    """Read the ExternalSecret by name, because it can be missing from Metacontroller's cache."""
-    api, namespace = session.services.kubernetes, spec.identity.namespace
-    return read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
-
-
-def _observe_secret(
-    facts: AccountFacts, child: Manifest | EffectError | None, session: AccountSession
-) -> AccountFacts:
-    spec, api, row = facts.spec, session.services.kubernetes, facts.server.row
-    secret = read_or_error(lambda: api.secret(spec.identity.namespace, spec.secret_name))
-    facts = _reject_stale(replace(facts, external_secret=child, secret=secret), session)
-    facts = replace(facts, refill=_refill(facts, session))
-    if isinstance(child, dict) or (child is None and row is not None and row.opened):
-        store = read_or_error(lambda: stores.choose(spec, child, session.services))
-        facts = replace(facts, store=store)
-    if facts.has_verified_role and _uses_rotation(facts):
-        facts = replace(facts, members=session.accounts().slots.members(facts.row))
-    # A new account is tested once it has its Secret, which saves a login. A client endpoint is
-    # tested before it is published.
-    is_new = secret is None and not (facts.previous.was_published or facts.has_unverified_version)
-    return facts if is_new and not facts.instance.client_endpoint else with_probe(facts, session)
-
-
-def _uses_rotation(facts: AccountFacts) -> bool:
-    # A server that was restored without its registry shows a rotation only in the catalog.
-    is_retired = facts.server.role and facts.server.role.has_retired_password
-    revocation = facts.spec.options.rotate_now or facts.row.rotation.revoked_before
-    return bool(facts.is_rotating or revocation or is_retired)
-
-
-def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Log in with the credential, and add the result to the facts."""
-    probe, path = _probe(facts, session), facts.spec.kv_path
-    if isinstance(probe, Refused) and isinstance(facts.credential, StoredCredential):
-        # The stored password is set on the role next, so it must be confirmed as the current one.
-        read = read_or_error(lambda: session.services.credentials.read(path, confirmed=True))
-        if read != facts.credential:
-            facts = _reject_stale(replace(facts, credential=read), session)
-            probe = _probe(facts, session)
-    client_probe = (
-        _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else None
-    )
-    return _with_history(replace(facts, probe=probe, client_probe=client_probe), session)
-
-
-def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Read earlier versions of the credential, if a password may be set or republished next."""
-    found = facts.verified_credential
-    if found is None or not facts.members:
-        return facts
-    row, services = facts.row, session.services
-    if found.follows(facts.projected_stamp) or not isinstance(facts.probe, _AUTHENTICATED):
-        revoked = read_or_error(lambda: history.is_revoked(found, row, services.credentials))
-        if isinstance(revoked, EffectError):
-            return replace(facts, credential=revoked, probe=None)
-        facts = replace(facts, is_rolled_back=revoked)
-    if facts.schedule is None and row.role in facts.members.previous(facts.username):
-        endpoint = replace(facts.instance.endpoint, database=row.database)
-        original = history.original_password(found, row, endpoint, services)
-        facts = replace(facts, original_password=original)
-    return facts
-
-
-def _reject_stale(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Replace the credential with an error if it is older than the ExternalSecret's stamp."""
-    spec, credential = facts.spec, facts.credential
-    if not (spec.identity.owns(credential) and credential.precedes(facts.projected_stamp)):
-        return facts
-    stale = f"version {credential.version} of the credential is older than the last one"
-    confirmed = read_or_error(
-        lambda: session.services.credentials.read(spec.kv_path, confirmed=True)
-    )
-    if confirmed == credential:
-        return replace(facts, credential=refill.Outdated(stale, credential))
-    return replace(facts, credential=Unavailable("OpenBao", f"{stale}: a standby may be lagging"))
-
-
-def _refill(facts: AccountFacts, session: AccountSession) -> Credentials | EffectError | None:
-    row, secret, child = facts.row_of_name, facts.secret, facts.external_secret
-    found = refill.stored(facts.credential)
-    is_unread = facts.credential is not None and found is None
-    if is_unread or not (row and row.opened and facts.server.database and secret):
-        return None
-    if isinstance(secret, EffectError):
-        return secret
-    if isinstance(child, EffectError):
-        return child
-    # A restored ExternalSecret has no controller, but its stamp still dates the Secret.
-    stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
-    held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
-    return read_or_error(lambda: refill.candidate(row, found, held, stamp, server))
-
-
 def intent(spec: AccountSpec, instance: Instance) -> Row:
     """Return the registry row for a spec."""
     return Row(
@@ -416,45 +286,6 @@ def intent(spec: AccountSpec, instance: Instance) -> Row:
         kv_path=spec.kv_path,
         secret_name=spec.secret_name,
     )
-
-
-def _is_live(who: Identity, session: AccountSession) -> bool:
-    found = session.services.kubernetes.get(who.kind.resource, who.name, who.namespace)
-    return found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
-
-
-def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
-    row, role, database = facts.server.row, facts.server.role, facts.server.database
-    if row is None or role is None or database is None or database.oid != row.connects_to:
-        return None
-    if facts.username != row.role:
-        if facts.username not in facts.members.slots:
-            return None
-        role = facts.members[facts.username].role
-    connectable = database.allows_connections and database.connection_limit not in (0, -2)
-    credentials = current_credentials(facts)
-    is_enabled = role.can_login and not (role.expired or role.has_retired_password)
-    if credentials is None or not is_enabled or not connectable:
-        return None
-    endpoint = replace(facts.instance.endpoint, database=row.database)
-    return read_or_error(
-        lambda: session.kind.probe(session.services.postgres, endpoint, credentials)
-    )
-
-
-def _client_probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
-    client, credentials = facts.instance.client_endpoint, current_credentials(facts)
-    if client is None or credentials is None:
-        return None
-    endpoint = replace(client, database=facts.row.database)
-
-    def log_in() -> SessionInfo:
-        # The pooler keeps its server connection after the login, so many logins fill the server.
-        if not session.admin().limits.has_spare_connections():
-            raise Postponed(SYSTEM, _POSTPONED)
-        return session.services.postgres.log_in_as_client(endpoint, credentials)
-
-    return read_or_error(log_in)
 
 
 def current_credentials(facts: AccountFacts) -> Credentials | None:

@@ -61,7 +61,7 @@ _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Provisioner(Generic[F]):
     """Reconciles the live objects of one kind.
 
@@ -208,7 +208,7 @@ class Provisioner(Generic[F]):
             self.on_effect(action, type(result).__name__ if has_failed else "ok")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Finalizer(Generic[D]):
     """Deletes the objects of one kind.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from hooks.account import deletion
-from hooks.account import facts as account
+from hooks.account import observation as account
 from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import Observed, Previous
 from hooks.account.session import AccountSession

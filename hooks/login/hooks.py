@@ -36,17 +36,20 @@ class LoginHooks:
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
         self._provisioner = Provisioner(
-            PROVISIONING_GATES,
-            facts.refresh,
-            status.fields,
-            owns_database,
-            self._kv_path,
-            on_effect,
-            privileges.urgent,
-            privileges.conditions,
+            gates=PROVISIONING_GATES,
+            refresh=facts.refresh,
+            fields=status.fields,
+            owns_database=owns_database,
+            kv_path=self._kv_path,
+            on_effect=on_effect,
+            urgent=privileges.urgent,
+            conditions=privileges.conditions,
         )
         self._finalizer = Finalizer(
-            DELETION_GATES, partial(decide, DELETION_GATES), KEEPS_CHILD, on_effect
+            gates=DELETION_GATES,
+            evaluate=partial(decide, DELETION_GATES),
+            keeps_child=KEEPS_CHILD,
+            on_effect=on_effect,
         )
 
     def customize(self, request: Request) -> list[Manifest]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from hooks.account import facts as account
+from hooks.account import observation as account
 from hooks.account.facts import Observed, Previous
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo

@@ -38,14 +38,19 @@ class TenantHooks:
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
         self._provisioner = Provisioner(
-            PROVISIONING_GATES,
-            facts.refresh,
-            status.fields,
-            owns_database,
-            self._kv_path,
-            on_effect,
+            gates=PROVISIONING_GATES,
+            refresh=facts.refresh,
+            fields=status.fields,
+            owns_database=owns_database,
+            kv_path=self._kv_path,
+            on_effect=on_effect,
         )
-        self._finalizer = Finalizer(DELETION_GATES, evaluate_removal, KEEPS_CHILD, on_effect)
+        self._finalizer = Finalizer(
+            gates=DELETION_GATES,
+            evaluate=evaluate_removal,
+            keeps_child=KEEPS_CHILD,
+            on_effect=on_effect,
+        )
 
     def customize(self, request: Request) -> list[Manifest]:
         """Watch the Instance, so that its changes trigger a sync."""
