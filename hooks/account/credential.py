@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import secrets
 import string
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 
 from hooks.account.facts import FORCE_SYNC, AccountFacts, Provision, current_credentials
-from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE
+from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING_FAILED
 from hooks.account.refill import Outdated
 from hooks.account.secret import is_serving
 from hooks.account.session import AccountSession
@@ -41,7 +43,7 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
 
 def _unread(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
     if isinstance(error, Outdated):
-        return _outdated(facts)
+        return _outdated(facts, error.found)
     serving = not isinstance(error, Misconfigured) and is_serving(facts)
     return Met() if serving else Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
 
@@ -72,18 +74,48 @@ def _lost(facts: AccountFacts, what: str) -> Stuck:
     return facts.spec.recovery.credential_lost.conflict(problem)
 
 
-def _outdated(facts: AccountFacts) -> Stuck:
+def _outdated(facts: AccountFacts, found: StoredCredential) -> Stuck:
     spec = facts.spec
     problem = (
         f"the credential at {spec.kv_path} is older than the last one, so OpenBao was restored:"
     )
-    accept = (
-        f"to set the restored password on the role, run kubectl -n {spec.identity.namespace}"
-        f" annotate externalsecret {spec.external_secret_name} {FORCE_SYNC}-"
-    )
-    if facts.refill is None:
-        return Stuck(CONFLICT, f"{problem} {accept}", Remedy.DESCRIBE)
-    return spec.recovery.credential_lost.conflict(problem)
+    if facts.refill is not None:
+        return spec.recovery.credential_lost.conflict(problem)
+    approval = f"bao kv rollback -mount={spec.config.mount} -version={found.version} {spec.kv_path}"
+    if facts.own_child is not None:
+        approval = (
+            f"kubectl -n {spec.identity.namespace} annotate externalsecret"
+            f" {spec.external_secret_name} {FORCE_SYNC}-"
+        )
+    fix = f"to set the restored password on the role, run {approval}"
+    return Stuck(CONFLICT, f"{problem} {fix}", Remedy.DESCRIBE)
+
+
+def acceptance(facts: AccountFacts) -> Iterator[Act[Provision]]:
+    """Yield the recording of a version that the role has accepted, which reveals a later restore.
+
+    An account's first version needs no record, because no restore can bring back an earlier one.
+    """
+    found, row = facts.verified_credential, facts.row
+    if found is None or not facts.is_accepted or facts.is_revoked or not row.is_migrated:
+        return
+    known = facts.recorded_stamp or facts.projected_stamp
+    is_first = found.version == 1 and not found.differs_from(known)
+    if found.stamp != facts.recorded_stamp and not is_first:
+        action = RecordAcceptance(found.stamp)
+        yield Act(action, PROVISIONING_FAILED, "recording the version of the credential")
+
+
+@dataclass(frozen=True, slots=True)
+class RecordAcceptance:
+    """Record the version of the credential that the role has accepted."""
+
+    stamp: str
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
+        session.accounts().slots.record(facts.row, partial(replace, accepted=self.stamp))
+        row = replace(facts.row, rotation=replace(facts.row.rotation, accepted=self.stamp))
+        return replace(facts, server=replace(facts.server, row=row))
 
 
 def foreign_credential(facts: AccountFacts) -> Stuck:

@@ -20,6 +20,8 @@ API_VERSION = "external-secrets.io/v1"
 KIND = "ExternalSecret"
 KINDS = frozenset({(API_VERSION, KIND)})
 
+_MISSING_VERSION = 999_999_999
+
 
 def render(
     spec: AccountSpec,
@@ -96,11 +98,16 @@ def stamp_of(child: Manifest) -> str:
     return manifests.annotations(child).get(FORCE_SYNC, "")
 
 
-def pinned(child: Manifest, stamp: str) -> Manifest:
-    """Return the ExternalSecret, changed to project only the version with this stamp."""
-    child = unpinned(child, stamp)
+def pinned(child: Manifest, stamp: str, newest: StoredCredential) -> Manifest:
+    """Return the ExternalSecret, changed to project only the version with this stamp.
+
+    If OpenBao lacks that version, refreshes fail and leave the Secret as it is. After a restore
+    its number can belong to another password, so one that does not exist takes its place.
+    """
+    child, number = unpinned(child, stamp), version_of(stamp)
+    is_reused = newest.version == number or (newest.version > number and newest.precedes(stamp))
     for reference in _references(child):
-        reference["version"] = str(version_of(stamp))
+        reference["version"] = str(_MISSING_VERSION if is_reused else number)
     return child
 
 

@@ -135,7 +135,7 @@ class AccountFacts:
         store: the store for the ExternalSecret, read once the role can log in.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
-        is_rolled_back: the credential has a password from before the last revocation.
+        is_revoked: a restore or a rollback has brought back a password that rotate-now revokes.
         original_password: the credentials to republish while rotation is turning off, or why not.
         refill: the Secret's credentials, if they log in and OpenBao has none or older ones.
     """
@@ -153,7 +153,7 @@ class AccountFacts:
     store: str | EffectError | None = None
     members: AccountRoles = field(default_factory=AccountRoles)
     client_probe: SessionInfo | EffectError | None = None
-    is_rolled_back: bool = False
+    is_revoked: bool = False
     original_password: Credentials | str = ""
     refill: Credentials | EffectError | None = None
 
@@ -204,32 +204,44 @@ class AccountFacts:
         )
 
     @property
+    def own_child(self) -> Manifest | None:
+        """The ExternalSecret, if this object controls it."""
+        child, uid = self.external_secret, self.spec.identity.uid
+        return child if isinstance(child, dict) and manifests.controller_uid(child) == uid else None
+
+    @property
     def projected_stamp(self) -> str:
         """The stamp on this object's ExternalSecret; empty if there is none."""
-        child = self.external_secret
-        if isinstance(child, dict) and manifests.controller_uid(child) == self.spec.identity.uid:
-            return manifests.annotations(child).get(FORCE_SYNC, "")
-        return ""
+        return manifests.annotations(self.own_child or {}).get(FORCE_SYNC, "")
+
+    @property
+    def recorded_stamp(self) -> str:
+        """The stamp of the version that the role last accepted; empty if none is recorded."""
+        return self.server.row.rotation.accepted if self.server.row else ""
+
+    @property
+    def published_stamp(self) -> str:
+        """The stamp of the version in the Secret, as far as that is known."""
+        return self.projected_stamp or self.recorded_stamp
 
     @property
     def has_unverified_version(self) -> bool:
-        """Whether the credential is newer than the projected one, and not known to work."""
+        """Whether the credential is not the published one, and is not known to work."""
         found = self.credential
-        is_newer = isinstance(found, StoredCredential) and found.follows(self.projected_stamp)
-        return is_newer and not self.is_accepted
+        is_other = isinstance(found, StoredCredential) and found.differs_from(self.published_stamp)
+        return is_other and not self.is_accepted
+
+    @property
+    def has_new_token(self) -> bool:
+        """Whether rotate-now has a value that was not handled yet."""
+        token, row = self.spec.options.rotate_now, self.server.row
+        return token is not None and row is not None and token not in row.rotation.tokens
 
     @property
     def username(self) -> str:
         """The role that applications log in with: the original one, unless rotation is in use."""
         found = current_credentials(self)
         return found.username if found and found.username in self.row.usernames else self.row.role
-
-    @property
-    def is_revoked(self) -> bool:
-        """Whether a restore or a rollback has brought back a revoked password."""
-        found, revoked_before = self.credential, self.row.rotation.revoked_before
-        is_restored = isinstance(found, StoredCredential) and found.precedes(revoked_before)
-        return is_restored or self.is_rolled_back
 
     @property
     def schedule(self) -> int | None:

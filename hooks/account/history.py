@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Row, Services, StoredCredential
-from hooks.clients.openbao.store import version_of
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.errors import EffectError, Refused
 
 
 def is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> bool:
-    """Return whether a version written since the last revocation has a password from before it."""
+    """Return whether a version has a password from before the last revocation."""
     stamp = row.rotation.revoked_before
-    if current.credentials is None or not current.follows(stamp):
+    if current.credentials is None or not current.differs_from(stamp):
         return False
     return any(
         each.password == current.credentials.password
-        for version in store.history(row.kv_path, before=version_of(stamp))
+        for version in store.history(row.kv_path, before=stamp)
         for each in (version.credentials, version.staged)
-        if each is not None and version.precedes(stamp)
+        if each is not None
     )
 
 
@@ -26,7 +25,7 @@ def original_password(
 ) -> Credentials | str:
     """Return the last credentials of the original role if they still log in, or else why not."""
     try:
-        for version in services.credentials.history(row.kv_path, before=current.version):
+        for version in services.credentials.history(row.kv_path, before=current.stamp):
             if version.precedes(row.rotation.revoked_before):
                 return "its previous password was revoked"
             if version.credentials and version.credentials.username == row.role:

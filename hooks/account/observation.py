@@ -26,8 +26,7 @@ from hooks.clients import (
 )
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed
 from hooks.core import manifests
-from hooks.core.errors import EffectError, Refused, Unavailable, read_or_error
-from hooks.core.manifests import Manifest
+from hooks.core.errors import EffectError, Refused, read_or_error
 
 _POSTPONED = "the test login is postponed while the server has few free connections"
 
@@ -53,7 +52,7 @@ def observe(
     live = None if managed else read_or_error(lambda: _is_live(spec.identity, session))
     now = session.services.now.timestamp()
     facts = AccountFacts(spec, previous, now, instance, server, credential, live=live)
-    return _observe_secret(facts, _read_child(spec, session), session)
+    return _completed(facts, session)
 
 
 def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
@@ -61,31 +60,36 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     wanted = intent(facts.spec, facts.instance)
     server = session.accounts().snapshot(wanted.uid, intent=wanted)
     facts = replace(facts, server=server, probe=None, client_probe=None)
-    return _observe_secret(facts, _read_child(facts.spec, session), session)
+    return _completed(facts, session)
 
 
-def _read_child(spec: AccountSpec, session: AccountSession) -> Manifest | EffectError | None:
-    """Read the ExternalSecret by name, because it can be missing from Metacontroller's cache."""
-    api, namespace = session.services.kubernetes, spec.identity.namespace
-    return read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
-
-
-def _observe_secret(
-    facts: AccountFacts, child: Manifest | EffectError | None, session: AccountSession
-) -> AccountFacts:
-    spec, api, row = facts.spec, session.services.kubernetes, facts.server.row
-    secret = read_or_error(lambda: api.secret(spec.identity.namespace, spec.secret_name))
-    facts = _reject_stale(replace(facts, external_secret=child, secret=secret), session)
-    facts = replace(facts, refill=_refill(facts, session))
-    if isinstance(child, dict) or (child is None and row is not None and row.opened):
-        store = read_or_error(lambda: stores.choose(spec, child, session.services))
-        facts = replace(facts, store=store)
+def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    """Add the facts that depend on the registry row and the credential."""
+    facts = _with_checked_version(_with_secret(facts, session), session)
+    facts = replace(facts, refill=_refill(facts, session), store=_store(facts, session))
     if facts.has_verified_role and _uses_rotation(facts):
         facts = replace(facts, members=session.accounts().slots.members(facts.row))
     # A new account is tested once it has its Secret, which saves a login. A client endpoint is
     # tested before it is published.
-    is_new = secret is None and not (facts.previous.was_published or facts.has_unverified_version)
-    return facts if is_new and not facts.instance.client_endpoint else with_probe(facts, session)
+    is_known = facts.previous.was_published or facts.has_unverified_version
+    if facts.secret is None and not is_known and not facts.instance.client_endpoint:
+        return facts
+    return with_probe(facts, session)
+
+
+def _with_secret(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    """Read the Secret, and the ExternalSecret, which can be missing from Metacontroller's cache."""
+    spec, api, namespace = facts.spec, session.services.kubernetes, facts.spec.identity.namespace
+    child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
+    secret = read_or_error(lambda: api.secret(namespace, spec.secret_name))
+    return replace(facts, external_secret=child, secret=secret)
+
+
+def _store(facts: AccountFacts, session: AccountSession) -> str | EffectError | None:
+    child, row = facts.external_secret, facts.server.row
+    if isinstance(child, dict) or (child is None and row is not None and row.opened):
+        return read_or_error(lambda: stores.choose(facts.spec, child, session.services))
+    return None
 
 
 def _uses_rotation(facts: AccountFacts) -> bool:
@@ -102,7 +106,7 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
         # The stored password is set on the role next, so it must be confirmed as the current one.
         read = read_or_error(lambda: session.services.credentials.read(path, confirmed=True))
         if read != facts.credential:
-            facts = _reject_stale(replace(facts, credential=read), session)
+            facts = _with_checked_version(replace(facts, credential=read), session)
             probe = _probe(facts, session)
     client_probe = (
         _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else None
@@ -116,11 +120,11 @@ def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     if found is None or not facts.members:
         return facts
     row, services = facts.row, session.services
-    if found.follows(facts.projected_stamp) or not isinstance(facts.probe, AUTHENTICATED):
+    if found.stamp != facts.recorded_stamp or not isinstance(facts.probe, AUTHENTICATED):
         revoked = read_or_error(lambda: history.is_revoked(found, row, services.credentials))
         if isinstance(revoked, EffectError):
             return replace(facts, credential=revoked, probe=None)
-        facts = replace(facts, is_rolled_back=revoked)
+        facts = replace(facts, is_revoked=facts.is_revoked or revoked)
     if facts.schedule is None and row.role in facts.members.previous(facts.username):
         endpoint = replace(facts.instance.endpoint, database=row.database)
         original = history.original_password(found, row, endpoint, services)
@@ -128,18 +132,20 @@ def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     return facts
 
 
-def _reject_stale(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Replace the credential with an error if it is older than the ExternalSecret's stamp."""
-    spec, credential = facts.spec, facts.credential
-    if not (spec.identity.owns(credential) and credential.precedes(facts.projected_stamp)):
+def _with_checked_version(facts: AccountFacts, session: AccountSession) -> AccountFacts:
+    """Replace the credential with an error if it is older than the one that the role accepted."""
+    spec, found = facts.spec, facts.credential
+    # Teams can edit the ExternalSecret, so it counts only while the registry has no record.
+    stamp = facts.recorded_stamp or facts.projected_stamp
+    is_approved = facts.own_child is not None and not facts.projected_stamp
+    if is_approved or not (spec.identity.owns(found) and found.precedes(stamp)):
         return facts
-    stale = f"version {credential.version} of the credential is older than the last one"
-    confirmed = read_or_error(
-        lambda: session.services.credentials.read(spec.kv_path, confirmed=True)
+    checked = read_or_error(
+        lambda: refill.check_version(found, stamp, spec.kv_path, session.services.credentials)
     )
-    if confirmed == credential:
-        return replace(facts, credential=refill.Outdated(stale, credential))
-    return replace(facts, credential=Unavailable("OpenBao", f"{stale}: a standby may be lagging"))
+    if isinstance(checked, refill.Outdated) and facts.has_new_token:
+        return replace(facts, is_revoked=True)  # it is replaced, so it needs no approval
+    return replace(facts, credential=checked)
 
 
 def _refill(facts: AccountFacts, session: AccountSession) -> Credentials | EffectError | None:

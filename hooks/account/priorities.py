@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from hooks.account import limits, revocation, rotation
+from hooks.account import credential, limits, revocation, rotation
 from hooks.account.facts import Observed, Provision
 from hooks.core.decision import Act, Decision, Met
 
@@ -28,6 +28,7 @@ def urgent_actions(facts: Observed, own: Iterable[Act[Provision]]) -> Iterator[A
     """Yield the actions that run even if a gate is unmet or another action fails."""
     yield from own
     if facts.row is not None:
+        yield from credential.acceptance(facts.account)
         yield from limits.corrections(facts.account)
         yield from rotation.repairs(facts.account)
 

@@ -44,7 +44,7 @@ def desired(facts: AccountFacts) -> Manifest | None:
         facts.spec, endpoints, credential, store, before, rotating=facts.is_rotating
     )
     if facts.has_unverified_version:
-        return external_secret.pinned(child, facts.projected_stamp)
+        return external_secret.pinned(child, facts.published_stamp, credential)
     return child
 
 
@@ -89,10 +89,10 @@ def keep(
 
 
 def _held_back(child: Manifest, credential: StoredCredential) -> Manifest:
-    """Pin the version. If OpenBao lacks it, the refresh fails and leaves the Secret as it is."""
     stamp = external_secret.stamp_of(child)
-    is_other = credential.follows(stamp) or credential.precedes(stamp)
-    return external_secret.pinned(child, stamp) if is_other else child
+    if credential.differs_from(stamp):
+        return external_secret.pinned(child, stamp, credential)
+    return child
 
 
 _PINNED = Condition(

@@ -1,20 +1,38 @@
-"""Find the password with which a lost or restored OpenBao can be refilled."""
+"""Recognize a restored OpenBao, and find the password with which it can be refilled."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from hooks.clients import Credentials, Endpoint, Postgres, Row, StoredCredential
+from hooks.clients import Credentials, CredentialStore, Endpoint, Postgres, Row, StoredCredential
+from hooks.clients.openbao.store import version_of
 from hooks.clients.postgres.errors import LimitReached, PreloadFailed
-from hooks.core.errors import Denied, Refused, Unavailable
+from hooks.core.errors import Denied, Refused, Unavailable, read_or_error
 
 
 class Outdated(Unavailable):
-    """The active OpenBao node has an older version than the one that was projected."""
+    """The active OpenBao node has an older version than the one that the role accepted."""
 
     def __init__(self, detail: str, found: StoredCredential) -> None:
         super().__init__("OpenBao", detail)
         self.found = found
+
+
+def check_version(
+    found: StoredCredential, accepted: str, path: str, store: CredentialStore
+) -> StoredCredential:
+    """Return a version that was created before the accepted one, if a clock explains that.
+
+    Raises:
+        Outdated: OpenBao was restored.
+        EffectError: the read may have been stale.
+    """
+    if found.version > version_of(accepted) and store.has_version(path, accepted):
+        return found
+    stale = f"version {found.version} of the credential is older than the last one"
+    if read_or_error(lambda: store.read(path, confirmed=True)) == found:
+        raise Outdated(stale, found)
+    raise Unavailable("OpenBao", f"{stale}: a standby may be lagging")
 
 
 def stored(credential: object) -> StoredCredential | None:
@@ -44,24 +62,25 @@ def candidate(
         row: the account's row, or that of its predecessor.
         credential: what OpenBao holds.
         held: what the Secret holds.
-        stamp: of the version that was last projected; empty if there is no ExternalSecret.
+        stamp: on the ExternalSecret, if any; it counts while the row records no accepted version.
         server: the client, and the Instance's endpoint.
 
     Raises:
         EffectError: the server neither accepted nor rejected a password.
     """
-    current = usable(credential, row)
+    current, stamp = usable(credential, row), row.rotation.accepted or stamp
     if held is None or held == current or held.username not in (row.role, *row.rotation.slots):
         return None
     if credential and current:
         # A newer version is a password change in progress, which a refill would undo.
-        is_older = credential.precedes(stamp) if stamp else not _logs_in(row, current, *server)
+        is_older = credential.precedes(stamp) if stamp else not logs_in(row, current, *server)
         if not is_older:
             return None
-    return held if _logs_in(row, held, *server) else None
+    return held if logs_in(row, held, *server) else None
 
 
-def _logs_in(row: Row, credentials: Credentials, postgres: Postgres, endpoint: Endpoint) -> bool:
+def logs_in(row: Row, credentials: Credentials, postgres: Postgres, endpoint: Endpoint) -> bool:
+    """Return whether the server accepts these credentials for the account."""
     endpoint = replace(endpoint, database=row.database)
     try:
         return postgres.log_in(endpoint, row.credentials(credentials)).role == row.role

@@ -17,8 +17,7 @@ _REMEMBERED_TOKENS = 100
 
 def is_pending(facts: AccountFacts) -> bool:
     """Return whether rotate-now has a new token, or a revoked password is back in OpenBao."""
-    token = facts.spec.options.rotate_now
-    return facts.is_revoked or (token is not None and token not in facts.row.rotation.tokens)
+    return facts.is_revoked or facts.has_new_token
 
 
 def pending(facts: AccountFacts) -> Act[Provision] | None:

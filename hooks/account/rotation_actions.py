@@ -163,7 +163,7 @@ def _try_client_endpoint(
 
 @dataclass(frozen=True, slots=True)
 class DropSlots:
-    """Drop these slots. Once none is left, forget everything but the revocations."""
+    """Drop these slots. Once none is left, forget the schedule and the retirements."""
 
     roles: tuple[str, ...]
 
@@ -173,7 +173,8 @@ class DropSlots:
         for name in self.roles:
             slots.drop_slot(name, facts.members[name].role.oid)
         if set(self.roles) == set(facts.members.slots):
-            slots.record(
-                facts.row,
-                lambda was: Rotation(tokens=was.tokens, revoked_before=was.revoked_before),
-            )
+            slots.record(facts.row, _without_schedule)
+
+
+def _without_schedule(was: Rotation) -> Rotation:
+    return Rotation(tokens=was.tokens, revoked_before=was.revoked_before, accepted=was.accepted)

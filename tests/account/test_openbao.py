@@ -14,7 +14,7 @@ from hooks.clients import Credentials, Services
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.commands.onboard import controller_policy
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Denied, read_or_error
+from hooks.core.errors import Denied
 from hooks.tenant.adopt import adopt
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
@@ -23,10 +23,10 @@ from metalocal.http_server import Fault, Response
 from metalocal.processes import free_port
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.environment import NOTHING, Environment
+from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
 from tests.support.openbao import fault_proxy
-from tests.support.server.process import until
 
 Wrap = Callable[[Services], Services]
 
@@ -168,30 +168,17 @@ def test_lifecycle_through_openbao_standby_reports_no_failure(
             assert env.is_deleted() or env.reason() == "Reconciling"
 
 
-def has_wrapping_tokens(openbao: OpenBaoServer) -> bool:
-    """Return whether a read that was forwarded to the active node still has a lease."""
-    return openbao.client(openbao.root_token).list(f"sys/leases/lookup/{MOUNT}/") is not None
-
-
 @pytest.mark.exhaustive
 def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
     postgres: PostgresServer, authority: Authority, tmp_path: Path
 ) -> None:
-    with (
-        OpenBaoServer.start(tmp_path / "openbao", authority, clustered=True) as openbao,
-        Environment(postgres, openbao, authority, tmp_path) as env,
-    ):
-        env.make_instance()
+    with restorable_environment(postgres, authority, tmp_path) as env:
         env.create_ready_tenant()
-        before, system = env.login(), openbao.client(openbao.root_token).sys
-        stored, backup = env.credential(), system.take_raft_snapshot().content
+        before, backup = env.login(), VaultBackup(env)
         env.put(username=env.name, password="a-new-one")
         env.settle()
         assert env.secret()["password"] == "a-new-one"
-        # OpenBao 2.7.2 deadlocks if a restore begins while it revokes an expired wrapping token.
-        until(lambda: not has_wrapping_tokens(openbao))
-        system.restore_raft_snapshot(backup)  # returns before the restore begins
-        until(lambda: read_or_error(env.credential) == stored)
+        backup.restore()
         assert env.login() == before
         env.wait(3600)
         env.project()  # projects the restored password, which does not log in yet

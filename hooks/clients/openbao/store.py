@@ -26,7 +26,7 @@ _OK, _NO_CONTENT, _BAD_REQUEST, _FORBIDDEN, _NOT_FOUND = 200, 204, 400, 403, 404
 MAX_HISTORY = 50
 """Versions of a credential that are searched for an earlier password."""
 
-_STAMP = re.compile(r"v(?P<version>\d{1,9}) (?P<created>\S+)")
+_STAMP = re.compile(r"v\d{1,9} (?P<created>\S+)")
 
 
 def version_of(stamp: str) -> int:
@@ -64,21 +64,22 @@ class StoredCredential:
         """Identify this version; the time is included because a recreated path restarts at 1."""
         return f"v{self.version} {self.created}".strip()
 
-    def follows(self, stamp: str) -> bool:
-        """Return whether this is a newer version than the stamp's; False for any other text."""
-        return 0 < version_of(stamp) < self.version
+    def differs_from(self, stamp: str) -> bool:
+        """Return whether the stamp identifies another version; False for any other text."""
+        return version_of(stamp) > 0 and stamp not in (self.stamp, f"v{self.version}")
 
     def precedes(self, stamp: str) -> bool:
-        """Return whether the stamp identifies a later version; False for any other text.
+        """Return whether this version was created before the stamp's; False for any other text.
 
-        Both its version number and its time must be later, because a clock may have been set back.
+        Version numbers do not show this, because a restore rewinds them.
         """
-        found = _STAMP.fullmatch(stamp)
-        if found is None or not self.version or self.stamp == stamp:
-            return False
-        # Without its Z, the shorter of two fractions is the earlier one.
-        then, now = found["created"].rstrip("Z"), self.created.rstrip("Z")
-        return self.version <= int(found["version"]) and now <= then
+        return _is_before(self.created, stamp)
+
+
+def _is_before(created: str, stamp: str) -> bool:
+    found = _STAMP.fullmatch(stamp)
+    # Without its Z, the shorter of two fractions is the earlier one.
+    return bool(found and created and created.rstrip("Z") < found["created"].rstrip("Z"))
 
 
 class CredentialStore:
@@ -139,14 +140,29 @@ class CredentialStore:
             raise self._transport.stale_read_error()
         return StoredCredential(0, _owner(reserved), credentials=None)
 
-    def history(self, path: str, *, before: int) -> Iterator[StoredCredential]:
-        """Yield the readable versions below a number, newest first."""
-        versions = (self._metadata(path) or {}).get("versions") or {}
-        numbers = sorted((n for n in map(int, versions) if n < before), reverse=True)
-        for number in numbers[:MAX_HISTORY]:
+    def has_version(self, path: str, stamp: str) -> bool:
+        """Return whether the metadata lists the version with this stamp, even if it is deleted."""
+        return stamp in {f"v{number} {created}" for number, created in self._versions(path).items()}
+
+    def history(self, path: str, *, before: str) -> Iterator[StoredCredential]:
+        """Yield the readable versions that were written before the stamp's, newest first.
+
+        While that version is listed, the numbers give the order even if a clock was set back.
+        """
+        versions, last = self._versions(path), version_of(before)
+        if f"v{last} {versions.get(last)}" == before:
+            numbers = [number for number in versions if number < last]
+        else:
+            numbers = [number for number, at in versions.items() if _is_before(at, before)]
+        for number in sorted(numbers, reverse=True)[:MAX_HISTORY]:
             found = self._get("data", path, query=f"version={number}")
             if found is not None and not (version := self._parse_version(found)).lost:
                 yield version
+
+    def _versions(self, path: str) -> dict[int, str]:
+        """Return the creation time of each version, by its number."""
+        versions = (self._metadata(path) or {}).get("versions") or {}
+        return {int(number): str(each.get("created_time")) for number, each in versions.items()}
 
     def _confirm(self, path: str, version: int) -> None:
         """Verify on the active node that this version exists and the next one does not."""

@@ -26,7 +26,8 @@ ROWS = """
         database_oid::int8, role_oid::int8, extensions,
         coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS opened,
         to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in,
-        to_jsonb(r) ->> 'salt' AS salt, to_jsonb(r) -> 'rotation' AS rotation
+        to_jsonb(r) ->> 'salt' AS salt, to_jsonb(r) -> 'rotation' AS rotation,
+        to_jsonb(r) -> 'rotation' IS NOT NULL AS is_migrated
     FROM {table} r WHERE
 """
 

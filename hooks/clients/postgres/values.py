@@ -132,7 +132,7 @@ def slot_names(role: str) -> tuple[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class Rotation:
-    """The registry's record of an account's credential rotation.
+    """The registry's record of an account's credential and its rotation.
 
     Attributes:
         slots: their OIDs, by name.
@@ -142,6 +142,7 @@ class Rotation:
         since, stamp: when the current interval began, and with which credential.
         tokens: digests of the rotate-now values that were handled.
         revoked_before: the stamp of the oldest credential that was not revoked.
+        accepted: the stamp of the credential that the role last accepted; empty for the first.
     """
 
     slots: Mapping[str, int] = field(default_factory=dict, hash=False)
@@ -152,6 +153,7 @@ class Rotation:
     tokens: tuple[str, ...] = ()
     revoked_before: str = ""
     valid_until: str = ""
+    accepted: str = ""
 
     @classmethod
     def load(cls, stored: Mapping[str, Any] | None) -> Rotation:
@@ -176,6 +178,7 @@ class Row:
         access: the access level last applied to a login; None during a change.
         rights_in: the OID of the database in which it was applied.
         salt: of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
+        is_migrated: the table has the columns `salt` and `rotation`.
     """
 
     uid: str
@@ -196,6 +199,7 @@ class Row:
     rights_in: int | None = None
     salt: str | None = field(default=None, repr=False)
     rotation: Rotation = field(default_factory=Rotation, repr=False)
+    is_migrated: bool = field(default=True, repr=False, compare=False)
 
     @classmethod
     def load(cls, **columns: Any) -> Row:  # noqa: ANN401  JSON values

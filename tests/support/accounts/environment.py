@@ -127,6 +127,12 @@ class Environment(Controller):
         encoded = {key: base64.b64encode(text.encode()).decode() for key, text in values.items()}
         self.cluster.replace(merged(live, {"data": encoded}))
 
+    def orphan_secret(self, name: str = "") -> None:
+        """Delete an ExternalSecret as `kubectl delete --cascade=orphan` does."""
+        secret = self.get(SECRET, name or self.target, NAMESPACE)
+        self.cluster.replace(merged(secret, {"metadata": {"ownerReferences": None}}))
+        self.remove(EXTERNAL_SECRET, self.get(EXTERNAL_SECRET, name or self.target, NAMESPACE))
+
     def force_spec(self, **spec: object) -> None:
         """Change the spec, bypassing the API server's validation."""
         self.cluster.load(merged(self.tenant(), {"spec": spec}))
