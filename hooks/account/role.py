@@ -129,10 +129,22 @@ def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     if not role.administered:
         return Act(AdministerRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
     if not isinstance(facts.probe, Refused):
-        return Met()
+        return Met(_ineffective_lock(facts))
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
         return Wait.on(facts.probe, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}")
     return _set_password(facts.username)
+
+
+def _ineffective_lock(facts: AccountFacts) -> str:
+    """Return the warning for NOLOGIN on an original role while applications use a slot."""
+    name = facts.row.role
+    if facts.username == name or not facts.members.original.is_locked:
+        return ""
+    lock = "; ".join(f'ALTER ROLE "{slot}" NOLOGIN' for slot in facts.members.slots)
+    return (
+        f"role {name!r} is set to NOLOGIN, but applications still log in as {facts.username!r}:"
+        f' to lock them out, run {lock}; otherwise, run ALTER ROLE "{name}" LOGIN'
+    )
 
 
 def _set_password(role: str) -> Act[Provision]:

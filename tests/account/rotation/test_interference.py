@@ -56,3 +56,17 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
         assert account.reconcile().name == f"{env.name}_b"
     else:
         assert account.next_interval().name == f"{env.name}_b"
+
+
+@pytest.mark.parametrize("rotations", [1, 2])
+def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations):
+    account = Account(env)
+    current = account.start() if rotations == 1 else account.rotate_twice()
+    env.as_superuser("ALTER ROLE {me} NOLOGIN")
+    assert (account.reconcile(), account.works(current), env.reason()) == (current, True, "Ready")
+    lock, _, unlock = account.condition("Warning")[1].partition("; otherwise, run ")
+    env.postgres.sql(unlock, login=env.postgres.admin)
+    assert (account.reconcile(), account.condition("Warning")) == (current, (None, None))
+    env.postgres.sql(lock.partition(", run ")[2], login=env.postgres.admin)
+    account.reconcile()
+    assert (account.works(current), env.reason()) == (False, "ProvisioningFailed")
