@@ -125,7 +125,7 @@ def test_upgraded_objects_are_ready_keep_passwords_and_can_be_deleted(sandbox: S
     }
 
 
-@pytest.mark.parametrize("sandbox", ["379ca2a"], indirect=True)
+@pytest.mark.parametrize("sandbox", ["379ca2a", "da77a4e"], indirect=True)
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
     live, server = DemoEnvironment(sandbox), sandbox.postgres
     state = "SELECT rotation FROM tenant_registry.tenant WHERE name = 'rotated'"
@@ -139,11 +139,12 @@ def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
         query = "SELECT session_user::text, current_user::text"
         return server.sql(query, login=login, database="rotated")
 
-    before = server.sql(state)
+    before, could_log_in = server.sql(state)[0][0], server.sql(roles)
     live.settle(seconds=5)
     rotated = manifests.condition(live.get(TENANTS, "team-a", "rotated"), "CredentialRotated")
-    assert (rotated["reason"], server.sql(state)) == ("OnSchedule", before)
-    assert server.sql(roles) == [("rotated_a",), ("rotated_b",)]
+    added = {"valid_until": "", "accepted": before["stamp"]}
+    assert (rotated["reason"], server.sql(state)) == ("OnSchedule", [(added | before,)])
+    assert server.sql(roles) == could_log_in
     assert log_in_with_secret() == [("rotated_b", "rotated")]
 
     server.sql("""UPDATE tenant_registry.tenant SET rotation = rotation || '{"since": 1}'""")

@@ -105,7 +105,8 @@ class Stored:
         credentials = [each["data"] for each in self.read("openbao.json").values()]
         if (HERE / self.commit / "roles.sql").exists():
             existing = f"CREATE ROLE ({server.superuser.name}|{server.admin.name});"
-            server.sql(re.sub(existing, "", self.text("roles.sql")).encode())
+            skipped = rf"(?m){existing}|^\\(un)?restrict .*"
+            server.sql(re.sub(skipped, "", self.text("roles.sql")).encode())
         else:
             for each in credentials:
                 role = sql.Identifier(each["username"])
