@@ -302,7 +302,7 @@ spec:
                     CredentialRotated reports the state of credential rotation, if it is in use.
                     Warning reports problems that leave the object Ready. CredentialProjected
                     reports the state of the Secret while it is not Ready. ClientEndpointVerified is
-                    present while the login through a pooler is postponed.
+                    present while the login through a pooler is pending.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

@@ -1,11 +1,11 @@
 """Choose the address in the Secret of an account: the server's, or the Instance's client endpoint.
 
-An existing Secret moves to a client endpoint only after its credentials have logged in there. Until
-then it keeps the address in its ExternalSecret. The controller never connects to that address,
-because users of the namespace can edit it.
+A Secret keeps its address until its credentials have logged in through the client endpoint. The
+controller never connects to that address, because users of the namespace can edit it. An account's
+first Secret gets the client endpoint at once.
 
-That login is postponed while the server has few free connections. Ready and the Secret then stay
-as they are.
+The login is postponed while the server has few free connections. Only three things wait for it: a
+change of address, a new account's Ready, and a scheduled rotation.
 """
 
 from __future__ import annotations
@@ -13,13 +13,20 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from hooks.account.facts import CLIENT_ENDPOINT_VERIFIED, AccountFacts, Provision
+from hooks.account.facts import (
+    CLIENT_ENDPOINT_VERIFIED,
+    NOT_VERIFIED,
+    AccountFacts,
+    Previous,
+    Provision,
+)
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE
-from hooks.clients import Endpoint, SessionInfo
+from hooks.clients import Endpoint, Secret, SessionInfo
 from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import Met, Verdict, Wait
 from hooks.core.errors import EffectError, OutOfTime
+from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX
 
 POSTPONED_RECHECK = 30.0
@@ -28,19 +35,34 @@ _WARNING_SECONDS = 1800
 """How long a login may stay postponed without a warning: a few resyncs of a Ready object."""
 
 _ADDRESS = re.compile(r"([-\w.:]{1,253}) ([0-9]{1,5})", re.ASCII)
+_MAX_PORT = 65535
+_NOT_VERIFIED = Condition(
+    CLIENT_ENDPOINT_VERIFIED,
+    "Unknown",
+    NOT_VERIFIED,
+    "no login through the client endpoint has succeeded yet",
+)
 
 
 def for_secret(facts: AccountFacts) -> Endpoint:
     """Return the endpoint that the Secret should have."""
     instance = facts.instance
     wanted = instance.client_endpoint or instance.endpoint
-    if not _is_requested(facts) or isinstance(facts.client_probe, SessionInfo):
+    if not is_requested(facts) or isinstance(facts.client_probe, SessionInfo):
         return wanted
+    if is_address_lost(facts):
+        return wanted if isinstance(facts.client_probe, LimitReached) else instance.endpoint
     address = _published_address(facts)
     if address is None:
         return wanted
     known = {(each.host, each.port): each for each in (instance.endpoint, wanted)}
     return known.get(address) or replace(wanted, host=address[0], port=address[1])
+
+
+def is_address_lost(facts: AccountFacts) -> bool:
+    """Return whether a published Secret must be restored, and only a login can find its address."""
+    is_read = not isinstance(facts.external_secret, EffectError)
+    return is_read and facts.previous.was_published and _published_address(facts) is None
 
 
 def check(facts: AccountFacts) -> Verdict[Provision]:
@@ -49,7 +71,7 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     is_in_use = endpoint == instance.client_endpoint
     # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
     is_busy = isinstance(probe, LimitReached) or isinstance(facts.probe, LimitReached)
-    if not _is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, SessionInfo))):
+    if not is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, SessionInfo))):
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     if isinstance(probe, Postponed):
@@ -74,7 +96,7 @@ def _postponed(facts: AccountFacts, message: str, *, is_direct: bool) -> Verdict
     """Keep the result of the last login through the pooler, or wait for the first one."""
     before = facts.previous.ready
     has_failed = (before.get("status"), before.get("reason")) == ("False", DEPENDENCY_UNAVAILABLE)
-    if not is_direct and (has_failed or "observedGeneration" not in before):
+    if not is_direct and (has_failed or _awaits_first_login(facts)):
         return Wait(RECONCILING, message, inconclusive=has_failed, recheck=POSTPONED_RECHECK)
     fix = "raise max_connections, or reduce the pool sizes"
     return Met(f"{message}: {fix}" if _is_overdue(facts) else "")
@@ -85,19 +107,25 @@ def _is_overdue(facts: AccountFacts) -> bool:
     return since is not None and facts.now - since.timestamp() >= _WARNING_SECONDS
 
 
-def held_back(facts: AccountFacts, what: str) -> Wait | None:
-    """Wait, if the Secret has or would get the client endpoint and the login there is postponed."""
+def _awaits_first_login(facts: AccountFacts) -> bool:
+    """Return whether the Secret has the client endpoint, where it is not known to have worked."""
+    previous = facts.previous
+    is_unrecorded = facts.external_secret is None or not previous.provisioned
+    is_new = is_unrecorded and not previous.was_published
+    return (
+        (is_new or previous.awaits_client_login)
+        and not isinstance(facts.client_probe, SessionInfo | LimitReached)
+        and for_secret(facts) == facts.instance.client_endpoint
+    )
+
+
+def rotation_wait(facts: AccountFacts, reason: str) -> Wait | None:
+    """Wait, if the Secret has the client endpoint and the login there is postponed."""
     probe = facts.client_probe
     if not isinstance(probe, Postponed) or for_secret(facts) != facts.instance.client_endpoint:
         return None
-    message = f"{what} waits for the client endpoint: {probe.detail}"
-    return Wait(RECONCILING, message, recheck=POSTPONED_RECHECK)
-
-
-def first_secret_held_back(facts: AccountFacts) -> Wait | None:
-    """Wait before a new account's ExternalSecret is created; a deleted one is restored at once."""
-    is_new = facts.external_secret is None and not facts.previous.was_published
-    return held_back(facts, "the Secret") if is_new else None
+    message = f"the next credential waits for the client endpoint: {probe.detail}"
+    return Wait(reason, message, recheck=POSTPONED_RECHECK)
 
 
 def is_move_postponed(facts: AccountFacts) -> bool:
@@ -106,22 +134,33 @@ def is_move_postponed(facts: AccountFacts) -> bool:
     return is_waiting and for_secret(facts) != facts.instance.client_endpoint
 
 
-def condition(observation: object) -> Condition | None:
-    """Return the condition for a postponed login, whose age decides on the warning."""
-    probe = observation.client_probe if isinstance(observation, AccountFacts) else None
-    if not isinstance(probe, Postponed):
-        return None
-    return Condition(CLIENT_ENDPOINT_VERIFIED, "Unknown", "Postponed", probe.detail)
+def condition(observation: object, previous: Previous) -> Condition | None:
+    """Return the condition for a login without a result; its age decides on the warning."""
+    if not isinstance(observation, AccountFacts):
+        return _NOT_VERIFIED if previous.awaits_client_login else None
+    row, probe = observation.server.row, observation.client_probe
+    if row is not None and row.opened and _awaits_first_login(observation):
+        return _NOT_VERIFIED
+    if isinstance(probe, Postponed):
+        return Condition(CLIENT_ENDPOINT_VERIFIED, "Unknown", "Postponed", probe.detail)
+    return None
 
 
-def _is_requested(facts: AccountFacts) -> bool:
+def is_requested(facts: AccountFacts) -> bool:
+    """Return whether the Instance has a client endpoint, even an invalid one."""
     options = facts.instance.options
     return options.client_endpoint is not None or "client_endpoint" in options.invalid
 
 
 def _published_address(facts: AccountFacts) -> tuple[str, int] | None:
-    found = facts.external_secret if isinstance(facts.external_secret, dict) else {}
-    for key in ("spec", "target", "template", "data"):
-        found = found.get(key) or {}
+    """Return the address in the ExternalSecret, or else that in a Secret that still logs in."""
+    found: Manifest = {}
+    if isinstance(facts.external_secret, dict):
+        found = facts.external_secret
+        for key in ("spec", "target", "template", "data"):
+            found = found.get(key) or {}
+    elif isinstance(facts.secret, Secret) and not facts.is_secret_stale:
+        data = facts.secret.data
+        found = {key: data.get(key, b"").decode(errors="replace") for key in ("host", "port")}
     address = _ADDRESS.fullmatch(f"{found.get('host', '')} {found.get('port', '')}")
-    return (address[1], int(address[2])) if address else None
+    return (address[1], int(address[2])) if address and 0 < int(address[2]) <= _MAX_PORT else None

@@ -45,9 +45,14 @@ despite problems that do not concern ownership, the credential or the endpoint.
 - `CredentialProjectionFailed`, `DependencyUnavailable` (`False`): as for Ready.
 """
 CLIENT_ENDPOINT_VERIFIED = "ClientEndpointVerified"
-"""`Unknown`, with the reason `Postponed`, while the login through the pooler is postponed, and
-otherwise absent. See docs/guides/pooler.md#on-a-busy-server.
+"""The state of the login through the pooler, while its result is not known. See
+docs/guides/pooler.md#on-a-busy-server.
+
+- `NotVerified` (`Unknown`): the first Secret has the pooler's address, and no login there has
+  succeeded yet. The object is not Ready until one does.
+- `Postponed` (`Unknown`): the login is postponed, and Ready keeps its last result.
 """
+NOT_VERIFIED = "NotVerified"
 
 _PUBLISHED_PHASES = ("ExternalSecretCreated", "CredentialProjected", "Ready")
 AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
@@ -108,6 +113,7 @@ class Previous:
     ready: Manifest
     was_published: bool = False
     postponed_since: datetime | None = None
+    awaits_client_login: bool = False
 
     @classmethod
     def of(cls, parent: Manifest, *, has_data: bool = False) -> Previous:
@@ -116,7 +122,9 @@ class Previous:
         was_published = phase in _PUBLISHED_PHASES or bool(manifests.condition(parent, PROJECTED))
         postponed = manifests.condition(parent, CLIENT_ENDPOINT_VERIFIED)
         since = manifests.timestamp(postponed.get("lastTransitionTime"))
-        return cls(phase, has_data, manifests.condition(parent, "Ready"), was_published, since)
+        ready = manifests.condition(parent, "Ready")
+        awaits_login = postponed.get("reason") == NOT_VERIFIED and ready.get("status") != "True"
+        return cls(phase, has_data, ready, was_published, since, awaits_login)
 
     @property
     def provisioned(self) -> bool:
@@ -132,6 +140,8 @@ class AccountFacts:
         now: the time of the observation, for grace periods.
         probe: the result of logging in with the credential; None if that was not attempted.
         client_probe: the same through the client endpoint, once the server accepts the password.
+        is_secret_stale: the Secret has no ExternalSecret, and the server rejects its password. Only
+            read if its address matters.
         store: the store for the ExternalSecret, read once the role can log in.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
@@ -153,6 +163,7 @@ class AccountFacts:
     store: str | EffectError | None = None
     members: AccountRoles = field(default_factory=AccountRoles)
     client_probe: SessionInfo | EffectError | None = None
+    is_secret_stale: bool = False
     is_revoked: bool = False
     original_password: Credentials | str = ""
     refill: Credentials | EffectError | None = None

@@ -159,7 +159,9 @@ class Provisioner(Generic[F]):
             projected = self._project(request, facts, decision, services)
             children = projected.children
             others[PROJECTED] = None if report.is_ready(reported) else projected.condition
-            others[CLIENT_ENDPOINT_VERIFIED] = client_endpoint.condition(facts.observation)
+            others[CLIENT_ENDPOINT_VERIFIED] = client_endpoint.condition(
+                facts.observation, Previous.of(parent)
+            )
         others |= report.warning(decision, reported)
         reported["conditions"] += report.others(others, parent, now)
         if not isinstance(decision.verdict, Met):
@@ -172,7 +174,7 @@ class Provisioner(Generic[F]):
         if decision.gate in _CHILD_GATES:  # Ready reports on the Secret
             child = projection.desired(facts.account)
             kept = (child,) if child else self._keep(request, facts.account, services).children
-            return Projection(kept)
+            return Projection(kept, projection.restoring(facts.account))
         is_owned = facts.row is not None and facts.row.opened and self.owns_database(facts)
         maintained = is_owned and projection.maintain(facts.account, request.parent, services.now)
         return maintained or self._keep(request, facts.observation, services)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TypeGuard
 
-from hooks.account import history, refill, stores
+from hooks.account import client_endpoint, history, refill, stores
 from hooks.account.facts import (
     AUTHENTICATED,
     FORCE_SYNC,
@@ -21,6 +21,7 @@ from hooks.account.spec import AccountSpec, Identity
 from hooks.clients import (
     EXTERNAL_SECRETS,
     Credentials,
+    Secret,
     SessionInfo,
     StoredCredential,
 )
@@ -66,7 +67,12 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
 def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Add the facts that depend on the registry row and the credential."""
     facts = _with_checked_version(_with_secret(facts, session), session)
-    facts = replace(facts, refill=_refill(facts, session), store=_store(facts, session))
+    facts = replace(
+        facts,
+        refill=_refill(facts, session),
+        store=_store(facts, session),
+        is_secret_stale=_is_secret_stale(facts, session),
+    )
     if facts.has_verified_role and _uses_rotation(facts):
         facts = replace(facts, members=session.accounts().slots.members(facts.row))
     # A new account is tested once it has its Secret, which saves a login. A client endpoint is
@@ -90,6 +96,19 @@ def _store(facts: AccountFacts, session: AccountSession) -> str | EffectError | 
     if isinstance(child, dict) or (child is None and row is not None and row.opened):
         return read_or_error(lambda: stores.choose(facts.spec, child, session.services))
     return None
+
+
+def _is_secret_stale(facts: AccountFacts, session: AccountSession) -> bool:
+    secret, row = facts.secret, facts.server.row
+    if facts.external_secret is not None or not client_endpoint.is_requested(facts):
+        return False
+    if not (isinstance(secret, Secret) and row and facts.has_verified_role):
+        return False
+    held = secret_credentials(secret)
+    if held is None or held.username not in (row.role, *row.rotation.slots):
+        return True
+    postgres, endpoint = session.services.postgres, facts.instance.endpoint
+    return read_or_error(lambda: refill.logs_in(row, held, postgres, endpoint)) is False
 
 
 def _uses_rotation(facts: AccountFacts) -> bool:
@@ -196,7 +215,8 @@ def _client_probe(facts: AccountFacts, session: AccountSession) -> SessionInfo |
 
     def log_in() -> SessionInfo:
         # The pooler keeps its server connection after the login, so many logins fill the server.
-        if not session.admin().limits.has_spare_connections():
+        can_wait = not client_endpoint.is_address_lost(facts)
+        if can_wait and not session.admin().limits.has_spare_connections():
             raise Postponed(SYSTEM, _POSTPONED)
         return session.services.postgres.log_in_as_client(endpoint, credentials)
 

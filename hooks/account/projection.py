@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.account import client_endpoint, external_secret, secret
-from hooks.account.facts import PROJECTED, AccountFacts, Previous
+from hooks.account.facts import NOT_VERIFIED, PROJECTED, AccountFacts, Previous
 from hooks.account.refill import Outdated
 from hooks.account.registration import changed_names
 from hooks.clients import StoredCredential
 from hooks.core import manifests, report
-from hooks.core.conditions import Condition
+from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
 
@@ -34,7 +34,6 @@ def desired(facts: AccountFacts) -> Manifest | None:
     credential, store, before = facts.credential, facts.store, facts.external_secret
     if (
         secret.name_conflict(facts)
-        or client_endpoint.first_secret_held_back(facts)
         or not isinstance(credential, StoredCredential)
         or not isinstance(store, str)
     ):
@@ -46,6 +45,11 @@ def desired(facts: AccountFacts) -> Manifest | None:
     if facts.has_unverified_version:
         return external_secret.pinned(child, facts.published_stamp, credential)
     return child
+
+
+def restoring(facts: AccountFacts) -> Condition | None:
+    """Return the condition that keeps a deleted ExternalSecret from looking like a first one."""
+    return _RESTORING if facts.external_secret is None and facts.previous.was_published else None
 
 
 def maintain(facts: AccountFacts, parent: Manifest, now: datetime) -> Projection | None:
@@ -102,9 +106,10 @@ _PINNED = Condition(
     "the Secret keeps the previous version of the credential until the role accepts the newest:"
     " see the Ready condition",
 )
+_RESTORING = Condition(PROJECTED, "Unknown", RECONCILING, "the ExternalSecret is being restored")
 _NOT_VERIFIED = Condition(
     PROJECTED,
     "Unknown",
-    "NotVerified",
+    NOT_VERIFIED,
     "the Secret is neither restored nor updated until the problem in the Ready condition is fixed",
 )

@@ -10,7 +10,6 @@ GATES are evaluated only while the account is Ready, and never make it unready.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from hooks.account import client_endpoint, revocation
 from hooks.account.facts import AccountFacts, Provision
@@ -168,6 +167,8 @@ def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
 def slots_empty(facts: AccountFacts) -> Verdict[Provision]:
     """Nothing belongs or is granted to a slot, so clients lose nothing when they switch."""
     role, database = facts.row.role, facts.row.database
+    if facts.schedule is None and facts.username != role:
+        return Met()  # the original role returns first
     for name, slot in facts.members.slots.items():
         if slot.owns_objects:
             return Stuck(
@@ -207,7 +208,7 @@ def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     if facts.schedule is not None or role not in _previous(facts):
         return Met()
     if isinstance(facts.original_password, Credentials):
-        return _pooler_busy(facts) or _act(RepublishCredential(role), f"returning to role {role!r}")
+        return _act(RepublishCredential(role), f"returning to role {role!r}")
     if is_due(facts):
         return Met()
     waiting = f"returning to role {role!r} when the current interval ends"
@@ -221,14 +222,9 @@ def published(facts: AccountFacts) -> Verdict[Provision]:
         return _act(StageCredential(name), "staging the next credential")
     if name is None:
         return Met()
+    postponed = client_endpoint.rotation_wait(facts, BLOCKED) if facts.schedule else None
     publish = _act(PublishCredential(name), f"rotating to role {name!r}")
-    return _separate_reads(facts) or _pooler_busy(facts) or publish
-
-
-def _pooler_busy(facts: AccountFacts) -> Wait | None:
-    """Wait until the next credential can be tested through the client endpoint."""
-    wait = client_endpoint.held_back(facts, "the next credential")
-    return wait and replace(wait, reason=BLOCKED)
+    return _separate_reads(facts) or postponed or publish
 
 
 def _separate_reads(facts: AccountFacts) -> Wait | Stuck | None:

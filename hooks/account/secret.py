@@ -44,8 +44,7 @@ def observed(facts: AccountFacts) -> Verdict[Provision]:
     if facts.external_secret is not None:
         return Met()
     creating = _in_progress(f"creating ExternalSecret {facts.spec.external_secret_name}")
-    held_back = client_endpoint.first_secret_held_back(facts)
-    return held_back or replace(creating, overdue=CREDENTIAL_PROJECTION_FAILED)
+    return replace(creating, overdue=CREDENTIAL_PROJECTION_FAILED)
 
 
 def _in_progress(message: str) -> Wait:

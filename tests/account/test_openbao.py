@@ -174,7 +174,7 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
 ) -> None:
     with restorable_environment(postgres, authority, tmp_path) as env:
         env.create_ready_tenant()
-        before, backup = env.login(), VaultBackup(env)
+        before, backup = env.login(), VaultBackup(env.openbao)
         env.put(username=env.name, password="a-new-one")
         env.settle()
         assert env.secret()["password"] == "a-new-one"

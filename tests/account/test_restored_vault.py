@@ -32,7 +32,7 @@ def account(env):
 def restore_before_a_change(account):
     """Change the password and restore OpenBao; return the old and the current credentials."""
     env, old = account.env, account.credentials()
-    backup = VaultBackup(env)
+    backup = VaultBackup(env.openbao)
     env.put(username=env.name, password="changed-by-hand")
     current = account.reconcile()
     backup.restore()
@@ -49,7 +49,7 @@ def stamp(env, text):
 
 @pytest.mark.exhaustive
 def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account):
-    leaked, backup = account.credentials(), VaultBackup(env)
+    leaked, backup = account.credentials(), VaultBackup(env.openbao)
     account.start()
     current = account.annotate(rotate_now="leak")
     backup.restore()
@@ -77,7 +77,7 @@ def test_replaced_external_secret_does_not_approve_a_restored_password(env, acco
 def test_restore_is_recognized_for_a_login(env):
     env.create_ready_tenant()
     env.create_ready_login()
-    reader, backup = Account(env, "reader"), VaultBackup(env)
+    reader, backup = Account(env, "reader"), VaultBackup(env.openbao)
     current = reader.annotate(rotate_now="leak")
     backup.restore()
     env.orphan_secret("reader-login")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
+import weakref
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 
@@ -28,10 +29,11 @@ CHECK_SECONDS = 1.0
 
 # Like DISCARD ALL, but keeps prepared statements: every request uses the same ones, and planning
 # them takes ten times as long as running them.
-_CLEAN = """
+RESET = """
     CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; UNLISTEN *;
     SELECT pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES
 """
+"""The last statement of every session in a pool, by which the server's view identifies them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +55,8 @@ class IdleSessions:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._idle: list[tuple[Hashable, float, Connection]] = []
+        # psycopg warns about connections that are left open.
+        weakref.finalize(self, _close_all, self._idle)
 
     def take(self, key: Hashable, deadline: Deadline) -> tuple[Connection, float] | None:
         """Return a live session and its start time, or None."""
@@ -71,7 +75,7 @@ class IdleSessions:
     def release(self, key: Hashable, connection: Connection, began: float) -> None:
         """Reset a session and return it to the pool."""
         try:
-            connection.rows(_CLEAN)
+            connection.rows(RESET)
             clean = connection.info.transaction_status == TransactionStatus.IDLE
         except (psycopg.Error, EffectError):
             clean = False
@@ -81,7 +85,7 @@ class IdleSessions:
         with self._lock:
             self._idle.append((key, began, connection))
             spare = [entry[2] for entry in self._idle[:-MAX_SESSIONS]]
-            self._idle = self._idle[-MAX_SESSIONS:]
+            del self._idle[:-MAX_SESSIONS]
         for each in spare:
             each.close()
 
@@ -92,16 +96,17 @@ class IdleSessions:
             old = [entry for entry in self._idle if entry[1] < oldest]
             young = [entry for entry in self._idle if entry[1] >= oldest]
             found = next((entry for entry in reversed(young) if entry[0] == key), None)
-            self._idle = [entry for entry in young if entry is not found]
+            self._idle[:] = [entry for entry in young if entry is not found]
         for _, _, connection in old:
             connection.close()
         return None if found is None else (found[2], found[1])
 
     def close(self) -> None:
-        """Close all sessions; psycopg warns about connections that are left open."""
+        """Close all sessions."""
         with self._lock:
-            idle, self._idle = self._idle, []
-        for _, _, connection in idle:
-            connection.close()
+            _close_all(self._idle)
 
-    __del__ = close
+
+def _close_all(idle: list[tuple[Hashable, float, Connection]]) -> None:
+    while idle:
+        idle.pop()[2].close()

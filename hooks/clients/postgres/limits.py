@@ -8,6 +8,7 @@ from functools import partial
 import psycopg
 from psycopg import sql
 
+from hooks.clients.postgres import idle
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.privileges.model import quote
@@ -44,13 +45,21 @@ _USAGE = """
     GROUP BY 1, 2 ORDER BY 3 DESC, 2
 """
 
-# The admin role's sessions count twice, because each may be about to open another connection.
+# The admin role's busy sessions count twice, because each may be about to open another connection.
 _FREE = """
     SELECT current_setting('max_connections')::int,
         current_setting('superuser_reserved_connections')::int
             + coalesce(current_setting('reserved_connections', true)::int, 0)
-            + count(*) + count(*) FILTER (WHERE pg_get_userbyid(usesysid) = session_user)
+            + count(*)
+            + count(*) FILTER (WHERE pg_get_userbyid(usesysid) = session_user AND query <> %s)
     FROM pg_stat_get_activity(NULL) WHERE datid IS NOT NULL AND usesysid IS NOT NULL
+"""
+# The pooled sessions of all replicas. A pool checks a session before it reuses it, and prefers the
+# newest, so one that was idle for a second is not about to be taken.
+_CLOSE_IDLE = """
+    SELECT count(*) FILTER (WHERE pg_terminate_backend(pid)) FROM pg_stat_get_activity(NULL)
+    WHERE pg_get_userbyid(usesysid) = session_user AND state = 'idle' AND query = %s
+        AND state_change < clock_timestamp() - interval '1 second'
 """
 _RESERVE_SHARE, _MAX_RESERVE = 0.2, 50
 
@@ -103,9 +112,15 @@ class Limits:
 
     @translating("cannot count the server's connections")
     def has_spare_connections(self) -> bool:
-        """Return whether more connections are free than the reserve for applications."""
-        ((allowed, used),) = self._connection.rows(_FREE)
-        return bool(allowed - used > min(allowed * _RESERVE_SHARE, _MAX_RESERVE))
+        """Return whether more connections are free than the reserve for applications.
+
+        The controller's idle sessions are closed if they take up the room.
+        """
+        ((allowed, used),) = self._connection.rows(_FREE, [idle.RESET])
+        reserve = min(allowed * _RESERVE_SHARE, _MAX_RESERVE)
+        if allowed - used <= reserve:
+            used -= self._connection.rows(_CLOSE_IDLE, [idle.RESET])[0][0]
+        return bool(allowed - used > reserve)
 
     def _compose(self, query: str) -> sql.Composed:
         roles = self._table.compose(_ROLES, registered=self._table.registered())

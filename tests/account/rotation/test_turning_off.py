@@ -97,3 +97,18 @@ def test_slot_used_in_another_database_stays_disabled(env):
     env.as_superuser("DROP TABLE {aside}")
     account.reconcile()
     assert (account.roles(), account.condition()) == ([env.name], (None, None))
+
+
+@pytest.mark.parametrize("rotations", [1, 2])
+def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
+    account = Account(env)
+    slot = account.start() if rotations == 1 else account.rotate_twice()
+    account.sql("CREATE TABLE public.own (); GRANT SELECT ON public.own TO SESSION_USER")
+    original = account.annotate(rotate_every=None)
+    assert (original.name, account.works(original)) == (env.name, True)
+    assert (account.next_interval(), account.works(slot)) == (original, False)
+    assert account.condition()[0] == "RotationBlocked"
+    assert f"name role {slot.name!r}" in account.condition()[1]
+    account.sql(f"REVOKE ALL ON public.own FROM {slot.name}")
+    account.reconcile()
+    assert (account.roles(), account.condition()) == ([env.name], (None, None))

@@ -2,17 +2,25 @@
 
 import select
 import socket
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import replace
 
 import psycopg
 import pytest
 
+from hooks.clients import Credentials
+from hooks.clients.instances import endpoint_of
+from hooks.clients.postgres import PostgresServers
+from hooks.clients.postgres.idle import MAX_SESSIONS, VerifiedCredentials
+from hooks.core.deadline import Deadline
+from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import adopt
+from tests.support.accounts.connections import busy, dead_address
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE
+from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import Environment
 from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import fenced, section
@@ -20,18 +28,23 @@ from tests.support.postgres.pooler_recipe import PAGE, Pooler, prepare_server
 from tests.support.server.process import until
 
 
-@pytest.fixture(scope="module")
-def shared_env(openbao, authority, tmp_path_factory):
+@contextmanager
+def pooled_environment(openbao, authority, directory, max_connections):
+    settings = {"max_connections": str(max_connections)}
     with (
-        PostgresServer.start(
-            tmp_path_factory.mktemp("pooled"), authority, settings={"max_connections": "60"}
-        ) as server,
-        Environment(server, openbao, authority, tmp_path_factory.mktemp("env")) as environment,
+        PostgresServer.start(directory / "server", authority, settings=settings) as server,
+        Environment(server, openbao, authority, directory) as environment,
     ):
         environment._servers.keep_connect = keep_connect = prepare_server(server)  # noqa: SLF001
         environment.config = replace(environment.config, connect_roles=keep_connect)
         environment.set_base_path(BASE)
         environment.make_instance()
+        yield environment
+
+
+@pytest.fixture(scope="module")
+def shared_env(openbao, authority, tmp_path_factory):
+    with pooled_environment(openbao, authority, tmp_path_factory.mktemp("env"), 60) as environment:
         yield environment
 
 
@@ -52,6 +65,7 @@ def pooler(env, authority, request):
 def point_to(env, address):
     """Set the client endpoint; return the Secret's port and the Ready reason."""
     env.annotate("shared", kind=INSTANCES, client_endpoint=address)
+    env.sync()
     Account(env).reconcile()
     return int(env.secret()["port"]), env.reason()
 
@@ -124,9 +138,8 @@ def test_untrusted_pooler_does_not_replace_secret(env, tmp_path):
 
 
 def test_bad_endpoint_keeps_address_and_allows_password_changes(env, pooler):
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        mistakes = {f"127.0.0.1:{closed.getsockname()[1]}": "does not respond", ":": "is invalid"}
+    with dead_address() as dead:
+        mistakes = {dead: "does not respond", ":": "is invalid"}
         for address, cause in mistakes.items():
             assert point_to(env, address) == (env.postgres.port, "Ready")
             assert cause in env.current_status()[1]
@@ -243,16 +256,6 @@ def test_idle_timeout_disconnects_a_forgotten_client(env, pooler):
             current_user(client)
 
 
-@contextmanager
-def busy(env):
-    """Leave fewer connections free than the reserve."""
-    with ExitStack() as stack:
-        allowed = int(env.query_column("SHOW max_connections")[0])
-        while env.query_column("SELECT sum(numbackends) FROM pg_stat_database")[0] < allowed * 0.8:
-            stack.enter_context(env.session(env.postgres.superuser, "postgres"))
-        yield
-
-
 def conditions(env):
     return {each["type"]: each["reason"] for each in env.tenant()["status"]["conditions"]}
 
@@ -279,18 +282,140 @@ def test_postponed_login_keeps_ready_and_secret_and_becomes_a_warning(env, poole
         assert point_to(env, pooler.address) == (pooler.port, "DependencyUnavailable")
 
 
-def test_new_secret_and_next_credential_wait_for_a_postponed_login(env, pooler):
+def test_scheduled_rotation_waits_for_a_postponed_login(env, pooler):
     point_to(env, pooler.address)
     account, published = Account(env), env.login()
     with busy(env):
         assert account.start() == published
         assert "waits for the client endpoint" in account.condition()[1]
-        env.make_login()
-        reason, message = env.login_status("reader")
-        assert (reason, "postponed" in message) == ("Reconciling", True)
-        assert env.cluster.get(SECRET, NAMESPACE, "reader-login") is None
-    until(lambda: env.login_status("reader")[0] == "Ready")
-    assert account.reconcile() != published
+    until(lambda: account.reconcile() != published)
+
+
+@pytest.mark.parametrize("is_retired", [False, True])
+def test_revocation_and_turning_rotation_off_do_not_wait(env, pooler, is_retired):
+    account = Account(env)
+    account.rotate_twice() if is_retired else account.start()
+    point_to(env, pooler.address)
+    with busy(env):
+        original = account.annotate(rotate_every=None)
+        assert (original.name, conditions(env)["Ready"]) == (env.name, "Ready")
+        current = account.annotate(rotate_now="leak")
+        assert (current != original, conditions(env)["Ready"]) == (True, "Ready")
+    assert works(pooler, env, current)
+
+
+@pytest.mark.parametrize("is_adopted", [False, True])
+def test_new_account_gets_its_secret_at_once_and_is_ready_after_its_login(env, pooler, is_adopted):
+    point_to(env, pooler.address)
+    if is_adopted:
+        rebuild(env)
+        assert env.settled_status()[0] == "Conflict"
+        assert adopt(env, "--apply=retained,instance")[0] == 0
+    else:
+        env.reset()
+        env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
+        env.make_tenant()
+    with busy(env):
+        env.settle()
+        assert int(env.secret()["port"]) == pooler.port
+        assert conditions(env) == {"Ready": "Reconciling", "ClientEndpointVerified": "NotVerified"}
+        assert "postponed" in env.current_status()[1]
+    until(lambda: env.settled_status()[0] == "Ready")
+    assert conditions(env) == {"Ready": "Ready"}
+
+
+def delete_external_secret(env):
+    env.cluster.delete(EXTERNAL_SECRET, NAMESPACE, env.target)
+    env.project()
+    assert env.cluster.get(SECRET, NAMESPACE, env.target) is None
+
+
+def delete_and_fail_to_recreate(env):
+    delete_external_secret(env)
+    env.cluster.replace_status(env.tenant() | {"status": env.call(env.tenant()).status})
+
+
+def restore_without_status(env):
+    env.orphan_secret()
+    env.lose_status()
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+@pytest.mark.parametrize(
+    "accident",
+    [
+        delete_external_secret,
+        delete_and_fail_to_recreate,
+        Environment.orphan_secret,
+        restore_without_status,
+    ],
+)
+def test_secret_without_external_secret_does_not_move_to_a_dead_pooler(env, accident, is_busy):
+    before = env.secret()
+    with dead_address() as address, busy(env) if is_busy else nullcontext():
+        point_to(env, address)
+        accident(env)
+        assert (point_to(env, address)[1], env.secret()) == ("Ready", before)
+
+
+@pytest.mark.parametrize("accident", [delete_external_secret, restore_without_status])
+def test_secret_without_external_secret_stays_on_the_pooler(env, pooler, accident):
+    point_to(env, pooler.address)
+    before = env.secret()
+    with busy(env):
+        accident(env)
+        point_to(env, pooler.address)
+        assert env.secret() == before
+
+
+def test_previous_password_in_a_restored_secret_keeps_its_address(env):
+    before = env.secret()
+    Account(env).start()
+    restore_without_status(env)
+    env.change_secret(**before)
+    with dead_address() as address:
+        assert point_to(env, address) == (env.postgres.port, "Ready")
+
+
+@pytest.mark.parametrize(
+    "values", [{"host": "{{ .password }}"}, {"port": "65536"}, {"password": "rejected"}]
+)
+def test_address_of_an_invalid_or_stale_secret_is_not_kept(env, values):
+    restore_without_status(env)
+    env.change_secret(**values)
+    with dead_address() as address:
+        point_to(env, address)
+        assert "{host}:{port}".format_map(env.secret()) == address
+
+
+def test_controller_does_not_connect_to_the_address_in_a_secret(env):
+    restore_without_status(env)
+    with dead_address() as address, socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        env.change_secret(host="127.0.0.1", port=str(port))
+        assert point_to(env, address) == (port, "DependencyUnavailable")
+        assert select.select([listener], [], [], 0)[0] == []
+
+
+def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, authority, tmp_path):
+    with (
+        pooled_environment(openbao, authority, tmp_path, 25) as env,
+        Pooler(env.postgres, authority) as pooler,
+    ):
+        endpoint, admin = endpoint_of(env.get(INSTANCES, "shared")), env.postgres.admin
+        verified = VerifiedCredentials("key", lambda: Credentials(admin.name, admin.password))
+        replicas = [PostgresServers(ca_file=authority.ca_file) for _ in range(2)]
+        with ExitStack() as stack:
+            for replica in replicas * MAX_SESSIONS:
+                stack.enter_context(replica.bind(Deadline(120)).administer(endpoint, verified))
+        env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
+        env.make_tenant()
+        until(lambda: env.settled_status()[0] == "Ready")
+        assert int(env.secret()["port"]) == pooler.port
+        for replica in replicas:  # each replaces the sessions that were closed
+            with replica.bind(Deadline(120)).administer(endpoint, verified) as session:
+                assert session.limits.has_spare_connections()
+            replica.idle.close()
 
 
 def test_tenant_stays_ready_at_role_connection_limit(env, pooler):

@@ -26,8 +26,8 @@ def restorable_environment(postgres, authority, directory):
 class VaultBackup:
     """A snapshot, taken when this is constructed."""
 
-    def __init__(self, env):
-        self._root = env.openbao.client(env.openbao.root_token)
+    def __init__(self, openbao):
+        self._root = openbao.client(openbao.root_token)
         self._snapshot = self._root.sys.take_raft_snapshot().content
 
     def restore(self):
