@@ -106,8 +106,10 @@ e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node
 		{ apt-get update -qq && apt-get install -qq --no-install-recommends $(NODE_PACKAGES); }
 	@$(PYTEST) -m e2e $(NODE)
 
-e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20
-	@$(PYTEST) --hypothesis-profile=e2e tests/tenant/test_races.py -k random_event
+e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20, and accidents on a real API server
+	@$(PYTEST) --hypothesis-profile=e2e -k random_event \
+		tests/tenant/test_races.py tests/account/test_random_accidents.py
+	@$(PYTEST) -m e2e tests/e2e/faults
 
 e2e-rotation: $(STAMP) ## Rotate credentials under load (needs PgBouncer and EXTERNAL_SECRETS_BIN)
 	@$(PYTEST) -s -m e2e tests/e2e/rotation
