@@ -140,8 +140,9 @@ class Facts:
 
     def should_resubmit(self, run: Run) -> bool:
         """Return whether a rejected run is due for a retry, or its fingerprint has changed."""
-        due = run.tried_at and retry_delay(run.submitted_at, run.tried_at, self.now) == 0
-        return bool(due) or run.rejected_with != self.fingerprint
+        if run.tried_at and retry_delay(run.submitted_at, run.tried_at, self.now) == 0:
+            return True
+        return run.rejected_with != self.fingerprint
 
     @property
     def fingerprint(self) -> str:

@@ -226,4 +226,5 @@ def task_id(owner: Owner, number: int, type_: str) -> str:
 
 def task_prefix(owner: Owner, type_: str) -> str:
     """Return the part of a task ID that all objects of this name have in common."""
-    return f"{SQL_PREFIX if type_ == 'sql' else ''}{owner.name[:100]}_"
+    prefix = f"{owner.name[:100]}_"
+    return SQL_PREFIX + prefix if type_ == "sql" else prefix

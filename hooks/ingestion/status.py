@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 from typing import Literal
@@ -148,13 +149,7 @@ def _conditions(facts: Facts, decision: Decision[Action], parent: Manifest) -> l
 def _met(facts: Facts, type_: str) -> Condition:
     run, spec = facts.current, facts.desired
     if type_ == "Accepted":
-        unread = (one.error for one in facts.findings if isinstance(one, Unverified))
-        warnings = (
-            *spec.warnings,
-            *([run.warning] if run and run.warning else []),
-            *(f"compaction is not checked for drift: {one}" for one in unread),
-        )
-        message = ". ".join(warnings) or "the spec is valid"
+        message = ". ".join(_warnings(facts)) or "the spec is valid"
         return Condition(type_, "True", reasons.ACCEPTED, message)
     id_ = run.id if run else ""
     if type_ == "Submitted":
@@ -165,6 +160,15 @@ def _met(facts: Facts, type_: str) -> Condition:
         message = f"supervisor {id_} is suspended as specified"
         return Condition(type_, "True", reasons.SUSPENDED, message)
     return Condition(type_, "True", reasons.SUPERVISOR_RUNNING, f"supervisor {id_} is running")
+
+
+def _warnings(facts: Facts) -> Iterator[str]:
+    yield from facts.desired.warnings
+    if facts.current and facts.current.warning:
+        yield facts.current.warning
+    for finding in facts.findings:
+        if isinstance(finding, Unverified):
+            yield f"compaction is not checked for drift: {finding.error}"
 
 
 def _unmet(type_: str, decision: Decision[Action], parent: Manifest) -> Condition:

@@ -124,9 +124,12 @@ def primary_running(facts: Facts) -> Verdict[Attempt]:
     """
     if facts.instances.writable_pod(DATABASE) is not None:
         return Met()
+    problem = "no writable primary is running"
     last = last_failed(facts)
-    reason, before = failure(last) if last else (RECONCILING, "")
-    return Wait(reason, f"{before}{before and '; '}no writable primary is running")
+    if last is None:
+        return Wait(RECONCILING, problem)
+    reason, message = failure(last)
+    return Wait(reason, f"{message}; {problem}")
 
 
 def sql_applied(facts: Facts) -> Verdict[Attempt]:

@@ -115,7 +115,8 @@ def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address 
             f"Service {name} has no selector and points to {where}: add a selector for the"
             " Router's Pods, or ask an administrator to add that host to DRUID_ROUTER_HOSTS",
         )
-    return Address(f"{'https' if tls or _is_tls_port(port) else 'http'}://{where}", outside)
+    scheme = "https" if tls or _is_tls_port(port) else "http"
+    return Address(f"{scheme}://{where}", outside)
 
 
 def _port(ports: Sequence[Manifest], *, tls: bool) -> Manifest | None:

@@ -42,11 +42,14 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
     if applied != spec.suspend or spec.restore_drift:
         verb = "suspending" if spec.suspend else "resuming"
         return Act(change, "", f"{verb} supervisor {supervisor.id}")
-    state, specified = ("is running", "true") if spec.suspend else ("is suspended", "false")
+    if spec.suspend:
+        difference, fix = "is running, but spec.suspend is true", "suspend it in Druid"
+    else:
+        difference, fix = "is suspended, but spec.suspend is false", "resume it in Druid"
     return Stuck(
         reasons.DRIFTED,
-        f"supervisor {supervisor.id} {state}, but spec.suspend is {specified}: set spec.drift to"
-        f" Restore, correct spec.suspend, or {'suspend' if spec.suspend else 'resume'} it in Druid",
+        f"supervisor {supervisor.id} {difference}: set spec.drift to Restore, correct"
+        f" spec.suspend, or {fix}",
     )
 
 
