@@ -100,7 +100,7 @@ def _stop(run: Run, facts: Facts) -> Verdict[Action]:
     return Act(stop, "", f"stopping {kind} {run.id}")
 
 
-def recorded(facts: Facts) -> Verdict[Action]:
+def submission_recorded(facts: Facts) -> Verdict[Action]:
     """The submission is recorded in the status before it is sent to Druid."""
     run = facts.current
     if facts.druid_error and (run is None or not run.accepted):
@@ -173,7 +173,7 @@ def _still_running(facts: Facts) -> str:
 
 
 _ACCEPTANCE: tuple[Gate[Facts, Action], ...] = (
-    Gate("NotTaken", no_other_controller),
+    Gate("NoOtherController", no_other_controller),
     Gate("Unchanged", unchanged),
     Gate("RouterFound", router_found, phase="Accepted"),
     Gate("IdFree", id_free),
@@ -184,21 +184,21 @@ BATCH: tuple[Gate[Facts, Action], ...] = (
     *_ACCEPTANCE,
     Gate("OthersEnded", others_ended),
     Gate("NotHeld", not_held),
-    Gate("SubmissionRecorded", recorded),
+    Gate("SubmissionRecorded", submission_recorded),
     Gate("Submitted", submitted, phase="Submitted"),
     Gate("PoliciesWritten", policies_written),
     Gate("Succeeded", succeeded),
-    Gate("PoliciesTaken", policies_in_sync),
+    Gate("PoliciesInSync", policies_in_sync),
 )
 STREAM: tuple[Gate[Facts, Action], ...] = (
     *_ACCEPTANCE,
-    Gate("SubmissionRecorded", recorded),
+    Gate("SubmissionRecorded", submission_recorded),
     Gate("Submitted", submitted, phase="Submitted"),
     Gate("PoliciesWritten", policies_written),
-    Gate("AsAsked", in_sync),
+    Gate("InSync", in_sync),
     Gate("OthersEnded", others_ended),
     Gate("Healthy", healthy),
-    Gate("PoliciesTaken", policies_in_sync),
+    Gate("PoliciesInSync", policies_in_sync),
 )
 DELETION: tuple[Gate[Facts, Action], ...] = (
     Gate("RouterFound", router_found),

@@ -250,12 +250,17 @@ def test_state_without_action_yields_expected_reason(
 
 def test_gates_are_in_expected_order() -> None:
     """A batch stops its previous run first; a stream only once Druid has the new one."""
-    accepted = ["NotTaken", "Unchanged", "RouterFound", "IdFree"]
-    submitted, policies = ["SubmissionRecorded", "Submitted", "PoliciesWritten"], ["PoliciesTaken"]
+    accepted = ["NoOtherController", "Unchanged", "RouterFound", "IdFree"]
+    submitted = ["SubmissionRecorded", "Submitted", "PoliciesWritten"]
     assert [gate.name for gate in BATCH] == [
-        *(*accepted, "OthersEnded", "NotHeld", *submitted, "Succeeded", *policies)
+        *(*accepted, "OthersEnded", "NotHeld", *submitted, "Succeeded", "PoliciesInSync")
     ]
     assert [gate.name for gate in STREAM] == [
-        *(*accepted, *submitted, "AsAsked", "OthersEnded", "Healthy", *policies)
+        *(*accepted, *submitted, "InSync", "OthersEnded", "Healthy", "PoliciesInSync")
     ]
     assert [gate.name for gate in DELETION] == ["RouterFound", "OthersEnded", "PoliciesWritten"]
+
+
+def test_gates_are_named_after_their_functions() -> None:
+    for gate in (*BATCH, *STREAM, *DELETION):
+        assert gate.name == gate.check.__name__.title().replace("_", "")
