@@ -110,6 +110,8 @@ credentials and failing tasks.
 - For `Failed to construct kafka consumer`, check `consumerProperties` and the Overlord's log.
 - `NOT_ENABLED` means that compaction supervisors are disabled: set `useSupervisors` in Druid's
   cluster compaction config, or use `ingestion.compaction`.
+- `INVALID_SPEC` means that Druid stored a compaction supervisor but does not run it, although its
+  state is `RUNNING`: correct the ingestion spec.
 """
 SUPERVISOR_LOST = "SupervisorLost"
 """The supervisor was terminated in Druid, or lost during a failed update. To recreate it from the
@@ -125,7 +127,9 @@ SUSPENDED = "Suspended"
 NOT_SUSPENDED = "NotSuspended"
 """The ingestion is not suspended."""
 COMPACTION_REJECTED = "CompactionRejected"
-"""`ingestion.compaction` was rejected with the error in the message. The ingestion continues."""
+"""Druid rejected `ingestion.compaction`, or stored it but does not run it, with the error in the
+message. The ingestion continues.
+"""
 RULES_REJECTED = "RulesRejected"
 """`ingestion.rules` was rejected with the error in the message. The ingestion continues. Rules are
 never written for the datasource `_default`, because Druid applies those to every datasource.

@@ -113,6 +113,14 @@ def compaction(document: Document) -> Document:
     return {"type": "autocompact", "spec": spec, "suspended": bool(document.get("suspended"))}
 
 
+def compaction_problem(config: Document) -> str:
+    """Return why a compaction config cannot run, or "". Only one of Druid's rules is simulated."""
+    tasks = (config.get("taskContext") or {}).get("maxNumTasks")
+    if config.get("engine") == "msq" and tasks in (0, 1):
+        return f"MSQ: Context maxNumTasks[{tasks}] must be at least 2"
+    return ""
+
+
 def schedule(document: Document, id_: str) -> Document:
     """Return Druid's copy of a scheduled batch, which keeps only its query's context."""
     kept = {key: document.get(key) for key in ("spec", "schedulerConfig")}

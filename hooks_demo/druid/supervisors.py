@@ -55,9 +55,7 @@ class SimulatedSupervisor:
     def status(self) -> Document | None:
         """The `payload` of GET /status."""
         if self.spec["type"] == "autocompact":
-            state = "AWAITING_FIRST_RUN" if self.compacts else "NOT_ENABLED"
-            datasource = self.spec["spec"]["dataSource"]
-            return {"dataSource": datasource, "scheduleStatus": state, "message": None}
+            return self._compaction_status()
         if self.spec["type"] == "scheduled_batch":
             if self.suspended and not self.restarts:
                 return None  # it never ran
@@ -82,6 +80,13 @@ class SimulatedSupervisor:
             "detailedState": self.detailed_state,
             "recentErrors": exceptions,
         }
+
+    def _compaction_status(self) -> Document:
+        config = self.spec["spec"]
+        state, message = "AWAITING_FIRST_RUN" if self.compacts else "NOT_ENABLED", None
+        if not self.suspended and (problem := specs.compaction_problem(config)):
+            state, message = "RUNNING", f"Compaction supervisor spec is invalid. Reason[{problem}]."
+        return {"dataSource": config["dataSource"], "scheduleStatus": state, "message": message}
 
     def restart(self, now: float) -> None:
         """Return to PENDING, as after every change."""

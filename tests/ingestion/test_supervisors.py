@@ -21,6 +21,7 @@ SCHEDULE = {
     "dataSource": "docks",
 }
 COMPACTION = {"type": "autocompact", "spec": {"dataSource": "docks", "skipOffsetFromLatest": "P1D"}}
+INVALID_CONFIG = {"engine": "msq", "taskContext": {"maxNumTasks": 1}}
 ANY = pytest.mark.parametrize(
     "document", [SCHEDULE, COMPACTION, json.loads(KAFKA)], ids=lambda one: str(one["type"])
 )
@@ -89,6 +90,31 @@ def test_disabled_compaction_supervisor_is_not_ready() -> None:
         env.start("", "supervisor", ingestion={"nativeSpec": COMPACTION})
         assert env.condition() == ("False", "SupervisorUnhealthy")
         assert "NOT_ENABLED" in env.message()
+
+
+def test_compaction_supervisor_with_invalid_spec_is_not_ready_until_corrected() -> None:
+    with started({**COMPACTION, "spec": COMPACTION["spec"] | INVALID_CONFIG}) as env:
+        assert env.condition() == ("False", "SupervisorUnhealthy")
+        assert "its spec is invalid" in env.message()
+        supervisor = env.status()["supervisor"]
+        assert (supervisor["state"], supervisor["detailedState"]) == ("RUNNING", "INVALID_SPEC")
+        assert "maxNumTasks[1]" in supervisor["errors"][0]
+        env.edit(ingestion={"nativeSpec": COMPACTION})
+        env.settle()
+        assert env.condition() == ("True", "SupervisorRunning")
+
+
+def test_invalid_compaction_field_that_a_supervisor_runs_is_reported_until_corrected() -> None:
+    with IngestionEnvironment(Behaviour(compacts="Supervisor")) as env:
+        env.start(KAFKA, "kafka", ingestion={"compaction": INVALID_CONFIG})
+        assert env.condition() == ("False", "CompactionRejected")
+        assert "maxNumTasks[1]" in env.message()
+        written = env.writes
+        env.sync()
+        assert env.writes == written
+        env.edit(ingestion={"compaction": {"engine": "msq"}})
+        env.settle()
+        assert env.condition() == ("True", "SupervisorRunning")
 
 
 @pytest.mark.parametrize("document", [SCHEDULE, COMPACTION], ids=lambda one: str(one["type"]))

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, get_args
 
 from hooks.clients.druid.parsing import count, string, without_stack_frames
 from hooks.clients.druid.tls import SYSTEM
-from hooks.clients.druid.values import ProtocolError, Supervisor, Task, TaskState
+from hooks.clients.druid.values import INVALID_SPEC, ProtocolError, Supervisor, Task, TaskState
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
 _MAX_NAME, _MAX_STATE = 255, 64
@@ -51,21 +52,30 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
         raise ProtocolError(SYSTEM, "the response contains no supervisor status")
     healthy, suspended = payload.get("healthy"), payload.get("suspended")
     states = (payload.get(key) for key in ("state", "scheduleStatus", "status"))
-    return Supervisor(
+    found = Supervisor(
         id=body["id"][:_MAX_NAME],
         state=next(filter(None, map(string, states)), "")[:_MAX_STATE],
         detailed_state=string(payload.get("detailedState"))[:_MAX_STATE],
-        healthy=healthy if isinstance(healthy, bool) else _compaction_health(payload),
+        healthy=healthy if isinstance(healthy, bool) else None,
         suspended=suspended if isinstance(suspended, bool) else None,
         datasource=string(payload.get("dataSource")),
         stream=string(payload.get("stream")),
         errors=_errors(payload.get("recentErrors")) or tuple(_failures(payload)),
     )
+    return _with_compaction_health(found, payload)
 
 
-def _compaction_health(payload: dict[str, Any]) -> bool | None:
-    """Return False if compaction supervisors are disabled in Druid, and otherwise None."""
-    return False if payload.get("scheduleStatus") == "NOT_ENABLED" else None
+def _with_compaction_health(found: Supervisor, payload: dict[str, Any]) -> Supervisor:
+    """Mark a compaction supervisor that does not run as unhealthy, which its status omits.
+
+    With an invalid spec, Druid reports it as RUNNING, and only then adds a message.
+    """
+    schedule = payload.get("scheduleStatus")
+    if schedule == "NOT_ENABLED":
+        return replace(found, healthy=False)
+    if schedule == "RUNNING" and string(payload.get("message")):
+        return replace(found, healthy=False, detailed_state=INVALID_SPEC)
+    return found
 
 
 def _failures(payload: dict[str, Any]) -> Iterator[str]:

@@ -26,6 +26,9 @@ _FIRST_RUN_STATES = frozenset(
 )
 """Druid calls a supervisor in these states healthy, although it may never leave them."""
 
+INVALID_SPEC = "INVALID_SPEC"
+"""The detailed state of a compaction supervisor that Druid has stored, but refuses to run."""
+
 MAX_DEPTH = 200
 MAX_NUMBER = 1000
 """The maximum characters of a number. Longer ones are slow to parse, and Druid rejects them."""
@@ -260,7 +263,7 @@ class Supervisor:
     """A supervisor's status.
 
     Attributes:
-        state, detailed_state: as Druid reports them; empty if it does not.
+        state, detailed_state: as Druid reports them, except for INVALID_SPEC; empty if it does not.
         healthy: None if Druid does not report it, as for scheduled batches.
         suspended: payload.suspended, regardless of the state; None for scheduled batches and
             compaction.
@@ -280,3 +283,8 @@ class Supervisor:
     def is_starting(self) -> bool:
         """Whether it has not completed a run yet, in which it connects to its stream."""
         return (self.detailed_state or self.state) in _FIRST_RUN_STATES
+
+    @property
+    def has_invalid_spec(self) -> bool:
+        """Whether Druid refuses to run it; `errors` has the cause."""
+        return self.detailed_state == INVALID_SPEC

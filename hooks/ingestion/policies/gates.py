@@ -6,7 +6,7 @@ from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import reasons
 from hooks.ingestion.facts import Facts
-from hooks.ingestion.policies.observation import Drift
+from hooks.ingestion.policies.observation import Drift, InvalidCompaction
 from hooks.ingestion.policies.writes import refusal_delay
 from hooks.ingestion.timing import IMMEDIATE_RECHECK
 from hooks.ingestion.writes import Action, WritePolicy
@@ -34,10 +34,13 @@ def policies_in_sync(facts: Facts) -> Verdict[Action]:
 
 
 def _unresolved(facts: Facts) -> Wait | Stuck | None:
-    """Report drift in the rules or the compaction config, or a failure to read them."""
+    """Report rules or a compaction config that are not in effect, or a failure to read them."""
     for finding in facts.findings:
         if isinstance(finding, EffectError):
             return Wait.on(finding, subject="checking retention rules and compaction")
+        if isinstance(finding, InvalidCompaction):
+            problem = "spec.ingestion.compaction is invalid, so Druid does not run it"
+            return Stuck(reasons.COMPACTION_REJECTED, f"{problem}: {facts.redact(finding.error)}")
         if isinstance(finding, Drift):
             where = f"datasource {facts.applied.datasource} in Druid"
             found = f"spec.ingestion.{finding.path} differs from {where}"

@@ -7,7 +7,7 @@ protect data that outlives the object, so only removing them from the spec clear
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Forbidden
@@ -70,7 +70,18 @@ class Unverified:
     error: Forbidden
 
 
-Finding = PendingWrite | Drift | Unverified | EffectError
+@dataclass(frozen=True, slots=True)
+class InvalidCompaction:
+    """Druid has stored the compaction config as a supervisor, but refuses to run it.
+
+    Attributes:
+        error: Druid's message; not masked.
+    """
+
+    error: str = field(repr=False)
+
+
+Finding = PendingWrite | Drift | Unverified | InvalidCompaction | EffectError
 
 
 def is_managed(spec: Spec | None, applied: Applied) -> bool:
@@ -155,11 +166,20 @@ class Observer:
             if path:
                 return Drift(kind, path, holder, after_write=written)
         self.applied = self.applied.record(kind, desired)
-        if kind == "compaction" and not self.applied.compactor:
-            supervisor = self.druid.supervisor_spec(f"{AUTOCOMPACT}{policy.datasource}")
-            compactor = "Coordinator" if supervisor is None else "Supervisor"
+        return self._check_compactor() if kind == "compaction" else None
+
+    def _check_compactor(self) -> InvalidCompaction | None:
+        """Record what runs the compaction. Only the Coordinator validates a config on a write."""
+        id_ = f"{AUTOCOMPACT}{self.applied.datasource}"
+        if not self.applied.compactor:
+            compactor = "Coordinator" if self.druid.supervisor_spec(id_) is None else "Supervisor"
             self.applied = replace(self.applied, compactor=compactor)
-        return None
+        if self.applied.compactor != "Supervisor":
+            return None
+        supervisor = self.druid.supervisor(id_)
+        if supervisor is None or not supervisor.has_invalid_spec:
+            return None
+        return InvalidCompaction("; ".join(supervisor.errors))
 
     def _holder(self, policy: PendingWrite, actual: object, *, edited: bool) -> str:
         """Return the name of an object whose different value takes precedence, or ""."""

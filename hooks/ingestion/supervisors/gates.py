@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
+from hooks.core.errors import Remedy
 from hooks.ingestion import reasons
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.timing import POLL_SECONDS
@@ -65,6 +66,13 @@ def healthy(facts: Facts) -> Verdict[Action]:
         return Met() if run.suspended else starting
     if supervisor.suspended:
         return Met()
+    if supervisor.has_invalid_spec:
+        return Stuck(
+            reasons.SUPERVISOR_UNHEALTHY,
+            f"Druid does not run supervisor {supervisor.id}, because its spec is invalid: see"
+            " status.supervisor.errors, and correct the ingestion spec",
+            Remedy.EDIT,
+        )
     if supervisor.healthy is False:
         state = supervisor.detailed_state or supervisor.state
         text = f"supervisor {supervisor.id} is {state}: see status.supervisor.errors"

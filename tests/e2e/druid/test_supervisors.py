@@ -106,3 +106,20 @@ def test_compaction_supervisor_runs_as_standalone_ingestion(
     env.until("Suspended")
     env.delete()
     env.until_gone()
+
+
+@pytest.mark.usefixtures("_by_supervisors")
+@pytest.mark.parametrize("reason", ["SupervisorUnhealthy", "CompactionRejected"])
+def test_invalid_compaction_is_not_ready(
+    env: RealIngestionEnvironment, datasource: str, reason: str
+) -> None:
+    config = {"engine": "msq", "taskContext": {"maxNumTasks": 1}}
+    if reason == "SupervisorUnhealthy":
+        env.make(
+            {"type": "autocompact", "spec": {"dataSource": datasource, **config}}, "supervisor"
+        )
+    else:
+        env.make(specs.batch(datasource), ingestion={"compaction": config})
+    assert "spec is invalid. Reason[MSQ: Context maxNumTasks[1]" in json.dumps(env.until(reason))
+    env.delete()
+    env.until_gone()
