@@ -25,7 +25,7 @@ from hooks_demo.druid.responses import (
     plain,
     uncaught,
 )
-from hooks_demo.druid.supervisors import Supervisors, unknown_type
+from hooks_demo.druid.supervisors import Supervisors, datasource_of, unknown_type
 from hooks_demo.druid.tasks import Tasks, unknown
 from metalocal.http_server import Request, Response
 
@@ -196,7 +196,7 @@ class Api:
         )
         if document is None:
             return uncaught(_NULL)
-        if user and not user.may("write", specs.datasource(document)):
+        if user and not user.may("write", datasource_of(document)):
             return _forbidden()
         skips = request.query.get("skipRestartIfUnmodified") == "true"
         return self.supervisors.submit(document, skip_unmodified=skips)

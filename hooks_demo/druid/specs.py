@@ -121,11 +121,11 @@ def compaction_problem(config: Document) -> str:
     return ""
 
 
-def schedule(document: Document, id_: str) -> Document:
+def schedule(document: Document, id_: str, target: str) -> Document:
     """Return Druid's copy of a scheduled batch, which keeps only its query's context."""
     kept = {key: document.get(key) for key in ("spec", "schedulerConfig")}
     suspended = bool(document.get("suspended"))
-    identity = {"id": id_, "dataSource": datasource(document)}
+    identity = {"id": id_, "dataSource": target}
     return {"type": "scheduled_batch", **kept, "suspended": suspended, **identity}
 
 

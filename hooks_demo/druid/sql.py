@@ -47,6 +47,12 @@ def submit(behaviour: Behaviour, tasks: Tasks, user: User | None, body: bytes) -
     return json_response({"taskId": task.id, "state": "RUNNING"}, status=202)
 
 
+def ingestion_target(query: str) -> str:
+    """Return the datasource that an INSERT or REPLACE writes to; empty for any other statement."""
+    match = _TARGET.match(_statement(query))
+    return match[2].strip('"').replace('""', '"') if match else ""
+
+
 def _start_task(tasks: Tasks, query_id: str, target: str, document: Document) -> SimulatedTask:
     task_id = f"query-{query_id}"
     payload = {
@@ -108,7 +114,7 @@ def _target(query: str, query_id: str) -> str:
         raise ErrorResponse(
             _failed(400, query_id, f"{text}, but none was found.", code="invalidInput")
         )
-    return match[2].strip('"').replace('""', '"')
+    return ingestion_target(query)
 
 
 def _authorize(user: User | None, target: str, query: str) -> None:

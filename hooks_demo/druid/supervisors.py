@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from hooks_demo.druid import specs
+from hooks_demo.druid import specs, sql
 from hooks_demo.druid.behaviour import Behaviour
 from hooks_demo.druid.responses import (
     Document,
@@ -210,15 +210,18 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
                 return Response(405)
 
     def _normalize(self, document: Document) -> tuple[str, Document]:
-        kind, datasource = str(document["type"]), specs.datasource(document)
+        kind, datasource = str(document["type"]), datasource_of(document)
         if kind not in _TYPES:
             raise ErrorResponse(unknown_type(kind, _SPEC, _TYPES))
+        if kind == "scheduled_batch" and not datasource:
+            problem = "problem: the query is not an INSERT or REPLACE"
+            raise ErrorResponse(error(400, f"Cannot construct instance of `{_SPEC}`, {problem}"))
         specs.check_id("dataSource", datasource, java_class="DataSchema")
         if kind == "autocompact":
             return f"autocompact__{datasource}", specs.compaction(document)
         if kind == "scheduled_batch":
             id_ = document.get("id") or f"scheduled_batch__{datasource}__{uuid.uuid4()}"
-            return id_, specs.schedule(document, id_)
+            return id_, specs.schedule(document, id_, datasource)
         _check_io(kind, document)
         id_ = datasource
         if self._behaviour.honours_ids:
@@ -247,6 +250,15 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
     def _add_to_history(self, id_: str, spec: Document) -> None:
         version = {"spec": spec, "version": self._behaviour.time()}
         self.history[id_] = [version, *self.history.get(id_, [])]
+
+
+def datasource_of(document: Document) -> str:
+    """Return a supervisor's datasource, which for a scheduled batch defaults to its query's."""
+    inner = document.get("spec")
+    query = inner.get("query") if isinstance(inner, dict) else None
+    if document.get("type") == "scheduled_batch" and isinstance(query, str):
+        return specs.datasource(document) or sql.ingestion_target(query)
+    return specs.datasource(document)
 
 
 def unknown_type(name: str, java_class: str, types: Sequence[str]) -> Response:

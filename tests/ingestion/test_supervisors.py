@@ -78,6 +78,31 @@ def test_ownership_is_recovered_from_druid_after_status_loss(document: dict[str,
         assert [one.restarts for one in env.druid.supervisors.values()] == restarts
 
 
+@pytest.mark.parametrize(
+    ("target", "datasource"), [("docks", "docks"), ('"dock ""a"" 1"', 'dock "a" 1')]
+)
+def test_scheduled_batch_without_datasource_gets_that_of_its_query(
+    target: str, datasource: str
+) -> None:
+    document = {**SCHEDULE, "spec": {"query": f"-- nightly\n{QUERY.replace('docks', target)}"}}
+    del document["dataSource"]
+    with started(document) as env:
+        assert env.condition() == ("True", "SupervisorRunning")
+        assert env.druid.supervisors.datasource(env.status()["taskId"]) == datasource
+        assert env.status()["history"][0]["datasource"] == datasource
+        env.delete()
+        env.settle()
+        assert (env.parents, list(env.druid.supervisors)) == ({}, [])
+
+
+def test_scheduled_select_without_datasource_is_rejected() -> None:
+    document = {**SCHEDULE, "spec": {"query": "SELECT 1"}}
+    del document["dataSource"]
+    with started(document) as env:
+        assert env.condition() == ("False", "SubmissionRejected")
+        assert "INSERT or REPLACE" in env.message()
+
+
 def test_unmanaged_compaction_supervisor_is_conflict() -> None:
     with IngestionEnvironment(Behaviour(compacts="Supervisor")) as env:
         env.druid.supervisors.submit(COMPACTION, skip_unmodified=False)
