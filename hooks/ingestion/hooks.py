@@ -21,6 +21,7 @@ from hooks.core.report import recheck
 from hooks.diagnosis import Diagnosis
 from hooks.ingestion import explain, gates, reasons, status, writes
 from hooks.ingestion.facts import Facts
+from hooks.ingestion.legacy.druid_operator import previous_fields
 from hooks.ingestion.observation import NAMESPACES, Reader, is_generation_submitted
 from hooks.ingestion.policies.applied import KINDS
 from hooks.ingestion.reasons import Fault
@@ -81,7 +82,8 @@ class IngestionHooks:
     def sync(self, request: Request, services: Services) -> Response:
         """Reconcile a DruidIngestion and return its status."""
         if _is_finished_batch(request.parent) and not _has_configmap_changed(request):
-            return Response(request.parent["status"])
+            final = request.parent["status"]
+            return Response(final | previous_fields(final))
         request = live(request, INGESTIONS, services.kubernetes)
         reader = Reader(request, services, self._router_hosts)
         facts = read_or_error(reader.observe)

@@ -14,7 +14,7 @@ from hooks.core.manifests import Manifest
 from hooks.ingestion import reasons
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
-from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC, status_fields
+from hooks.ingestion.legacy.druid_operator import previous_fields, status_fields
 from hooks.ingestion.policies.observation import Unverified
 from hooks.ingestion.runs import State, to_status
 from hooks.ingestion.spec.model import LET_GO, Invalid
@@ -71,8 +71,7 @@ def invalid(problem: Invalid, parent: Manifest, now: datetime) -> Manifest:
         Condition(READY, "False", problem.reason, problem.message),
         _unchanged(SUSPENSION, parent),
     ]
-    required = {key: str(previous.get(key) or "") for key in ("taskId", CURRENT_SPEC)}
-    status = {"state": "Pending", **previous, **required}
+    status = {"state": "Pending", **previous, **previous_fields(previous)}
     return _complete(status, current, parent, now)
 
 

@@ -7,6 +7,7 @@ round, but users' tools depend on it. The fields change only on a submission, re
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 
 from hooks.core.decision import Decision, Wait
 from hooks.core.manifests import Manifest
@@ -15,7 +16,7 @@ from hooks.ingestion.reasons import SUSPENDED
 from hooks.ingestion.runs import Run
 from hooks.ingestion.spec import document
 from hooks.ingestion.spec.document import Unreadable, canonical, digest
-from hooks.ingestion.spec.masking import masked
+from hooks.ingestion.spec.masking import masked, masked_text
 from hooks.ingestion.spec.model import STREAMING, TYPES, Spec, datasource_of
 
 CURRENT_SPEC = "currentIngestionSpec.json"
@@ -39,7 +40,8 @@ def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
         stored = document.read(text) if isinstance(text, str) else {}
     except Unreadable:
         stored = {}
-    same = _as_floats(stored) == _as_floats(spec.document)
+    # This controller's status has the spec masked, and no history if the other CRD pruned that.
+    same = _as_floats(stored) in (_as_floats(spec.document), _as_floats(masked(spec.document)))
     run = Run(
         id=id_,
         number=0,
@@ -59,13 +61,26 @@ def _as_floats(value: object) -> str:
     return canonical(json.loads(document.write(value), parse_int=float))
 
 
+def previous_fields(status: Manifest) -> dict[str, str]:
+    """Return the two fields that the CRD requires, masking what an earlier release did not.
+
+    A spec that druid-operator stored stays as it is, because `submitted_runs` compares it.
+    """
+    text = str(status.get(CURRENT_SPEC) or "")
+    if "history" in status:
+        with suppress(Unreadable):  # it is empty, or a digest
+            text = masked_text(text, document.read(text))
+    return {"taskId": str(status.get("taskId") or ""), CURRENT_SPEC: text}
+
+
 def status_fields(facts: Facts, previous: Manifest, decision: Decision[object]) -> Manifest:
     """Return druid-operator's status fields; the two that the CRD requires are always present."""
     run, spec, event = facts.current, facts.spec, facts.event
-    required = {key: str(previous.get(key) or "") for key in ("taskId", CURRENT_SPEC)}
-    verb = "Update" if required["taskId"] else "Create"
+    verb = "Update" if previous.get("taskId") else "Create"
     if run is not None and run.accepted and spec is not None:
         required = {"taskId": run.id, CURRENT_SPEC: _spec_for_status(spec)}
+    else:
+        required = previous_fields(previous)
     if event is not None and event.verb == "ShutDown":
         return required | _event("ShutDown", event.response, ok=True)
     if event is not None:
@@ -87,5 +102,4 @@ def _spec_for_status(spec: Spec) -> str:
     size = len(spec.text.encode())
     if size > MAX_SPEC_BYTES:
         return f"sha256:{digest(spec.text)} ({size} bytes, too large to be kept here)"
-    redacted = masked(spec.document)
-    return spec.text if redacted == spec.document else document.write(redacted)
+    return masked_text(spec.text, spec.document)

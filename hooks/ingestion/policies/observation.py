@@ -197,7 +197,8 @@ class Observer:
 
     def _is_removable(self, kind: Kind) -> bool:
         """Return whether Druid still has what this object applied, and no peer needs it."""
-        actual, ours = self._read(kind), self.applied.contents.get(kind)
+        actual = self._read(kind)
+        ours = masked(self.applied.contents.get(kind))  # an earlier release masked less
         if not actual or Ownership.of({"spec": actual}):
             return False
         if not isinstance(actual, Unverified) and difference(kind, ours, masked(actual)):

@@ -1,0 +1,125 @@
+"""Credentials in free-form maps and URLs stay out of the status, also after an upgrade."""
+
+import json
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC
+from hooks.ingestion.spec.masking import HARMLESS_KEY, MASK, hide, masked
+from tests.support.druid.credentials import MARKER, NUMBER, with_credentials
+from tests.support.druid.environment import BATCH, KAFKA, edited
+
+STREAM = json.dumps(with_credentials(json.loads(KAFKA)))
+SOURCE = {"type": "http", "uris": ["https://files/a"], "requestHeaders": {"X-Auth": MARKER}}
+DOWNLOAD = edited(BATCH, "spec", "ioConfig", "inputSource", value=SOURCE)
+MAPS = ("consumerProperties", "config", "headers", "requestHeaders", "jobProperties", "properties")
+
+
+@settings(max_examples=100, derandomize=True, deadline=None, database=None)
+@given(
+    st.sampled_from(MAPS),
+    st.text(max_size=12).filter(lambda key: not HARMLESS_KEY.fullmatch(key)),
+    st.sampled_from([MARKER, [MARKER], {"type": "mapString", "config": {"a": MARKER}}]),
+)
+def test_value_under_any_other_key_of_a_free_form_map_is_masked(name, key, value):
+    document = {"ioConfig": [{name: {key: value}}]}
+    once = masked(document)
+    assert MARKER not in json.dumps(once)
+    assert masked(once) == once
+    assert hide(f"refused {MARKER}", document) == "refused ***"
+
+
+def test_harmless_keys_and_providers_keep_their_values():
+    provider = {"type": "environment", "variables": {"basic.auth.user.info": "LOGIN"}}
+    document = {
+        "consumerProperties": {"bootstrap.servers": "kafka:9092", "request.timeout.ms": 1000},
+        "config": {"druid.dynamic.config.provider": provider},
+        "tuningConfig": {"maxRowsPerSegment": 5, "logParseExceptions": True},
+    }
+    assert masked(document) == document
+
+
+def test_boolean_property_is_not_searched_for_in_messages():
+    assert hide("rollup is true", {"config": {"use.latest.version": "true"}}) == "rollup is true"
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        ("amqp://me:p@ss@rabbit:5672/a", "amqp://***@rabbit:5672/a"),
+        ("s3a://key:a/b@bucket/c", "s3a://***@bucket/c"),
+        ("https://token@a,https://b:c@d", "https://***@a,https://***@d"),
+        ("jdbc:mysql://db/a?user=me&password=x", "jdbc:mysql://db/a?user=***&password=***"),
+        ("https://files:8443/a@b.csv", "https://files:8443/a@b.csv"),
+    ],
+)
+def test_credentials_in_a_url_are_masked(url, expected):
+    assert masked({"uris": [url]}) == {"uris": [expected]}
+    assert hide(f"cannot open {url} now", {}) == f"cannot open {expected} now"
+
+
+def test_schema_registry_credentials_reach_druid_but_not_the_status(env):
+    env.start(STREAM, "kafka")
+    (supervisor,) = env.druid.supervisors.values()
+    env.druid.supervisors.lose_stream(supervisor.id, f"401 for me:{MARKER}-4 and {NUMBER}")
+    env.settle()
+    assert env.status()["supervisor"]["errors"] == ["401 for *** and ***"]
+    shown = json.loads(env.status()[CURRENT_SPEC])["spec"]["ioConfig"]["inputFormat"]
+    assert shown["avroBytesDecoder"] == {
+        "type": "schema_registry",
+        "urls": ["https://***@registry:8081/?tenant=***"],
+        "config": {"basic.auth.user.info": MASK},
+        "headers": {"Authorization": MASK, "X-Account": MASK},
+    }
+    assert MARKER not in json.dumps(env.status())
+    sent = json.loads(STREAM)["spec"]["ioConfig"]["inputFormat"]
+    assert supervisor.spec["spec"]["ioConfig"]["inputFormat"] == sent
+
+
+def test_change_of_a_masked_value_is_drift_in_druid_and_an_update_in_the_spec(env):
+    env.start(STREAM, "kafka")
+    env.edit(STREAM.replace(f"{MARKER}-5", "rotated"))
+    env.settle()
+    assert (len(env.runs), env.condition()) == (2, ("True", "SupervisorRunning"))
+    (supervisor,) = env.druid.supervisors.values()
+    supervisor.spec["spec"]["ioConfig"]["consumerProperties"]["vendor.login"] = "other"
+    env.settle()
+    assert env.condition() == ("False", "Drifted")
+
+
+@pytest.mark.parametrize("state", ["running", "succeeded", "invalid", "supervisor"])
+def test_upgrade_masks_the_stored_spec_and_submits_nothing(env, state):
+    text, kind = (STREAM, "kafka") if state == "supervisor" else (DOWNLOAD, "native-batch")
+    env.start(text, kind)
+    if state == "succeeded":
+        env.succeed()
+    if state == "invalid":
+        env.edit("{")
+    runs, expected = env.runs, env.status()[CURRENT_SPEC]
+    env.status()[CURRENT_SPEC] = text
+    env.settle()
+    assert (env.status()[CURRENT_SPEC], env.runs) == (expected, runs)
+    assert MARKER not in expected
+
+
+def test_batch_that_was_taken_over_does_not_rerun_when_its_history_is_pruned(env):
+    document = json.loads(DOWNLOAD)
+    env.druid.tasks.add("theirs", document["type"], "bike_dock_events", document)
+    env.make(DOWNLOAD)["status"] = {"taskId": "theirs", CURRENT_SPEC: DOWNLOAD}
+    env.annotate("druid.apache.org/take-over", "true")
+    env.settle()
+    assert MARKER not in json.dumps(env.status())
+    del env.status()["history"]
+    env.settle()
+    assert (env.runs, env.running) == ([], ["theirs"])
+
+
+def test_compaction_that_an_earlier_release_recorded_unmasked_is_removed(env):
+    compaction = {"taskContext": {"notify": f"https://{MARKER}@hooks/a"}}
+    env.start(KAFKA, "kafka", ingestion={"compaction": compaction})
+    env.status()["compaction"] = compaction
+    env.delete()
+    env.settle()
+    assert (env.parents, env.druid.coordinator.compaction) == ({}, {})
