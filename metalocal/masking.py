@@ -1,15 +1,17 @@
-"""Mask credentials by their position: under a sensitive key, in embedded JSON, and in SQL.
+"""Mask credentials by their position: under a sensitive key, in URLs, PEM, embedded JSON and SQL.
 
 Text is scanned, not parsed, so that a malformed document is masked too and keeps its layout.
 """
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any
+from dataclasses import dataclass
+from typing import Any, Literal
 
 MASK = "***"
 _PLACEHOLDER = re.compile(r"\*\*\*|replaced-\d+")
@@ -23,7 +25,10 @@ _REFERENCE = re.compile(
 """Names of fields that only point to a credential, and of labels, annotations and groups."""
 _PUBLIC_INSIDE = frozenset({"type", "variable"})
 
-_JSON_TOKEN = re.compile(r'("(?:[^"\\\n]|\\.)*+"?)(\s*+:)?|[{}\[\],]')
+_JSON_TOKEN = re.compile(
+    r'(?P<string>"(?:[^"\\\n]|\\.)*+"?)(?:\s*+(?P<colon>:)(?=\s*+(?P<opens>\{)|))?'
+    r"|(?P<number>-?\d[\d.eE+-]*+)|[{}\[\],]"
+)
 _MAX_EMBEDDING = 8
 _AFTER_PASSWORD = re.compile(
     r"""(?ix)
@@ -37,68 +42,155 @@ _VALUES = ("doubled", "escaped", "single", "dollar", "double", "bare")
 _LINE = re.compile(r"(?m)^([ \t-]*+([\w.-]++)[ \t]*+[:=][ \t]*+)([^\s{\[|>][^\r\n]*+)")
 """A line of YAML or of a properties file, with a scalar value."""
 _TEMPLATE = re.compile(r"""["']?(\{\{ *\.|\$[({])""")
+_BLOCK = re.compile(r"(?m)^[ \t-]*+([\w.-]++):[ \t\r]*+$")
+"""A line of YAML that opens a map."""
+
+_AFTER_SCHEME = re.compile(r'(?<=://)(?:(?!://)[^\s"])++')
+_USER_INFO = re.compile(r"([^/:\[]*+:(?!\d++(?![\w@:+=-]))\S*|[^/?]*)@")
+"""A password may contain an unescaped slash, unless it looks like a port."""
+_PARAMETER = re.compile(r"([?&;]([\w.%-]++)=)(?!\{\{)([^&;#'\\]++)")
+_SECRET_PARAMETER = re.compile(r"(?i)(.*[_.-])?(auth|code|jwt|key|pass|pwd|sig|signature)")
+_PRIVATE_KEY = re.compile(
+    r"(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----)"
+    r"""((?:\\++[nr/]|(?!-----END)[^"'\\])++)"""
+)
+"""A key that was cut off ends with its string."""
+_ENCODED_PEM = re.compile(r"LS0tLS1CRUdJTi[A-Za-z0-9+/]++=*+")
+"""Base64 of a text that starts with -----BEGIN."""
+
+_Place = Literal["public", "secret", "free-form"]
+
+
+@dataclass(frozen=True, slots=True)
+class FreeForm:
+    """The maps of a document in which any key can hold a credential, as can any URL parameter.
+
+    Attributes:
+        maps: matches their names.
+        harmless: matches the keys whose values are kept.
+    """
+
+    maps: re.Pattern[str]
+    harmless: re.Pattern[str]
 
 
 class Masker:
     """Masks documents, and remembers the values that it removed."""
 
-    def __init__(self) -> None:
+    def __init__(self, free_form: FreeForm | None = None) -> None:
         self.removed: set[str] = set()
+        self._free_form = free_form
 
-    def masked(self, value: Any, *, is_secret: bool = False) -> Any:  # noqa: ANN401  a JSON value
+    def masked(self, value: Any, place: _Place = "public") -> Any:  # noqa: ANN401  a JSON value
         """Return a copy of a document without its credentials."""
         if isinstance(value, str):
-            return self._string(value, is_secret=is_secret)
+            return self._string(value, place)
         if isinstance(value, list):
-            return [self.masked(each, is_secret=is_secret) for each in value]
-        if not isinstance(value, dict) or value.get("kind") == "Secret":
-            return value
+            return [self.masked(each, place) for each in value]
+        if not isinstance(value, dict):
+            return MASK if place == "free-form" and type(value) in (int, float) else value
+        if value.get("kind") == "Secret":  # its data has placeholders already
+            return value | {key: self.masked(value[key]) for key in value.keys() & {"metadata"}}
         if "remoteRef" in value:  # an entry of an ExternalSecret, which consists of names
             return value
-        inside = is_secret and "secretName" not in value
+        outer: _Place = "public" if place == "secret" and "secretName" in value else place
         return {
-            key: self.masked(each, is_secret=_is_secret(key, inside=inside))
+            key: self.masked(each, self._place_of(key, outer, is_map=isinstance(each, dict)))
             for key, each in value.items()
         }
 
-    def _string(self, text: str, *, is_secret: bool, depth: int = 0) -> str:
-        if is_secret:
+    def masked_query(self, url: str) -> str:
+        """Return a URL, or a part of one, without the credentials in its parameters."""
+        return _PARAMETER.sub(self._parameter, url)
+
+    def _place_of(self, name: str, outer: _Place, *, is_map: bool = False) -> _Place:
+        """Classify the value under a key of an object."""
+        if self._free_form and outer == "free-form":
+            return "public" if self._free_form.harmless.fullmatch(name) else "free-form"
+        if _is_secret(name, inside=outer == "secret"):
+            return "secret"
+        return "free-form" if is_map and self._is_free_form(name) else "public"
+
+    def _is_free_form(self, name: str) -> bool:
+        return self._free_form is not None and self._free_form.maps.fullmatch(name) is not None
+
+    def _string(self, text: str, place: _Place, depth: int = 0) -> str:
+        if place != "public":
             return self._mask(text)
         if '"' in text and depth < _MAX_EMBEDDING:
             with suppress(ValueError, RecursionError):
                 found = json.loads(text)
                 if isinstance(found, dict) and "apiVersion" in found:  # a last-applied annotation
-                    masked = self.masked(found)
-                    return text if masked == found else json.dumps(masked, separators=(",", ":"))
+                    return self._embedded_object(text, found)
             text = self._embedded_json(text, depth)
+        text = _PRIVATE_KEY.sub(lambda key: key[1] + self._mask(key[2]), text)
+        text = _ENCODED_PEM.sub(self._encoded_pem, text)
+        text = _AFTER_SCHEME.sub(self._url, text)
         if "\n" in text:
-            text = _LINE.sub(self._line, text)
+            text = self._lines(text)
         return _AFTER_PASSWORD.sub(self._after_password, text)
 
+    def _embedded_object(self, text: str, found: dict[str, Any]) -> str:
+        if found.get("kind") == "Secret":
+            return self._mask(text)
+        masked = self.masked(found)
+        return text if masked == found else json.dumps(masked, separators=(",", ":"))
+
     def _embedded_json(self, text: str, depth: int) -> str:
-        enclosing, is_secret = [False], False
+        place: _Place = "public"
+        enclosing = [place]
 
         def replace(token: re.Match[str]) -> str:
-            nonlocal is_secret
-            literal = token[1]
-            if literal is None:
+            nonlocal place
+            if token["number"]:
+                return json.dumps(MASK) if place == "free-form" else token[0]
+            if token["string"] is None:
                 if token[0] in "{[":
-                    enclosing.append(is_secret)
+                    enclosing.append(place)
                 elif token[0] in "}]" and len(enclosing) > 1:
                     enclosing.pop()
-                is_secret = enclosing[-1]
+                place = enclosing[-1]
                 return token[0]
-            value = _decoded(literal)
-            if token[2]:
-                is_secret = _is_secret(value, inside=enclosing[-1])
+            value = _decoded(token["string"])
+            if token["colon"]:
+                place = self._place_of(value, enclosing[-1], is_map=bool(token["opens"]))
                 return token[0]
-            masked = self._string(value, is_secret=is_secret, depth=depth + 1)
-            return literal if masked == value else json.dumps(masked, ensure_ascii=False)
+            masked = self._string(value, place, depth + 1)
+            return token[0] if masked == value else json.dumps(masked, ensure_ascii=False)
 
         return _JSON_TOKEN.sub(replace, text)
 
-    def _line(self, match: re.Match[str]) -> str:
-        return match[1] + self._mask(match[3]) if _is_secret(match[2], inside=False) else match[0]
+    def _lines(self, text: str) -> str:
+        """Mask YAML or properties. Nesting is not tracked: one free-form map affects every line."""
+        has_map = any(map(self._is_free_form, _BLOCK.findall(text)))
+
+        def replace(line: re.Match[str]) -> str:
+            place = self._place_of(line[2], "free-form" if has_map else "public")
+            return line[0] if place == "public" else line[1] + self._mask(line[3])
+
+        return _LINE.sub(replace, text)
+
+    def _url(self, match: re.Match[str]) -> str:
+        """Mask what follows a scheme. With HTTP, the user name is often a token too."""
+        rest, user_info = match[0], ""
+        if found := _USER_INFO.match(rest):
+            user, colon, password = found[1].partition(":")
+            if match.string.endswith(("http://", "https://"), 0, match.start()):
+                user = self._mask(user)
+            rest, user_info = rest[found.end() :], f"{user}{colon}{self._mask(password)}@"
+        return user_info + self.masked_query(rest)
+
+    def _parameter(self, match: re.Match[str]) -> str:
+        prefix, name, value = match.groups()
+        is_secret = _SECRET_NAME.search(name) or _SECRET_PARAMETER.fullmatch(name)
+        return prefix + self._mask(value) if is_secret or self._free_form else match[0]
+
+    def _encoded_pem(self, match: re.Match[str]) -> str:
+        whole_groups = match[0][: len(match[0].rstrip("=")) // 4 * 4]
+        if b"PRIVATE KEY" not in base64.b64decode(whole_groups):
+            return match[0]
+        self.removed.add(match[0])
+        return base64.b64encode(MASK.encode()).decode()
 
     def _after_password(self, match: re.Match[str]) -> str:
         group = next(each for each in _VALUES if match[each] is not None)

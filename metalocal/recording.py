@@ -6,7 +6,8 @@ A file has the `path` that was called, the `request`, the `answer`, and the `sta
 Values that vary between runs are normalized. Every call is dated to the start of the year 2000,
 timestamps set by the API server and controllers keep their age in minutes, and every
 resourceVersion is 1. Secret values, and other values that look like credentials, are replaced
-wherever they occur. `masking` then handles the positions that this misses.
+wherever they occur. `masking` then handles the positions that this misses. ConfigMap content that
+the hook is known not to read is left out; see `database_hooks`.
 
 A credential that neither step recognizes is written unmasked.
 """
@@ -21,6 +22,7 @@ import json
 import re
 import threading
 from collections.abc import Callable, Iterator
+from copy import deepcopy
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from operator import methodcaller
@@ -28,7 +30,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
-from metalocal import manifests
+from metalocal import database_hooks, manifests
 from metalocal.files import CALL
 from metalocal.kubernetes_yaml import require_shallow
 from metalocal.masking import MASK, Masker, masked_fields
@@ -81,13 +83,22 @@ class Recording:
             answer: object = json.loads(body)
         except ValueError:
             answer = body.decode(errors="replace")
-        seen = cleaned({"request": request, "answer": answer}, now=now)
-        return cls(path, seen["request"], seen["answer"], status)
+        call = cleaned({"path": path, "request": request, "answer": answer}, now=now)
+        return cls(**call, status=status)
 
     def cleaned(self) -> Recording:
         """Return the recording as it would be written today; older releases masked less."""
-        seen = cleaned({"request": self.request, "answer": self.answer}, now=_EPOCH)
-        return replace(self, request=seen["request"], answer=seen["answer"])
+        return replace(self, **cleaned(self._call(), now=_EPOCH))
+
+    def masked(self) -> Recording:
+        """Return the recording without what an older release, or an edit, left unmasked."""
+        call = deepcopy(self._call())
+        _remove_unread(call)
+        _replace_secrets(call, keep_templates=True)
+        return replace(self, **_masked(call))
+
+    def _call(self) -> Manifest:
+        return {"path": self.path, "request": self.request, "answer": self.answer}
 
     def review(self) -> list[str]:
         """Return the messages that the user should read before committing the file."""
@@ -191,9 +202,11 @@ def _digest(request: Manifest) -> str:
 def cleaned(call: Manifest, *, now: datetime, keep_templates: bool = False) -> Manifest:
     """Return a copy of a call with secrets removed and varying fields normalized.
 
+    A call has a `request`, an `answer` and optionally the `path`, which identifies the hook.
     With `keep_templates`, a reference such as `{{ .password }}` does not count as a secret.
     """
     call = _map_times(call, _to_recorded_time(now))
+    _remove_unread(call)  # first, because what a hook reads can depend on managedFields
     for obj in _objects(call):
         meta = obj["metadata"]
         meta.pop("managedFields", None)
@@ -205,12 +218,20 @@ def cleaned(call: Manifest, *, now: datetime, keep_templates: bool = False) -> M
     return _masked(call)
 
 
+def _remove_unread(call: Manifest) -> None:
+    database_hooks.remove_unread(call.get("path", ""), list(_objects(call["request"])))
+
+
 def _masked(call: Manifest) -> Manifest:
     """Mask by position, and remove the same values from the response unless they are public."""
-    masker = Masker()
-    call = {key: masker.masked(value) for key, value in call.items()}
+    masker = Masker(database_hooks.free_form(call["request"]))
+    call = {
+        key: masker.masked_query(value) if key == "path" else masker.masked(value)
+        for key, value in call.items()
+    }
     public = "\n".join(_strings(call["request"]))
-    removed = (each for each in masker.removed if len(each) >= _MIN_SUBSTRING_LENGTH)
+    removed = {each for each in masker.removed if len(each) >= _MIN_SUBSTRING_LENGTH}
+    removed -= {"true", "false"}
     for secret in sorted(removed, key=lambda each: (-len(each), each))[:_MAX_SEARCHED_SECRETS]:
         if secret not in public:
             call["answer"] = _map_strings(call["answer"], methodcaller("replace", secret, MASK))

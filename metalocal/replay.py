@@ -93,6 +93,7 @@ def compare(
     *,
     update: bool,
     junit: Path | None,
+    remask: Callable[[Recording], Recording] = Recording.masked,
 ) -> int:
     """Rerun recorded calls, print how the responses differ, and return the exit code.
 
@@ -100,10 +101,17 @@ def compare(
         paths: the files of the recordings.
         rerun: returns a recording with the new response, or raises BadRecording.
         mask: removes what is not to be compared from a response, given as indented JSON.
-        update: overwrite the recordings that differ.
+        update: overwrite the recordings that differ, or whose request has something to mask.
         junit: where to write a JUnit report.
+        remask: returns a recording without its credentials, for an update.
     """
-    outcomes = [_compare_file(path, rerun, mask, update=update) for path in paths]
+
+    def rerun_masked(recording: Recording) -> Recording:
+        masked = remask(recording)
+        return rerun(recording if masked.request == recording.request else masked)
+
+    run = rerun_masked if update else rerun
+    outcomes = [_compare_file(path, run, mask, update=update) for path in paths]
     if junit:
         junit.parent.mkdir(parents=True, exist_ok=True)
         junit.write_bytes(_report(outcomes))
@@ -130,8 +138,9 @@ def _compare_file(
     difference = recording.diff(actual, mask)
     what = "response" if recording.diff(replace(actual, state=None), mask) else "server state"
     log(f"{path}: {f'{what} differs' if difference else 'ok'}")
-    if update and (difference or recording.state != actual.state):
-        saved = actual if difference else replace(recording, state=actual.state)
+    is_changed = bool(difference) or recording.request != actual.request
+    if update and (is_changed or recording.state != actual.state):
+        saved = actual if is_changed else replace(recording, state=actual.state)
         path.write_text(saved.text(), encoding="utf-8")
     elif difference:
         print(difference, flush=True)  # noqa: T201  command output

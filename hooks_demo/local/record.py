@@ -6,9 +6,13 @@ import base64
 from dataclasses import replace
 
 from hooks.commands.run_hook import RECORDED_AT
+from hooks.core.contract import Request
+from hooks.ingestion.spec import configmap
+from hooks.ingestion.spec.model import Spec
+from hooks.ingestion.spec.parsing import parse
 from hooks.serving.app import Hook
 from hooks_demo.local import call, fixture, objects
-from hooks_demo.local.fixture import INGESTION, Fixture
+from hooks_demo.local.fixture import INGESTION, Fixture, lookup
 from hooks_demo.local.servers import Servers
 from hooks_demo.local.supply import Report
 from metalocal import manifests
@@ -26,6 +30,7 @@ def record(
     A first run completes the masked input. The second is the replay of what is saved.
     """
     masked = _masked(given)
+    update_spec_hashes(given, masked)
     first = call.run(servers, resource, hook, masked, report)
     request = first.request
     if hook != "customize":
@@ -33,11 +38,37 @@ def record(
         needed = [each for each in first.inputs if _is_needed(each, first, rules)]
         absent: Manifest = {key: {} for key in given.absent}
         request = request | {"related": absent | objects.group(needed)}
-    request = cleaned({"request": request, "answer": None}, now=RECORDED_AT, keep_templates=True)
-    saved = fixture.from_request(request["request"], time=RECORDED_AT)
-    result = call.run(servers, resource, hook, saved)
     route = f"/{resource}/{hook}"
-    return Recording(route, request["request"], result.response, state=result.state), result
+    document = {"path": route, "request": request, "answer": None}
+    request = cleaned(document, now=RECORDED_AT, keep_templates=True)["request"]
+    saved = fixture.from_request(request, time=RECORDED_AT)
+    update_spec_hashes(masked, saved)
+    result = call.run(servers, resource, hook, saved)
+    return Recording(route, request, result.response, state=result.state), result
+
+
+def update_spec_hashes(original: Fixture, masked: Fixture) -> None:
+    """Give the runs of a DruidIngestion the hash of its masked spec, so that it looks unedited."""
+    before, after = _spec_hash(original), _spec_hash(masked)
+    if before and after:
+        for run in lookup(masked.parent, "status", "history") or ():
+            if lookup(run, "specHash") == before:
+                run["specHash"] = after
+
+
+def _spec_hash(given: Fixture) -> str:
+    """Return the hash of a DruidIngestion's content; empty if there is no valid one."""
+    if given.parent["kind"] != INGESTION:
+        return ""
+    config_maps = {
+        manifests.name(each): each
+        for each in given.related
+        if each["kind"] == "ConfigMap"
+        and manifests.namespace(each) == manifests.namespace(given.parent)
+    }
+    request = Request(given.parent, related={"ConfigMap.v1": config_maps})
+    spec = parse(given.parent, configmap.from_request(request))
+    return spec.hash if isinstance(spec, Spec) else ""
 
 
 def _masked(given: Fixture) -> Fixture:

@@ -12,8 +12,10 @@ from pathlib import Path
 from hooks.commands import print_errors
 from hooks.commands.request_files import InvalidInput
 from hooks.commands.run_hook import RECORDED_AT, NoResponse
+from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC, previous_fields
 from hooks.serving.app import HOOKS
 from hooks_demo.local import call, fixture
+from hooks_demo.local.record import update_spec_hashes
 from hooks_demo.local.servers import Servers, temporary_servers
 from metalocal.files import CALL, Files
 from metalocal.recording import BadRecording, Recording
@@ -57,7 +59,9 @@ def main(arguments: argparse.Namespace) -> int:
     try:
         with temporary_servers() as servers:
             run = partial(rerun, servers)
-            return compare(paths, run, mask, update=arguments.update, junit=arguments.junit)
+            return compare(
+                paths, run, mask, update=arguments.update, junit=arguments.junit, remask=_remasked
+            )
     except NoResponse as error:
         return print_errors(str(error), code=error.code)
 
@@ -82,6 +86,25 @@ def rerun(servers: Servers, recording: Recording) -> Recording:
     # `metalocal --record` redacts the password template of an ExternalSecret too.
     body = json.dumps(result.response).encode()
     redacted = Recording.of(recording.path, recording.request, 200, body, now=RECORDED_AT)
-    if not recording.diff(redacted, mask):
+    actual = replace(recording, answer=result.response, status=200, state=result.state)
+    if not recording.diff(redacted, mask) or _differs_only_in_masking(recording, actual):
         return replace(recording, state=result.state)
-    return replace(recording, answer=result.response, status=200, state=result.state)
+    return actual
+
+
+def _differs_only_in_masking(recorded: Recording, actual: Recording) -> bool:
+    """Return whether a recorded status matches, but for what an earlier release left unmasked."""
+    answer = recorded.answer
+    if not isinstance(answer, dict) or not fixture.lookup(answer, "status", CURRENT_SPEC):
+        return False
+    status = answer["status"] | previous_fields(answer["status"])
+    return not replace(recorded, answer=answer | {"status": status}, state=None).diff(actual, mask)
+
+
+def _remasked(recording: Recording) -> Recording:
+    masked = recording.masked()
+    try:
+        update_spec_hashes(*(fixture.from_request(each.request) for each in (recording, masked)))
+    except InvalidInput as error:
+        raise BadRecording(str(error)) from error
+    return masked

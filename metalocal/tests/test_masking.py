@@ -1,5 +1,6 @@
 """Credentials in every position documented as masked are kept out of recordings."""
 
+import base64
 import json
 from datetime import UTC, datetime
 
@@ -37,8 +38,24 @@ statements = st.one_of(
         ]
     ),
 )
+urls = st.sampled_from(
+    [
+        f"https://{MARKER}@example.com/a",
+        f"https://{MARKER}:@example.com/a",
+        f"amqp://me:p@{MARKER}@example.com:5672/a",
+        f"s3a://me:a/{MARKER}+b@bucket/a",
+        f"https://a:b@one.example.com,https://c:{MARKER}@two.example.com",
+        f"https://example.com/a?X-Amz-Date=1&X-Amz-Signature={MARKER}",
+        f"https://example.com/a?sv=1&sig={MARKER}#b",
+        f"COPY a FROM PROGRAM 'curl https://example.com/?access_token={MARKER}'",
+    ]
+)
+PEM = f"-----BEGIN EC PRIVATE KEY-----\n{MARKER}\nab/{MARKER}\n-----END EC PRIVATE KEY-----\n"
+keys = st.sampled_from(
+    [PEM, PEM.partition("-----END")[0], PEM.replace("KEY", "KEY BLOCK").replace("EC", "PGP")]
+)
 documents = st.recursive(
-    members | statements,
+    members | statements | urls | keys,
     lambda inner: st.one_of(
         inner.map(lambda each: {"ioConfig": [each, "other"]}),
         inner.map(lambda each: json.dumps({"spec": each})),
@@ -79,6 +96,10 @@ def test_masking_is_idempotent(document):
         {"credential": {"secretName": "orders"}, "auth": {"passwordKey": "pw"}},
         {"data": [{"secretKey": "username", "remoteRef": {"key": "a/b"}}]},
         {"secret": {"secretName": "tls", "items": [{"key": "ca.crt", "path": "ca"}]}},
+        "postgresql://{{ .username }}:{{ .password }}@db:5432/a?sslmode=require&password={{ .a }}",
+        ["ssh://git@example.com:22/a@b", "https://example.com:8443/a@b?page=2", "http://[::1]/@a"],
+        {"config": {"mode": "fast"}, "headers": {"X-Team": "shop"}},
+        base64.b64encode(PEM.replace("EC PRIVATE KEY", "CERTIFICATE").encode()).decode(),
         "user=a&password={{ .password | urlquery }}",
         "PGPASSWORD: $(password)\ndsn: password=$(password:libpq)\n",
         "SET password_encryption = 'scram-sha-256'; ALTER ROLE a PASSWORD NULL",
@@ -92,6 +113,29 @@ def test_password_that_equals_a_name_is_masked_only_as_a_password():
     recording = recorded("CREATE ROLE postgres PASSWORD 'postgres'", {"role": "postgres"})
     assert recording.request == request_with("CREATE ROLE postgres PASSWORD '***'")
     assert recording.answer == {"role": "postgres"}
+
+
+@pytest.mark.parametrize("password", ["abc", "postgres", "t"])
+def test_password_in_url_is_masked_even_if_short_or_equal_to_a_name(password):
+    recording = recorded({"role": "postgres", "url": f"postgres://me:{password}@db/a"})
+    assert recording.request["parent"]["spec"]["of"]["url"] == "postgres://me:***@db/a"
+
+
+def test_private_key_in_base64_is_masked():
+    bundle = PEM.replace("EC PRIVATE KEY", "CERTIFICATE") + PEM
+    recording = recorded(f"client-key-data: {base64.b64encode(bundle.encode()).decode()}")
+    assert recording.request == request_with("client-key-data: Kioq")
+
+
+def test_copy_of_a_secret_in_its_annotation_is_masked():
+    secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {"old": MARKER}}
+    annotated = {"kind": "Secret", "metadata": {"annotations": {"original": json.dumps(secret)}}}
+    assert MARKER not in recorded(annotated).text()
+
+
+def test_credential_in_the_query_of_the_hook_is_masked():
+    recording = Recording.of(f"/sync?v=2&token={MARKER}", request_with(1), 200, b"{}", now=NOW)
+    assert recording.path == "/sync?v=2&token=***"
 
 
 def test_credential_copied_by_hook_is_masked_in_response():

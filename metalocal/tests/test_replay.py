@@ -100,6 +100,19 @@ def test_changed_response_is_diffed_reported_and_saved_by_update(
     assert main(command) == 0
 
 
+def test_update_masks_what_an_earlier_release_recorded(hooks, call):
+    def with_url(url):
+        request = {"parent": PARENT | {"spec": url}}
+        return {"path": "/sync", "request": request, "answer": {"status": {"size": url}}}
+
+    call.write_text(json.dumps(with_url("https://token@example.com")))
+    command = ["replay", str(call), "--hook", hooks.url]
+    assert main(command) == 0
+    assert main([*command, "--update"]) == 0
+    assert json.loads(call.read_text()) == with_url("https://***@example.com")
+    assert main(command) == 0
+
+
 def test_hook_error_fails_replay(hooks: HookServer, call: Path) -> None:
     hooks.handlers["sync"] = lambda _: (500, {}, "boom")
     assert main(["replay", str(call), "--hook", hooks.url]) == 1

@@ -8,13 +8,13 @@ import yaml
 from hooks.__main__ import main
 from hooks.core import manifests
 from hooks.ingestion.spec.masking import hide
+from hooks.ingestion.spec.parsing import parse
 from hooks_demo.shipped import ROOT
+from tests.support.druid.credentials import MARKER, with_credentials
 
 pytestmark = pytest.mark.servers
 
 SAMPLES = ROOT / "samples"
-
-MARKER = "m4rk3r"
 
 
 def sample(name):
@@ -73,6 +73,53 @@ def test_password_in_sql_is_masked_and_unrelated_objects_are_left_out(record):
     recording, err = record("initsql", sql, cluster, *unrelated)
     assert related_names(recording) == {"team-a/hippo-init-sql", "team-a/hippo-instance1-0"}
     assert "review SQL" in err
+
+
+def test_only_the_key_that_the_hook_reads_is_recorded_of_a_config_map(record):
+    sql, cluster = sample("postgrescluster-minimal")
+    script = sql["data"]["init.sql"]
+    sql["data"]["other.sql"] = MARKER
+    recording, _ = record("initsql", sql, cluster)
+    (saved,) = recording["request"]["related"]["ConfigMap.v1"].values()
+    assert saved["data"] == {"init.sql": script}
+
+
+@pytest.fixture
+def running():
+    """A recording of a running supervisor with credentials, as if nothing was masked."""
+    recording = json.loads((ROOT / "tests/fixtures/calls/ingestion-ready.call.json").read_text())
+    parent = recording["request"]["parent"]
+    ingestion = parent["spec"]["ingestion"]
+    ingestion["nativeSpec"] = with_credentials(ingestion["nativeSpec"])
+    spec = parse(parent)
+    for status in (parent["status"], recording["answer"]["status"]):
+        status["currentIngestionSpec.json"] = spec.text
+        status["history"][0]["specHash"] = spec.hash
+    return recording
+
+
+@pytest.mark.parametrize("form", ["nativeSpec", "specFrom"])
+def test_running_supervisor_with_credentials_is_recorded_as_unedited(record, running, form):
+    request = running["request"]
+    objects = [request["parent"]]
+    if form == "specFrom":
+        ingestion = request["parent"]["spec"]["ingestion"]
+        data = {"a.json": json.dumps(ingestion.pop("nativeSpec"), indent=2), "b.json": MARKER}
+        ingestion["specFrom"] = {"configMapKeyRef": {"name": "specs", "key": "a.json"}}
+        objects.append(an_object("ConfigMap", "druid", "specs", data=data))
+    recording, _ = record("ingestion", *objects)
+    assert manifests.condition(recording["answer"], "Ready")["reason"] == "SupervisorRunning"
+    assert recording["state"] == running["state"]
+
+
+def test_recording_of_an_earlier_release_replays_and_is_masked_by_an_update(running, tmp_path):
+    path = tmp_path / "old.call.json"
+    path.write_text(json.dumps(running))
+    assert main(["test", str(path)]) == 0
+    assert main(["test", "--update", str(path)]) == 0
+    assert MARKER not in path.read_text()
+    assert json.loads(path.read_text())["state"] == running["state"]
+    assert main(["test", str(path)]) == 0
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,95 @@
+"""What metalocal records of a call to our hooks, whose rules it cannot import."""
+
+import json
+from itertools import product
+
+import pytest
+import yaml
+
+from hooks.ingestion.spec import masking
+from hooks.initsql import spec as initsql
+from metalocal.database_hooks import INGESTION_SPEC
+from metalocal.recording import Recording
+from tests.support.builders import NOW
+from tests.support.druid.credentials import MARKER, NUMBER, with_credentials
+from tests.support.druid.environment import KAFKA
+
+STREAM = with_credentials(json.loads(KAFKA))
+SQL = {"a.sql": "SELECT 1", "b.sql": "SELECT 2"}
+
+
+def an_object(kind, name, metadata=(), **fields):
+    return {"kind": kind, "metadata": {"name": name, "namespace": "a", **dict(metadata)}, **fields}
+
+
+def ingestion(**fields):
+    return an_object("DruidIngestion", "load", spec={"ingestion": fields})
+
+
+def recorded(path, parent, *config_maps):
+    related = {"ConfigMap.v1": {each["metadata"]["name"]: each for each in config_maps}}
+    request = {"parent" if "ingestion" in path else "object": parent, "related": related}
+    return Recording.of(path, request, 200, b"{}", now=NOW)
+
+
+def test_free_form_maps_are_those_of_the_status():
+    ours = (masking.FREE_FORM_MAP, masking.HARMLESS_KEY)
+    assert (INGESTION_SPEC.maps, INGESTION_SPEC.harmless) == ours
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"nativeSpec": STREAM},
+        {"spec": json.dumps(STREAM, indent=2)},
+        {"spec": json.dumps(STREAM).replace("/", "\\/")[:-3]},
+        {"spec": yaml.safe_dump(STREAM)},
+        {"spec": f"FROM TABLE(EXTERN('{json.dumps(STREAM)}'))"},
+    ],
+    ids=["object", "JSON", "malformed JSON", "YAML", "SQL"],
+)
+def test_free_form_maps_of_an_ingestion_spec_are_masked(fields):
+    recording = recorded("/ingestion/sync", ingestion(**fields))
+    text = recording.text()
+    assert (MARKER in text, str(NUMBER) in text, "127.0.0.1:9092" in text) == (False, False, True)
+    assert recording.cleaned() == recording
+
+
+def test_masked_json_differs_from_the_status_only_in_placeholders():
+    recording = recorded("/ingestion/sync", ingestion(spec=json.dumps(STREAM)))
+    saved = json.loads(recording.request["parent"]["spec"]["ingestion"]["spec"])
+    assert masking.masked(saved) == masking.masked(STREAM)
+
+
+@pytest.mark.parametrize(
+    ("field", "expected"), [("data", {"a.sql": "SELECT 1"}), ("binaryData", {"a.sql": ""})]
+)
+def test_only_the_referenced_key_of_an_ingestion_is_recorded(field, expected):
+    parent = ingestion(specFrom={"configMapKeyRef": {"name": "sql", "key": "a.sql"}})
+    given = an_object("ConfigMap", "sql", {"annotations": {"copy": "SELECT 2"}}, **{field: SQL})
+    related = recorded("/ingestion/sync", parent, given).request["related"]
+    assert related["ConfigMap.v1"]["sql"] == an_object("ConfigMap", "sql", **{field: expected})
+    assert given[field] == SQL
+
+
+def test_only_the_key_that_init_sql_reads_is_recorded():
+    fields = ({}, {"databaseInitSQL": {"name": "sql", "key": "a.sql"}})
+    annotations = ({}, {initsql.FROM: "sql/b.sql"}, {initsql.FROM: "other/a.sql"})
+    operators = (
+        {},
+        {"finalizers": ["postgres-operator.crunchydata.com/finalizer"]},
+        {"managedFields": [{"manager": "postgrescluster-controller"}]},
+    )
+    for field, notes, label, operator in product(fields, annotations, initsql.SERVED, operators):
+        metadata = {"annotations": notes, "labels": {initsql.LABEL: label}, **operator}
+        cluster = an_object("PostgresCluster", "hippo", metadata, spec=field)
+        source = initsql.parse(cluster).source
+        recording = recorded("/initsql/sync", cluster, an_object("ConfigMap", "sql", data=SQL))
+        expected = {source.key: SQL[source.key]} if source and source.name == "sql" else {}
+        assert recording.request["related"]["ConfigMap.v1"]["sql"]["data"] == expected, cluster
+
+
+def test_config_map_of_another_hook_is_recorded_in_full():
+    given = an_object("ConfigMap", "sql", data=SQL)
+    recording = recorded("/backup/sync", an_object("PostgresCluster", "hippo"), given)
+    assert recording.request["related"]["ConfigMap.v1"]["sql"] == given
