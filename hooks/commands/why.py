@@ -36,6 +36,13 @@ from hooks.tenant.explain import KIND as TENANT
 
 KINDS = (INSTANCE, TENANT, LOGIN, INGESTION, CLUSTER)
 
+JSON_GATE_NAMES = {
+    "NoOtherController": "NotTaken",
+    "InSync": "AsAsked",
+    "PoliciesInSync": "PoliciesTaken",
+}
+"""The gates that were renamed after a release. Scripts may match the names in `-o json`."""
+
 WIDTH = 80
 MAX_MESSAGE = 4000
 """Characters of a message that are shown."""
@@ -246,7 +253,10 @@ def _document(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace:
         "ready": why.ready.status,
         "reason": why.ready.reason,
         "message": why.ready.message,
-        "gates": [{"name": step.name, "state": step.state} for step in why.steps],
+        "gates": [
+            {"name": JSON_GATE_NAMES.get(step.name, step.name), "state": step.state}
+            for step in why.steps
+        ],
         "next": list(_commands(kind, found, why, controller_namespace)),
         **why.details,
     }

@@ -107,6 +107,18 @@ def test_why_suggests_adopting_the_task_that_holds_a_batch(env: IngestionEnviron
     assert f"Next: kubectl -n team-a {adopt}" in shown
 
 
+def test_json_keeps_the_released_names_of_renamed_gates(env: IngestionEnvironment) -> None:
+    env.start(KAFKA, "kafka")
+    found = env.parents["load"]
+    seen = env.hooks.explain(found, env.services())
+    document = why._document(INGESTION, found, seen, HOME)  # noqa: SLF001  what -o json prints
+    assert [gate["name"] for gate in document["gates"]] == [
+        *("NotTaken", "Unchanged", "RouterFound", "IdFree", "SubmissionRecorded", "Submitted"),
+        *("PoliciesWritten", "AsAsked", "OthersEnded", "Healthy", "PoliciesTaken"),
+    ]
+    assert "ok InSync" in diagnose(env)
+
+
 def test_why_is_read_only(env: IngestionEnvironment) -> None:
     env.make()
     sent = env.requests_of(lambda: diagnose(env))
