@@ -25,6 +25,7 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
         databases = admin.inventory.usage()
         tenants, logins = admin.tenants.rows.all_rows(), admin.logins.rows.all_rows()
         sizes = admin.inventory.sizes([each.oid for each in databases])
+        slots = admin.inventory.inactive_replication_slots() if tenants else []
         fixes = leftovers.find(manifests.uid(session.manifest or {}), session)
     rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
     rows = {row.database: row for row in tenants}
@@ -53,6 +54,15 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
             "databaseConnectionLimit": database.database_limit,
             "rotation": rotations[row.uid] if row else {},
             "logins": logins_in[database.name],
+            "inactiveReplicationSlots": [
+                {
+                    "name": slot.name,
+                    "retainedBytes": slot.retained_bytes,
+                    "fix": slot.drop_statement,
+                }
+                for slot in slots
+                if slot.database == database.name
+            ],
         }
 
     return list(map(entry, databases))

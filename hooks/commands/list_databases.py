@@ -56,10 +56,11 @@ def main(arguments: argparse.Namespace) -> int:
 
 
 def render(databases: Sequence[Manifest]) -> str:
-    """Return the table of databases, then those of rotating credentials and leftover logins."""
+    """Return the table of databases, then those of rotations, leftover logins and slots."""
     usage = [("DATABASE", "OWNER", "TENANT", "STATE", "SIZE", "CONNECTIONS", "LIMIT")]
     rotating = [["CREDENTIAL", "AGE", "NEXT ROTATION", "DELAYED BY"]]
     leftovers = [["LOGIN WITHOUT AN OBJECT", "DATABASE", "TO DISABLE IT"]]
+    slots = [["INACTIVE REPLICATION SLOT", "DATABASE", "RETAINED WAL", "TO DROP IT"]]
     for each in databases:
         limits = {each["roleConnectionLimit"], each["databaseConnectionLimit"]} - {None}
         names = each["database"], each["owner"], each["tenant"] or "-", each["state"]
@@ -77,4 +78,8 @@ def render(databases: Sequence[Manifest]) -> str:
             for login in each["logins"]
             if login["leftoverFix"]
         )
-    return "\n\n".join(table(rows) for rows in (usage, rotating, leftovers) if rows[1:])
+        slots += (
+            [slot["name"], each["database"], size(slot["retainedBytes"]), slot["fix"]]
+            for slot in each["inactiveReplicationSlots"]
+        )
+    return "\n\n".join(table(rows) for rows in (usage, rotating, leftovers, slots) if rows[1:])

@@ -8,6 +8,7 @@ from itertools import islice
 
 from hooks.clients import TENANTS, Admin, Credentials, RegistryInfo, ServerInfo, Services
 from hooks.clients.postgres.databases import TIMEOUTS_SINCE
+from hooks.clients.postgres.inventory import ReplicationSlot
 from hooks.clients.postgres.limits import AccountLimits
 from hooks.core import manifests, messages
 from hooks.core.decision import Decision, Met, Stuck, Wait
@@ -19,6 +20,7 @@ from hooks.instance.writes import Action
 
 _MAX_TENANT_READS = 10
 _MAX_LEFTOVERS = 3
+_MAX_RETAINED_GIB = 1
 
 
 def with_warnings(
@@ -98,3 +100,18 @@ def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str
             f"PostgreSQLLogin {messages.few(facts.leftover_logins)} does not exist, but its role"
             f" can log in: create it again and adopt it; or, if it was deleted, run {statements}"
         )
+    if isinstance(facts.inactive_slots, tuple):
+        yield from _retained_wal(facts.inactive_slots)
+
+
+def _retained_wal(slots: Sequence[ReplicationSlot]) -> Iterator[str]:
+    """Report the slots that retain too much; their sizes would change the status on every sync."""
+    large = [slot for slot in slots if slot.retained_bytes > _MAX_RETAINED_GIB * 2**30]
+    for slot in large[:_MAX_LEFTOVERS]:
+        yield (
+            f"replication slot {slot.name!r} in database {slot.database!r} is inactive and retains"
+            f" over {_MAX_RETAINED_GIB} GiB of WAL: start its consumer; or, if it is no longer"
+            f" needed, have a superuser run {slot.drop_statement}"
+        )
+    if large[_MAX_LEFTOVERS:]:
+        yield "further replication slots retain as much: see hooks list"

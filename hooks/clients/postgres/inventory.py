@@ -33,6 +33,15 @@ _ENABLED_LOGINS = """
     WHERE l.instance_uid = %s AND l.role_oid IS NOT NULL GROUP BY 1, 2 ORDER BY 1, 2
 """
 
+# An invalidated slot has no restart_lsn. A standby has no current WAL position of its own.
+_INACTIVE_SLOTS = """
+    SELECT s.slot_name::text AS name, s.database::text, t.instance_uid,
+        coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+            ELSE pg_current_wal_lsn() END - s.restart_lsn, 0)::int8 AS retained_bytes
+    FROM pg_replication_slots s JOIN {schema}.tenant t ON t.database_name = s.database
+    WHERE NOT s.active ORDER BY retained_bytes DESC, name
+"""
+
 _BATCH = 20
 """Sizes per statement. The server visits every file, and each statement has a timeout."""
 
@@ -47,6 +56,21 @@ class Usage:
     connections: int
     role_limit: int | None
     database_limit: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicationSlot:
+    """A logical replication slot in a registered database, and the WAL that it retains."""
+
+    name: str
+    database: str
+    instance_uid: str
+    retained_bytes: int
+
+    @property
+    def drop_statement(self) -> str:
+        """The statement that drops it, from any database."""
+        return f"SELECT pg_drop_replication_slot({sql.quote(self.name)})"
 
 
 class Inventory:
@@ -68,6 +92,11 @@ class Inventory:
         query = self._table.compose(_ENABLED_LOGINS, registered=self._table.registered())
         rows = self._table.connection.rows(query, [instance_uid])
         return {(namespace, name): roles for namespace, name, roles in rows}
+
+    @translating("cannot read the replication slots")
+    def inactive_replication_slots(self) -> list[ReplicationSlot]:
+        """Read the slots without a consumer in Tenants' databases, those with most WAL first."""
+        return self._table.read_as(ReplicationSlot, self._table.compose(_INACTIVE_SLOTS), ())
 
     @translating("cannot read the sizes of the databases")
     def sizes(self, oids: Sequence[int]) -> dict[int, int]:
