@@ -10,9 +10,11 @@ from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Available, Database, Row
 from hooks.clients.postgres import locales
+from hooks.clients.postgres.privileges.model import quote
 from hooks.core.decision import Act, Met, Stuck, Verdict
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
+from hooks.tenant.schemas import missing_schemas, schemas_verified
 from hooks.tenant.steps import advised
 
 _INVALID = -2
@@ -20,7 +22,7 @@ _INVALID = -2
 
 
 def database_ready(facts: TenantFacts) -> Verdict[Provision]:
-    """The database is the recorded one, is closed to PUBLIC, and has its extensions."""
+    """The database is the recorded one, is closed to PUBLIC, and has its extensions and schemas."""
     account = advised(facts)
     row, database = account.row, account.server.database
     if database is None:
@@ -30,28 +32,42 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
         statement = f'ALTER DATABASE "{row.database}" OWNER TO "{row.role}"'
         return Stuck(CONFLICT, f"database {row.database!r} has another owner: run {statement}")
     if not owned or not (recorded or row.database_oid is None):
+        is_open = database.allows_connections and "CONNECT" in database.public_privileges
         return account.spec.recovery.role_replaced.conflict(
             f"database {row.database!r} is not the one that was created for this Tenant, or has"
-            " another owner:"
+            f" another owner{', and PUBLIC can connect to it' if is_open else ''}:"
         )
-    verdict = _state(database, row) or _open(facts) or extensions_installed(facts)
-    differences = facts.spec.options.locale_differences(database.locale)
-    if differences and isinstance(verdict, Met):
-        return Met(
-            f"database {row.database!r} has {' and '.join(differences)}, which cannot be changed:"
-            " correct the annotations, or copy the data to a new Tenant"
-        )
-    return verdict
+    return _state(database, row) or _open(facts) or _contents(facts, database)
 
 
-def invalid_locale(facts: TenantFacts) -> Stuck | None:
-    """Report an invalid encoding or locale while the database has yet to be created."""
+def invalid_options(facts: TenantFacts) -> Stuck | None:
+    """Report an invalid encoding, locale or list of schemas until the database is created."""
     options = facts.spec.options
-    was_created = facts.account.server.database or (facts.row and facts.row.database_oid)
-    if was_created or not options.has_invalid_locale:
+    if facts.account.server.database or (facts.row and facts.row.database_oid):
         return None
-    problem = "the database is not created while an encoding or locale annotation is invalid"
+    if options.has_invalid_locale:
+        subject = "an encoding or locale annotation"
+    elif "schemas" in options.invalid:  # the application would create its tables in public
+        subject = "the list of schemas"
+    else:
+        return None
+    problem = f"the database is not created while {subject} is invalid"
     return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
+
+
+def _contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:
+    """Create schemas first: extensions are installed in public, which may be one of them."""
+    verdict = missing_schemas(facts) or extensions_installed(facts)
+    if isinstance(verdict, Met):
+        verdict = schemas_verified(facts)
+    differences = facts.spec.options.locale_differences(database.locale)
+    if not (differences and isinstance(verdict, Met)):
+        return verdict
+    note = (
+        f"database {facts.account.row.database!r} has {' and '.join(differences)}, which cannot be"
+        " changed: correct the annotations, or copy the data to a new Tenant"
+    )
+    return Met("; ".join(filter(None, (note, verdict.note))))
 
 
 def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
@@ -60,7 +76,7 @@ def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
         create = CreateDatabase(name, facts.row.role, locale)
         return Act(create, PROVISIONING_FAILED, f"creating database {name!r}")
     if renamed is not None:
-        statement = f'ALTER DATABASE "{renamed}" RENAME TO "{name}"'
+        statement = f"ALTER DATABASE {quote(renamed)} RENAME TO {quote(name)}"
         return Stuck(CONFLICT, f"database {name!r} was renamed to {renamed!r}: run {statement}")
     return facts.spec.recovery.data_lost.conflict(f"database {name!r} was dropped: restore it; or")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from hooks.account import observation as account
-from hooks.account.facts import Observed, Previous
+from hooks.account.facts import Observed, Previous, current_credentials
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
@@ -15,11 +15,17 @@ from hooks.tenant.spec import TenantSpec
 
 @dataclass(frozen=True, slots=True)
 class TenantFacts(Observed):
-    """A Tenant's observed state, with requested extensions that are available but not installed."""
+    """A Tenant's observed state.
+
+    Attributes:
+        available: the requested extensions that are available but not installed.
+        schemas: whether the role owns each declared schema that exists; None if they were not read.
+    """
 
     spec: TenantSpec
     previous: Previous
     available: tuple[Available, ...] | EffectError = ()
+    schemas: dict[str, bool] | EffectError | None = None
 
     @property
     def installable(self) -> tuple[Available, ...]:
@@ -43,23 +49,43 @@ def gather(spec: TenantSpec, previous: Previous, session: AccountSession) -> Ten
     if not account.is_reachable(instance):
         return facts
     observation = read_or_error(lambda: account.observe(spec.account, previous, instance, session))
-    return _with_extensions(replace(facts, observation=observation), session)
+    return _with_contents(replace(facts, observation=observation), session)
 
 
 def refresh(facts: TenantFacts, session: AccountSession) -> TenantFacts:
     """Observe again after the last action."""
     observation = read_or_error(lambda: account.refresh(facts.account, session))
-    return _with_extensions(replace(facts, observation=observation), session)
+    return _with_contents(replace(facts, observation=observation), session)
 
 
-def _with_extensions(facts: TenantFacts, session: AccountSession) -> TenantFacts:
+def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
+    """Add what the gates need to know about the extensions and the schemas."""
     if isinstance(facts.observation, EffectError):
         return facts
-    # The test login is skipped until the Secret exists. Run it now to list the extensions.
-    if facts.account.secret is None and facts.row and facts.row.extensions != facts.spec.extensions:
+    # The test login is skipped until the Secret exists. Run it now if the contents depend on it.
+    row, spec = facts.row, facts.spec
+    is_needed = row and (row.extensions != spec.extensions or spec.options.schemas)
+    if facts.account.secret is None and is_needed:
         facts = replace(facts, observation=account.with_probe(facts.account, session))
-    missing = facts.spec.extensions - facts.installed
-    if not missing:
-        return replace(facts, available=())
-    available = read_or_error(lambda: tuple(session.admin().databases.available(missing)))
-    return replace(facts, available=available)
+    missing = spec.extensions - facts.installed
+    available = (
+        read_or_error(lambda: tuple(session.admin().databases.available(missing)))
+        if missing
+        else ()
+    )
+    return replace(facts, available=available, schemas=_read_schemas(facts, session))
+
+
+def _read_schemas(
+    facts: TenantFacts, session: AccountSession
+) -> dict[str, bool] | EffectError | None:
+    """Read the declared schemas as the owner, if its test login succeeded."""
+    names, found = facts.spec.options.schemas, facts.account
+    if not names or found.probe is None:
+        return None
+    if isinstance(found.probe, EffectError):
+        return found.probe
+    endpoint = replace(found.instance.endpoint, database=found.row.database)
+    owner = current_credentials(found)
+    assert owner is not None  # noqa: S101  the test login used them
+    return read_or_error(lambda: session.services.postgres.read_schemas(endpoint, owner, names))

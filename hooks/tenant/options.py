@@ -13,6 +13,9 @@ from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX, option
 
+SCHEMAS = f"{PREFIX}schemas"
+
+_MAX_SCHEMAS = 64
 _LOCALE_OPTIONS = frozenset({"encoding", "locale", "lc_collate", "lc_ctype", "icu_locale"})
 _ABOUT_LOCALE = re.compile("locale|collat|ctype|encod|charset|^icu|^lc[-_]", re.IGNORECASE)
 
@@ -51,10 +54,29 @@ def _icu_locale(text: str) -> str:
     return text.replace("_", "-")
 
 
+def _schemas(text: str) -> tuple[str, ...]:
+    names = list(filter(None, map(str.strip, re.split("[,\n]", text))))
+    for number, name in enumerate(names, start=1):
+        if not re.fullmatch("[A-Za-z0-9_][A-Za-z0-9_-]{0,62}", name):
+            raise ValueError(
+                f"write entry {number} with up to 63 letters, digits, underscores and hyphens, and"
+                " separate entries with commas"
+            )
+        if name.startswith("pg_") or name == "information_schema":
+            raise ValueError(f"remove {name}, which is reserved by PostgreSQL")
+    if len(set(names)) > _MAX_SCHEMAS:
+        raise ValueError(f"list at most {_MAX_SCHEMAS} schemas")
+    return tuple(sorted(set(names)))
+
+
 @dataclass(frozen=True, slots=True)
 class TenantOptions(AccountOptions):
     """The options of a PostgreSQLTenant; see docs/reference/annotations.md."""
 
+    schemas: tuple[str, ...] | None = option(_schemas)
+    """Up to 64 schemas that the Tenant's role owns. Missing ones are created, and none is ever
+    dropped. Example: `keycloak, audit`
+    """
     encoding: str | None = option(_encoding, limit=63)
     """The encoding of a new database. It must fit the locale; `C` fits any. Example: `UTF8`"""
     locale: str | None = option(_libc_locale, limit=63)

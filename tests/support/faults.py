@@ -53,6 +53,8 @@ READS = frozenset(
         "in_database",
         "usage",
         "sizes",
+        "inactive_replication_slots",
+        "read_schemas",
         "explaining_connection_limits",
         "needs_no_preparation",
         "read",

@@ -191,9 +191,9 @@ def test_recreated_instance_does_not_inherit_tenants(env: Environment) -> None:
 # Removed resources
 
 NOT_OURS = (
-    "database 'NAME' is not the one that was created for this Tenant, or has another owner: if it"
-    " was restored from a dump, run kubectl -n database-hooks exec deploy/database-hooks --"
-    " python -m hooks adopt team-a/NAME --apply restored"
+    "database 'NAME' is not the one that was created for this Tenant, or has another owner, and"
+    " PUBLIC can connect to it: if it was restored from a dump, run kubectl -n database-hooks exec"
+    " deploy/database-hooks -- python -m hooks adopt team-a/NAME --apply restored"
 )
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import psycopg
 from psycopg import sql
 
-from hooks.clients.postgres import addresses, certificate, challenge, extensions, pooler
+from hooks.clients.postgres import addresses, certificate, challenge, extensions, pooler, schemas
 from hooks.clients.postgres.admin import Admin
 from hooks.clients.postgres.attempts import ConnectionAttempts
 from hooks.clients.postgres.challenge import Challenge
@@ -141,6 +141,18 @@ class Postgres:
         ) as opened:
             opened.rows("DISCARD ALL")
             return str(opened.rows("SELECT current_user")[0][0])
+
+    def read_schemas(
+        self, endpoint: Endpoint, owner: Credentials, names: Sequence[str]
+    ) -> dict[str, bool]:
+        """Return, for each of these schemas that exists, whether the owner's role owns it."""
+        with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
+            return schemas.read(connection, names)
+
+    def create_schemas(self, endpoint: Endpoint, owner: Credentials, names: Sequence[str]) -> None:
+        """Create the missing schemas in endpoint.database, as its owner."""
+        with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
+            schemas.create(connection, names)
 
     def create_extension(
         self, endpoint: Endpoint, credentials: Credentials, *names: str

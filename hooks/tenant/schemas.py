@@ -1,0 +1,68 @@
+"""The schemas that a Tenant declares in its annotation."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from hooks.account.facts import AccountFacts, Provision, current_credentials
+from hooks.account.reasons import PROVISIONING_FAILED
+from hooks.account.session import AccountSession
+from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.privileges.model import quote
+from hooks.core import messages
+from hooks.core.conditions import RECONCILING
+from hooks.core.decision import Act, Met, Verdict, Wait
+from hooks.core.errors import EffectError
+from hooks.tenant.facts import TenantFacts
+from hooks.tenant.options import SCHEMAS
+
+
+def missing_schemas(facts: TenantFacts) -> Act[Provision] | None:
+    """Request the creation of the declared schemas that were found missing."""
+    found = facts.schemas
+    if not isinstance(found, dict):
+        return None
+    missing = tuple(name for name in facts.spec.options.schemas or () if name not in found)
+    message = f"creating schema {messages.few(map(repr, missing))}"
+    return Act(CreateSchemas(missing), PROVISIONING_FAILED, message) if missing else None
+
+
+def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
+    """The declared schemas were read. Those of another owner are only noted."""
+    account, found = facts.account, facts.schemas
+    if not facts.spec.options.schemas:
+        return Met()
+    if isinstance(found, dict):
+        return Met(_other_owner(account, [name for name, is_own in found.items() if not is_own]))
+    # The application may be using all connections of its limit.
+    is_published = account.previous.was_published or account.projected_stamp
+    if is_published and (found is None or isinstance(found, LimitReached)):
+        return Met()
+    if isinstance(found, EffectError):
+        subject = f"the schemas of database {account.row.database!r}"
+        return Wait.on(found, reason=PROVISIONING_FAILED, subject=subject)
+    return Wait(RECONCILING, "the schemas have not been read yet")
+
+
+def _other_owner(facts: AccountFacts, names: list[str]) -> str:
+    if not names:
+        return ""
+    role = quote(facts.row.role)
+    statements = "; ".join(f"ALTER SCHEMA {quote(name)} OWNER TO {role}" for name in sorted(names))
+    return (
+        f"another role owns schema {messages.few(map(repr, names))}: remove it from annotation"
+        f" {SCHEMAS}, or have a superuser run {statements} in {facts.row.database!r}"
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class CreateSchemas:
+    """Create schemas, logged in as the owner."""
+
+    schemas: tuple[str, ...]
+
+    def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
+        endpoint = replace(facts.instance.endpoint, database=facts.row.database)
+        owner = current_credentials(facts)
+        assert owner is not None  # noqa: S101  the schemas were read with them
+        session.services.postgres.create_schemas(endpoint, owner, self.schemas)

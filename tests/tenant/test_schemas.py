@@ -1,0 +1,239 @@
+"""The annotation `schemas`, on a real server."""
+
+import random
+import subprocess
+from contextlib import ExitStack, suppress
+
+import pytest
+
+from hooks.core import manifests
+from hooks.core.options import PREFIX
+from hooks.tenant.options import TenantOptions
+from tests.support.accounts.adoption import IMPORT, adopt, create_unmanaged
+from tests.support.accounts.environment import major_version, set_policy
+from tests.support.accounts.privileges import close_public_schema
+from tests.support.accounts.restore import run_adoption
+from tests.support.accounts.rotation import Account
+from tests.support.faults import FAULTS, FaultInjector, Killed
+
+
+def parse(value):
+    return TenantOptions.of({"metadata": {"annotations": {f"{PREFIX}schemas": value}}})
+
+
+def owners(env):
+    """Return the owner of each schema that the database did not start with."""
+    query = """
+        SELECT nspname, nspowner::regrole::text FROM pg_namespace
+        WHERE nspname !~ '^(pg_.*|information_schema|public)$'
+    """
+    return dict(env.postgres.sql(query, database=env.name))
+
+
+def declare(env, schemas, **spec):
+    env.make_tenant(**{"deletionPolicy": "Delete", **spec})
+    env.annotate(schemas=schemas)
+
+
+def warning(env):
+    return manifests.condition(env.settle(), "Warning").get("message", "")
+
+
+def actions(env):
+    env.effects.clear()
+    env.sync()
+    return [type(effect.action).__name__ for effect in env.effects]
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "a b",
+        "[a, b]",
+        "- a",
+        '"a"',
+        "a;b",
+        "é",
+        "a" * 64,
+        "pg_temp",
+        "information_schema",
+        ",".join(f"s{number}" for number in range(65)),
+    ],
+    ids=lambda value: value[:20],
+)
+def test_invalid_lists_are_reported(value):
+    assert (parse(value).schemas, parse(value).invalid) == (None, {"schemas"})
+
+
+def test_parsing_keeps_case_and_ignores_order_repetition_and_separators():
+    rng = random.Random(1)  # noqa: S311
+    for _ in range(200):
+        names = [
+            rng.choice("aZ_0") + "".join(rng.choices("aZ_0-", k=rng.choice([0, 1, 62])))
+            for _ in range(rng.randrange(6))
+        ]
+        text = "".join(name + rng.choice([",", " , ", "\r\n", ",\n"]) for name in names)
+        assert parse(text).schemas == tuple(sorted(set(names)))
+
+
+@pytest.mark.matrix
+def test_schemas_precede_the_secret_are_recreated_and_never_dropped(env):
+    declare(env, "keycloak, Audit-log, user", extensions=["hstore"])
+    expected = dict.fromkeys(["keycloak", "Audit-log", "user"], env.name)
+    assert len(env.sync().children) == 1
+    assert owners(env) == expected
+    assert (warning(env), env.reason(), actions(env)) == ("", "Ready", [])
+
+    env.as_owner("DROP SCHEMA keycloak")
+    assert (actions(env), owners(env), env.reason()) == (["CreateSchemas"], expected, "Ready")
+    for value in ("user", "not valid", "", None):
+        env.annotate(schemas=value)
+        assert (actions(env), owners(env), env.reason()) == ([], expected, "Ready")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("fault", FAULTS)
+def test_no_secret_is_published_before_the_schemas_exist(env, fault):
+    declare(env, "keycloak")
+    injector = FaultInjector()
+    injector.before = lambda write: setattr(
+        injector, "fault", fault if write == "create_schemas" else None
+    )
+    with suppress(Killed):
+        env.sync(wrap=injector.services)
+    assert injector.writes[-1] == "create_schemas"
+    assert ("ExternalSecret" in env.resources()) == (fault == "done twice")
+    assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+
+
+@pytest.mark.exhaustive
+def test_first_secret_waits_for_a_free_connection_but_a_ready_tenant_does_not(env):
+    set_policy(env, connection_limit="2")
+    declare(env, "keycloak")
+    with ExitStack() as sessions:
+
+        def use_all_connections(write="create_schemas"):
+            if write == "create_schemas":
+                for _ in range(2):
+                    sessions.enter_context(env.session(env.login()))
+
+        env.sync(wrap=FaultInjector(before=use_all_connections).services)
+        assert "all connections that the role may have are in use" in env.settled_status()[1]
+        assert "ExternalSecret" not in env.resources()
+        sessions.close()
+        assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+        use_all_connections()
+        assert env.settled_status()[0] == "Ready"
+
+
+@pytest.mark.parametrize("annotation", [{"schemas": "a b"}, {"schema": "a"}])
+def test_database_is_not_created_while_the_list_is_invalid(env, annotation):
+    env.make_tenant()
+    env.annotate(**annotation)
+    reason, message = env.settled_status()
+    assert (reason, env.resources()) == ("InvalidSpec", {"PostgreSQLTenant"})
+    assert message.startswith("the database is not created while the list of schemas is invalid")
+
+
+@pytest.mark.matrix
+def test_schema_of_another_role_is_a_warning_with_its_fix(env):
+    env.create_ready_tenant()
+    close_public_schema(env)
+    env.as_superuser("CREATE SCHEMA theirs", "CREATE SCHEMA unlisted", database=env.name)
+    env.annotate(schemas="theirs, ours, public")
+    statement = f'ALTER SCHEMA "theirs" OWNER TO "{env.name}"'
+    assert warning(env) == (
+        f"another role owns schema 'theirs': remove it from annotation {PREFIX}schemas, or have a"
+        f" superuser run {statement} in {env.name!r}"
+    )
+    assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
+    env.as_superuser(statement, database=env.name)
+    assert (warning(env), env.reason()) == ("", "Ready")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+def test_public_is_recreated_before_its_extensions(env):
+    declare(env, "public", extensions=["hstore"])
+    assert bool(warning(env)) == (major_version(env) < 15)
+    env.as_superuser("DROP SCHEMA public CASCADE", database=env.name)
+    assert (warning(env), env.reason(), env.extensions()) == ("", "Ready", {"hstore"})
+
+
+@pytest.mark.exhaustive
+def test_revoked_create_privilege_is_reported_and_the_secret_is_maintained(env):
+    env.create_ready_tenant()
+    env.as_owner("REVOKE CREATE ON DATABASE {me} FROM {me}")
+    env.annotate(schemas="keycloak")
+    env.put(username=env.name, password="another password")
+    reason, message = env.settled_status()
+    assert (reason, env.secret()["password"]) == ("ProvisioningFailed", "another password")
+    env.as_owner(message.partition(", run ")[2].removesuffix(" (42501)").replace('"NAME"', "{me}"))
+    assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+@pytest.mark.rotated
+def test_original_role_owns_the_schemas_and_logins_can_use_them(env):
+    env.create_ready_tenant()
+    close_public_schema(env)
+    env.create_ready_login()
+    env.annotate(schemas="keycloak")
+    assert (warning(env), owners(env)) == ("", {"keycloak": env.name})
+    owner = Account(env)
+    owner.sql("CREATE TABLE keycloak.realm AS SELECT 7")
+    assert Account(env, "reader").sql("TABLE keycloak.realm") == [(7,)]
+    env.delete_login()
+    env.delete()
+    assert (env.settle(), env.resources(), owner.roles()) == ({}, set(), [])
+
+
+@pytest.mark.exhaustive
+def test_schemas_are_created_only_after_an_import(env):
+    owner = create_unmanaged(env)
+    env.postgres.sql("CREATE SCHEMA existing", database=env.name, login=owner)
+    env.annotate(schemas="existing, added")
+    assert (env.settled_status()[0], owners(env)) == ("Conflict", {"existing": env.name})
+    assert adopt(env, *IMPORT)[0] == 0
+    assert len(env.sync().children) == 1
+    assert owners(env) == {"existing": env.name, "added": env.name}
+
+
+@pytest.mark.exhaustive
+def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env, restore):
+    declare(env, "kept, dropped")
+    env.settle()
+    env.as_owner("DROP SCHEMA dropped")
+    restore()
+    assert (env.settled_status()[0], owners(env)) == ("Conflict", {"kept": env.name})
+    run_adoption(env, "restored")
+    expected = {"kept": env.name, "dropped": env.name}
+    assert (warning(env), env.reason(), owners(env)) == ("", "Ready", expected)
+    env.as_superuser("DROP DATABASE {me}")
+    run_adoption(env, "lost")
+    assert (warning(env), env.reason(), owners(env)) == ("", "Ready", expected)
+
+
+@pytest.mark.exhaustive
+def test_dump_is_restored_in_one_transaction_before_the_annotation_is_added(env, tmp_path):
+    def client(program, *arguments):
+        login = env.login()
+        where = f"host=127.0.0.1 port={env.postgres.port} user={login.name} dbname={env.name}"
+        command = [env.postgres.programs / program, f"--dbname={where}", *arguments]
+        password = {"PGPASSWORD": login.password}
+        return subprocess.run(command, env=password, capture_output=True, check=False).returncode
+
+    dump = tmp_path / "dump"
+    declare(env, "keycloak")
+    env.settle()
+    env.as_owner("CREATE TABLE keycloak.realm AS SELECT 7")
+    assert client("pg_dump", "-Fc", f"--file={dump}") == 0
+    assert client("pg_restore", "--clean", "--single-transaction", dump) == 0
+    assert (actions(env), warning(env)) == ([], "")
+
+    env.reset()
+    env.create_ready_tenant()
+    assert client("pg_restore", "-O", "-x", "--no-comments", "--single-transaction", dump) == 0
+    env.annotate(schemas="keycloak")
+    assert (actions(env), warning(env), owners(env)) == ([], "", {"keycloak": env.name})
