@@ -11,6 +11,7 @@ from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
+from hooks.clients.postgres.privileges.model import quote
 from hooks.core import messages
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused, Remedy
@@ -56,7 +57,7 @@ def _missing(facts: AccountFacts) -> Verdict[Provision]:
     if facts.row.role_oid is None:
         return Act(CreateRole(facts.row.uid, name), PROVISIONING_FAILED, f"creating role {name!r}")
     if renamed is not None:
-        statement = f'ALTER ROLE "{renamed}" RENAME TO "{name}"'
+        statement = f"ALTER ROLE {quote(renamed)} RENAME TO {quote(name)}"
         return Stuck(CONFLICT, f"role {name!r} was renamed to {renamed!r}: run {statement}")
     return facts.spec.recovery.data_lost.conflict(f"role {name!r} was dropped: restore it; or")
 

@@ -17,7 +17,7 @@ MAX_LOGINS = f"{PREFIX}max-logins"
 DATABASE_DEFAULTS = f"{PREFIX}database-defaults"
 ALLOWED_ATTRIBUTES = f"{PREFIX}allowed-role-attributes"
 
-ALLOWABLE = frozenset({"BYPASSRLS", "REPLICATION"})
+ALLOWABLE = frozenset({"BYPASSRLS", "CREATEDB", "REPLICATION"})
 """The role attributes that an administrator can allow."""
 
 _TIMEOUTS = (
@@ -103,7 +103,7 @@ def _timeouts(text: str) -> Mapping[str, int]:
 
 
 def _attributes(text: str) -> Mapping[str, frozenset[str]]:
-    form = "role=REPLICATION, role=BYPASSRLS or role=REPLICATION+BYPASSRLS"
+    form = "role=CREATEDB, role=REPLICATION, role=BYPASSRLS, or several joined by +"
     allowed = {
         role: frozenset(map(str.strip, names.upper().split("+")))
         for role, names in _entries(text, IDENTIFIER.match, form).items()
@@ -132,7 +132,8 @@ class InstanceOptions(Options):
     database_defaults: Mapping[str, int] | None = option(_timeouts)
     """Timeouts of new databases. Example: `statement_timeout=5min, lock_timeout=10s`"""
     allowed_role_attributes: Mapping[str, frozenset[str]] | None = option(_attributes)
-    """Role attributes that are not reported as drift. Example: `billing_cdc=REPLICATION+BYPASSRLS`
+    """Which of `CREATEDB`, `REPLICATION` and `BYPASSRLS` a role may have without being reported as
+    drift. Example: `billing_cdc=REPLICATION+BYPASSRLS`
     """
 
     @property

@@ -16,7 +16,10 @@ from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.role_sessions import RoleSessions
 from hooks.clients.postgres.table import ATTEMPTS, Table, composed, from_json, row_changed
 from hooks.clients.postgres.values import RETIRED_AT, Credentials, Role
+from hooks.core import messages
 from hooks.core.errors import Blocked, Denied, Taken
+
+_SHOWN_STATEMENTS = 3
 
 # pg_has_role reads all memberships of the admin role, one per tenant, so the direct grant is
 # checked first.
@@ -274,13 +277,15 @@ class Roles:
     def _depended_on(self, name: str, oid: int) -> Blocked:
         """Return an error that names the databases that depend on the role."""
         keep = f'have a superuser run REASSIGN OWNED BY "{name}" TO CURRENT_USER'
-        for (database,) in self._connection.rows(_OWNED, [oid]):
+        if owned := [database for (database,) in self._connection.rows(_OWNED, [oid])]:
+            drops = [f"DROP DATABASE {quote(each)}" for each in sorted(owned, key=repr)]
+            noun, stay = ("databases", "they are") if owned[1:] else ("database", "that is")
             why = (
-                f"it owns database {database!r}: if that is to stay, {keep} there; if not, run"
-                f' DROP DATABASE "{database}"'
+                f"it owns {noun} {messages.few(map(repr, owned))}: if {stay} to stay, {keep} there;"
+                f" if not, run {', then '.join(drops[:_SHOWN_STATEMENTS])}"
             )
             return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")
-        found = ", ".join(
+        found = messages.few(
             repr(database) for (database,) in self._connection.rows(_DEPENDENT_NAMES, [oid])
         )
         return Blocked(
