@@ -1,45 +1,38 @@
-"""An HTTP client with a total timeout and a response size limit for each call.
+"""HTTP calls through requests, with a total timeout and a response size limit for each.
 
-Each caller interprets the responses itself. Requests are never retried, redirects are not followed,
-and proxies, netrc, cookies and CA bundles from the environment are ignored.
+Each caller interprets the responses itself, and nothing is retried. Requests go straight to the
+transport adapter, because all that a `requests.Session` adds is unwanted: redirects, cookies, and
+the proxies, netrc and CA bundles of the environment.
 
-urllib3's timeout applies to each socket operation. The timeout here covers the whole call, even if
-the server reads the request or sends the response one byte at a time. The sockets therefore set
-their timeout to the remaining time before each operation.
+The Kubernetes client shares the functions that read a response and translate an error.
 """
 
 from __future__ import annotations
 
 import http.client
 import logging
-import socket
 import ssl
-import threading
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
-from typing import TYPE_CHECKING, Any
 
+import requests
 import urllib3
-from urllib3.connection import HTTPConnection, HTTPSConnection
-from urllib3.exceptions import HTTPError, NewConnectionError, ProxyError
+from urllib3.exceptions import ConnectTimeoutError, HTTPError, MaxRetryError, ProxyError
 from urllib3.exceptions import TimeoutError as Urllib3Timeout
 
+from hooks.clients.http_adapter import BoundedAdapter
+from hooks.clients.tls import Trust
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
-
-if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer, WriteableBuffer
 
 logging.getLogger("urllib3").setLevel(logging.ERROR)  # its warnings quote the server
 
-_POOL_SIZE = 32
-"""Idle connections to keep: one per thread."""
+TRANSPORT_ERRORS = (HTTPError, OSError, ValueError)
+"""What a call raises if it gets no response; the exceptions of requests are OSErrors."""
+
 _CHUNK_BYTES = 65536
 _MAX_CHUNKS = 10_000
 """Chunks per response; a larger number of tiny chunks would only waste CPU."""
-_MAX_HEADER_BYTES = 256 * 1024
-"""Includes "100 Continue" responses, which a server could send indefinitely."""
 _MAX_RETRY_AFTER = 300.0
 """The longest Retry-After, in seconds, that a server is trusted to request."""
 
@@ -79,37 +72,25 @@ class HttpResponse:
 class Server:
     """A server and its connection pool, which all threads share."""
 
-    def __init__(
-        self,
-        system: str,
-        url: str,
-        trust: Callable[[], ssl.SSLContext],
-        *,
-        check: str,
-        name: str = "",
-        proxy: str = "",
-    ) -> None:
+    def __init__(self, system: str, url: str, trust: Trust, *, check: str) -> None:
         """Configure the pool without connecting.
 
         Args:
             system: the server's name in errors.
             url: an http or https URL, whose path is prepended to every target.
-            trust: creates the TLS context for each new connection, so that the CA can be replaced.
+            trust: creates the TLS context for each new connection.
             check: what an administrator should check if TLS verification fails.
-            name: the name that the certificate must have, if it differs from the host.
-            proxy: the URL of an HTTP proxy; only for https.
 
         Raises:
             Misconfigured: the URL is invalid.
         """
-        self._system, self._check = system, check
-        self._new_pool = partial(_pool, system, url, trust, name, proxy)
-        self._pool = self._new_pool()
-        self._path = (urllib3.util.parse_url(url).path or "").rstrip("/")
+        self._system, self._trust, self._check = system, trust, check
+        self._url = base_url(system, url)
+        self._adapter = BoundedAdapter(self._url, trust)
 
     def renew(self) -> None:
         """Replace the pool; the old one closes its connections once it is no longer in use."""
-        self._pool = self._new_pool()
+        self._adapter = BoundedAdapter(self._url, self._trust)
 
     def send(self, call: Call, seconds: float) -> HttpResponse:
         """Send one request and read its response.
@@ -117,173 +98,51 @@ class Server:
         Raises:
             EffectError: no response was received.
         """
-        _limits.end, _limits.header_bytes_left = time.monotonic() + seconds, _MAX_HEADER_BYTES
         try:
-            with self._pool.urlopen(
-                call.method,
-                self._path + call.target,
-                body=call.body,
-                headers=call.headers,
-                redirect=False,
-                preload_content=False,
-                decode_content=False,
-            ) as response:
-                _limits.header_bytes_left = None
-                content, whole = self._read(response, call.limit)
-                wait = _parse_retry_after(response.headers.get("Retry-After", ""))
-                return HttpResponse(response.status, content, whole, wait)
-        except (HTTPError, OSError, ValueError) as error:
-            raise self._translate_error(error) from error
+            with self._adapter.send_within(self._prepare(call), seconds) as response:
+                return read_response(self._system, response.raw, call.limit)
+        except TRANSPORT_ERRORS as error:
+            # The cause may quote the server or a credential.
+            raise translate_error(self._system, error, check=self._check) from None
 
-    def _read(self, response: urllib3.BaseHTTPResponse, limit: int) -> tuple[bytes, bool]:
-        """Read the body up to the limit, and return it with whether it is complete.
-
-        A body that is compressed although that was not requested stays compressed, because it could
-        expand a thousandfold.
-        """
-        chunks: list[bytes] = []
-        size = 0
-        while size <= limit:
-            chunk = response.read1(_CHUNK_BYTES)
-            if not chunk:
-                return b"".join(chunks), True
-            chunks.append(chunk)
-            size += len(chunk)
-            if len(chunks) > _MAX_CHUNKS:
-                raise Unavailable(self._system, "the response has too many chunks")
-        return b"".join(chunks)[:limit], False
-
-    def _translate_error(self, error: Exception) -> EffectError:
-        """Translate an error from urllib3, which wraps the cause."""
-        cause = error.args[-1] if error.args and isinstance(error.args[-1], Exception) else error
-        closed = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # for example, by a restart
-        if isinstance(cause, ssl.SSLError) and not isinstance(cause, closed):
-            return Refused(self._system, f"no trusted TLS connection: check {self._check}")
-        if isinstance(error, NewConnectionError | ProxyError):
-            return Unavailable(self._system, "no connection")
-        if isinstance(cause, Urllib3Timeout | TimeoutError):
-            return Unavailable(self._system, "the request timed out")
-        if isinstance(cause, OSError | http.client.IncompleteRead):
-            return Unavailable(self._system, "the server closed the connection")
-        return Misconfigured(
-            self._system, "the response is not HTTP: check the server's address and port"
-        )
+    def _prepare(self, call: Call) -> requests.PreparedRequest:
+        request = requests.PreparedRequest()
+        request.prepare_method(call.method)
+        # prepare_url would decode escaped letters and resolve "..", which selects another route.
+        request.url = self._url + call.target
+        request.prepare_headers(call.headers)
+        request.prepare_body(call.body, files=None)
+        return request
 
 
-def _pool(
-    system: str, url: str, trust: Callable[[], ssl.SSLContext], name: str, proxy: str
-) -> urllib3.HTTPConnectionPool:
-    options: dict[str, Any] = {"maxsize": _POOL_SIZE, "retries": False}
-    try:
-        parsed = urllib3.util.parse_url(url)
-        pools = urllib3.ProxyManager(proxy, **options) if proxy else urllib3.PoolManager(**options)
-        pool = pools.connection_from_host(
-            parsed.host,
-            parsed.port,
-            parsed.scheme or "none",
-            {"server_hostname": name} if name else None,
-        )
-    except (HTTPError, ValueError):
-        raise Misconfigured(system, "the address is not a valid URL") from None
-    tls = parsed.scheme == "https"
-    pool.ConnectionCls = partial(_HttpsConnection, trust) if tls else _HttpConnection  # type: ignore[assignment]  # a factory
-    return pool
+def base_url(system: str, url: str) -> str:
+    """Return an http or https URL without its credentials, query and trailing slash.
 
-
-class _CallLimits(threading.local):
-    """The limits of this thread's current call.
-
-    Attributes:
-        end: its deadline.
-        header_bytes_left: how many more header bytes are allowed; None after the headers.
+    Raises:
+        Misconfigured: it is not such a URL.
     """
-
-    end = 0.0
-    header_bytes_left: int | None = None
-
-    def left(self) -> float:
-        """Return the remaining seconds, or raise TimeoutError."""
-        left = self.end - time.monotonic()
-        if left <= 0:
-            raise TimeoutError
-        return left
-
-    def count_received(self, size: int) -> None:
-        """Count received bytes against the header limit, until the headers are complete."""
-        if self.header_bytes_left is None:
-            return
-        if not size:
-            raise ConnectionResetError
-        self.header_bytes_left -= size
-        if self.header_bytes_left < 0:
-            raise http.client.HTTPException("the head does not end")
+    with suppress(ValueError):
+        parsed = urllib3.util.parse_url(url)
+        if parsed.scheme in {"http", "https"} and parsed.host:
+            return f"{parsed.scheme}://{parsed.netloc}{parsed.path or ''}".rstrip("/")
+    raise Misconfigured(system, "the address is not a valid URL")
 
 
-_limits = _CallLimits()
+def read_response(system: str, raw: urllib3.BaseHTTPResponse, limit: int) -> HttpResponse:
+    """Read a response, with at most `limit` bytes of its body.
 
-
-class _Socket(socket.socket):
-    """A socket whose operations time out at the deadline of the current call."""
-
-    __slots__ = ()
-
-    def recv_into(self, buffer: WriteableBuffer, nbytes: int | None = None, flags: int = 0) -> int:
-        """Receive data, and count it against the header limit."""
-        self.settimeout(_limits.left())
-        size = super().recv_into(buffer, nbytes or 0, flags)
-        _limits.count_received(size)
-        return size
-
-    def send(self, data: ReadableBuffer, flags: int = 0) -> int:
-        """Send some data; SSLSocket.sendall calls this repeatedly."""
-        self.settimeout(_limits.left())
-        return super().send(data, flags)
-
-    def sendall(self, data: ReadableBuffer, flags: int = 0) -> None:
-        """Send all data."""
-        self.settimeout(_limits.left())
-        super().sendall(data, flags)
-
-
-class _TlsSocket(_Socket, ssl.SSLSocket):
-    def do_handshake(self, block: bool = False) -> None:  # noqa: FBT001, FBT002  inherited signature
-        """Perform the TLS handshake."""
-        self.settimeout(_limits.left())
-        super().do_handshake(block)
-
-
-class _HttpConnection(HTTPConnection):
-    def _new_conn(self) -> socket.socket:
-        """Connect to the first reachable address; each gets a share of the remaining time."""
-        try:
-            found = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
-        except (OSError, UnicodeError) as error:
-            raise NewConnectionError(self, "no address") from error
-        for tried, (family, kind, protocol, _, address) in enumerate(found):
-            sock = _Socket(family, kind, protocol)
-            try:
-                sock.settimeout(_limits.left() / (len(found) - tried))
-                sock.connect(address)
-                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            except OSError:
-                sock.close()
-            else:
-                return sock
-        raise NewConnectionError(self, "no address answers")
-
-
-class _HttpsConnection(_HttpConnection, HTTPSConnection):
-    def __init__(self, trust: Callable[[], ssl.SSLContext], **options: Any) -> None:  # noqa: ANN401  passed on to urllib3
-        super().__init__(**options)
-        self._trust = trust
-
-    def connect(self) -> None:
-        """Connect, through the proxy if there is one, and perform the TLS handshake."""
-        self.ssl_context = self._trust()
-        self.ssl_context.sslsocket_class = _TlsSocket
-        self.cert_reqs = self.ssl_context.verify_mode
-        super().connect()
-        self.is_verified = True  # as configured; avoids a warning on every connection
+    A body that is compressed although that was not requested stays compressed, because it could
+    expand a thousandfold.
+    """
+    chunks: list[bytes] = []
+    size = 0
+    while size <= limit and (chunk := raw.read1(_CHUNK_BYTES, decode_content=False)):
+        chunks.append(chunk)
+        size += len(chunk)
+        if len(chunks) > _MAX_CHUNKS:
+            raise Unavailable(system, "the response has too many chunks")
+    wait = _parse_retry_after(raw.headers.get("Retry-After", ""))
+    return HttpResponse(raw.status, b"".join(chunks)[:limit], size <= limit, wait)
 
 
 def _parse_retry_after(text: str) -> float | None:
@@ -292,13 +151,25 @@ def _parse_retry_after(text: str) -> float | None:
     return min(seconds, _MAX_RETRY_AFTER) or None
 
 
-def create_tls_context(*, cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
-    """Return a TLS context that trusts these CAs, or the system's if none are given.
+def translate_error(system: str, error: BaseException, *, check: str) -> EffectError:
+    """Translate one of the TRANSPORT_ERRORS; `check` is the advice for a TLS failure."""
+    chain = _unwrap(error)
+    cause = chain[-1]
+    closed = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # for example, by a restart
+    if isinstance(cause, ssl.SSLError) and not isinstance(cause, closed):
+        return Refused(system, f"no trusted TLS connection: check {check}")
+    if any(isinstance(each, ConnectTimeoutError | ProxyError) for each in chain):
+        return Unavailable(system, "no connection")  # NewConnectionError is the former too
+    if isinstance(cause, Urllib3Timeout | TimeoutError):
+        return Unavailable(system, "the request timed out")
+    if isinstance(cause, OSError | http.client.IncompleteRead):
+        return Unavailable(system, "the server closed the connection")
+    return Misconfigured(system, "the response is not HTTP: check the server's address and port")
 
-    Raises:
-        OSError: the file does not exist or contains no certificate.
-    """
-    context = ssl.create_default_context(cafile=cafile, cadata=cadata)
-    # Since 3.13, Python requires certificate extensions that many private CAs omit.
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
+
+def _unwrap(error: BaseException) -> list[BaseException]:
+    """Return an error and those that requests and urllib3 have wrapped in it, outermost first."""
+    wrapped = [error.reason] if isinstance(error, MaxRetryError) else error.args
+    if wrapped and isinstance(wrapped[-1], Exception):
+        return [error, *_unwrap(wrapped[-1])]
+    return [error]

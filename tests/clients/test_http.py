@@ -1,4 +1,4 @@
-"""The shared HTTP client: timeouts, redirects, proxies, TLS and response size limits."""
+"""The transport of OpenBao and Druid: timeouts, redirects, proxies, TLS and size limits."""
 
 from __future__ import annotations
 
@@ -12,10 +12,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
+import requests
 
-from hooks.clients.http import Call, Server, create_tls_context
+from hooks.clients.http import Call, Server
+from hooks.clients.http_adapter import BoundedAdapter
+from hooks.clients.tls import create_tls_context
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority
+from tests.support.certificates import without_key_usage
 from tests.support.listener import Listener
 from tests.support.tables import rows
 
@@ -26,6 +30,7 @@ NO_CONNECTION = Unavailable(SYSTEM, "no connection")
 NOT_HTTP = Misconfigured(SYSTEM, "the response is not HTTP: check the server's address and port")
 UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection: check the CA")
 HEAD = b"HTTP/1.1 200 OK\r\n"
+REDIRECT = b"HTTP/1.1 307 Moved\r\nLocation: /elsewhere\r\n"
 BIG = b"x" * 16_000_000
 
 
@@ -79,13 +84,13 @@ def authority(tmp_path: Path) -> Authority:
     return Authority(tmp_path)
 
 
-def server(port: int, authority: Authority | None = None, path: str = "", **more: str) -> Server:
+def server(port: int, authority: Authority | None = None, path: str = "") -> Server:
     """Return a server on loopback, with TLS if there is an authority."""
     scheme = "https" if authority else "http"
     trust = functools.partial(
         create_tls_context, cafile=str(authority.ca_file) if authority else None
     )
-    return Server(SYSTEM, f"{scheme}://127.0.0.1:{port}{path}", trust, check="the CA", **more)
+    return Server(SYSTEM, f"{scheme}://127.0.0.1:{port}{path}", trust, check="the CA")
 
 
 def call(
@@ -103,10 +108,11 @@ def failure(target: Server, sent: Call, seconds: float) -> EffectError:
 # Addresses and proxies
 
 
-def test_base_path_is_prepended_to_target() -> None:
+@pytest.mark.parametrize("target", ["/a%2Fb?c=d", "/%68istory", "/a/../b"])
+def test_target_is_appended_to_base_path_unchanged(target: str) -> None:
     with echoing() as echo:
-        reply = server(echo.server_port, path="/below/").send(call("POST", "/a%2Fb?c=d", b"e"), 9)
-        assert (reply.status, reply.content, reply.whole) == (200, b"POST /below/a%2Fb?c=d e", True)
+        reply = server(echo.server_port, path="/below/").send(call("POST", target, b"e"), 9)
+    assert (reply.status, reply.content.decode()) == (200, f"POST /below{target} e")
 
 
 def test_redirects_and_proxy_variables_are_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -117,42 +123,21 @@ def test_redirects_and_proxy_variables_are_ignored(monkeypatch: pytest.MonkeyPat
         assert (reply.status, reply.content, other.seen) == (307, b"GET /moved ", [])
 
 
-def test_configured_proxy_tunnels_with_connect(authority: Authority) -> None:
-    context = authority.issue("server", ips=["127.0.0.1"]).context()
-    with echoing(context) as echo, tunnel(echo.server_port) as (port, target):
-        proxied = server(echo.server_port, authority, proxy=f"http://127.0.0.1:{port}")
-        assert proxied.send(call("POST", body=b"secret"), 9).content == b"POST / secret"
-        assert [text.split(b"\r\n")[0].rpartition(b" ")[0] for text in target] == [
-            b"CONNECT 127.0.0.1:%d" % echo.server_port
-        ]
-
-
-@contextlib.contextmanager
-def tunnel(port: int) -> Iterator[tuple[int, list[bytes]]]:
-    """Run a CONNECT proxy for one client; yield its port and the requests that it receives."""
-    target: list[bytes] = []
-
-    def serve() -> None:
-        client, _ = listening.accept()
-        target.append(client.recv(65536))
-        client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
-        with client, socket.create_connection(("127.0.0.1", port)) as connection:
-            back = threading.Thread(target=pour, args=(connection, client))
-            back.start()
-            pour(client, connection)
-            back.join()
-
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-        thread = threading.Thread(target=serve, daemon=True)
-        thread.start()
-        yield listening.getsockname()[1], target
-
-
-def pour(source: socket.socket, target: socket.socket) -> None:
-    with contextlib.suppress(OSError):
-        while piece := source.recv(65536):
-            target.sendall(piece)
-        target.shutdown(socket.SHUT_WR)
+def test_no_cookies_or_implicit_credentials_are_sent(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "netrc").write_text("default login somebody password secret")
+    monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
+    with Listener(HEAD + b"Set-Cookie: a=b\r\nConnection: close\r\n\r\n") as raw:
+        url = raw.url.replace("//", "//somebody:secret@")
+        target = Server(SYSTEM, url, create_tls_context, check="the CA")
+        for _ in range(2):
+            target.send(call(), 9)
+        request = requests.Request("GET", raw.url).prepare()
+        with BoundedAdapter(raw.url, create_tls_context).send_within(request, 9) as response:
+            assert list(response.cookies) == []
+    names = {line.partition(b":")[0] for sent in raw.seen for line in sent.splitlines()[1:-1]}
+    assert names == {b"Host", b"Accept-Encoding", b"User-Agent"}
 
 
 # Connections
@@ -169,11 +154,12 @@ def test_connection_is_reused_until_renewed() -> None:
         assert echo.connections == 2
 
 
-def test_oversized_response_is_truncated_and_next_request_succeeds() -> None:
+@pytest.mark.parametrize("path", ["/", "/moved"])
+def test_oversized_response_is_truncated_and_next_request_succeeds(path: str) -> None:
     with echoing() as echo:
         target = server(echo.server_port)
-        long = target.send(call("POST", body=b"x" * 500_000, limit=20), 9)
-        assert (long.content, long.whole) == (b"POST / " + b"x" * 13, False)
+        long = target.send(call("POST", path, b"x" * 500_000, limit=20), 9)
+        assert (long.content, long.whole) == (f"POST {path} ".encode().ljust(20, b"x"), False)
         assert target.send(call(), 9).content == b"GET / "
 
 
@@ -188,12 +174,34 @@ def test_ca_file_is_reloaded_for_each_connection(authority: Authority, tmp_path:
         assert target.send(call(), 9).status == 200
 
 
-def test_certificate_is_verified_against_configured_name(authority: Authority) -> None:
-    with echoing(authority.issue("server", dns=["router.druid"]).context()) as echo:
-        assert (
-            server(echo.server_port, authority, name="router.druid").send(call(), 9).status == 200
-        )
+def test_certificate_for_another_host_is_rejected(authority: Authority) -> None:
+    with echoing(authority.issue("server", dns=["elsewhere.test"]).context()) as echo:
         assert failure(server(echo.server_port, authority), call(), 9) == UNTRUSTED
+
+
+def test_ca_bundles_of_requests_are_not_trusted(
+    authority: Authority, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("requests.adapters.DEFAULT_CA_BUNDLE_PATH", str(authority.ca_file))
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(authority.ca_file))
+    with echoing(authority.issue("server", ips=["127.0.0.1"]).context()) as echo:
+        target = server(echo.server_port, Authority(tmp_path / "other"))
+        assert failure(target, call(), 9) == UNTRUSTED
+
+
+def test_ca_without_key_usage_is_trusted(authority: Authority) -> None:
+    context = without_key_usage(authority.ca_file)
+    with echoing(context) as echo:
+        assert server(echo.server_port, authority).send(call(), 9).status == 200
+
+
+def test_unresolvable_host_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
+    def unknown(*_: object, **__: object) -> None:
+        raise socket.gaierror
+
+    monkeypatch.setattr(socket, "getaddrinfo", unknown)
+    with Listener() as raw:
+        assert failure(server(raw.port), call(), 9) == NO_CONNECTION
 
 
 # Timeouts and limits
@@ -204,12 +212,13 @@ def test_certificate_is_verified_against_configured_name(authority: Authority) -
     {
         "head": HEAD + b"X: " + b"x" * 9999,
         "body": HEAD + b"Content-Length: 9999\r\n\r\n" + b" " * 9999,
+        "body of a redirect": REDIRECT + b"Content-Length: 9999\r\n\r\n" + b" " * 9999,
         "chunks": HEAD + b"Transfer-Encoding: chunked\r\n\r\n" + b"1\r\n \r\n" * 9999,
         "endless 100 Continue": b"HTTP/1.1 100 Continue\r\n\r\n" * 9999,
     },
 )
 def test_slow_response_times_out(response: bytes) -> None:
-    with Listener(response, every=0.02) as raw:
+    with Listener(response, every=0.002) as raw:
         assert failure(server(raw.port), call(limit=99_999), 0.5) == LATE
 
 
@@ -291,9 +300,29 @@ def silent(host: str, port: int) -> Iterator[None]:
         "another protocol": (b"SSH-2.0-OpenSSH_9.2\r\n", NOT_HTTP),
     },
 )
-def test_malformed_response_is_reported_by_cause(response: bytes, expected: EffectError) -> None:
+def test_malformed_response_is_reported_and_not_retried(
+    response: bytes, expected: EffectError
+) -> None:
     with Listener(response) as raw:
         assert failure(server(raw.port), call(limit=2_000_000), 20) == expected
+        assert len(raw.seen) == 1
+
+
+@pytest.mark.parametrize(
+    ("header", "expected"),
+    [
+        ("7", 7.0),
+        ("86400", 300.0),
+        pytest.param("9" * 5000, 300.0, id="5000 digits"),
+        ("0", None),
+        ("-1", None),
+        ("soon", None),
+        ("²", None),
+    ],
+)
+def test_retry_after_is_parsed_and_capped(header: str, expected: float | None) -> None:
+    with Listener(f"HTTP/1.1 429 Busy\r\nRetry-After: {header}\r\n\r\n".encode("latin-1")) as raw:
+        assert server(raw.port).send(call(), 9).retry_after == expected
 
 
 def test_compressed_response_is_not_decompressed() -> None:
@@ -309,7 +338,7 @@ def test_malformed_header_is_not_logged(caplog: pytest.LogCaptureFixture) -> Non
     assert caplog.text == ""
 
 
-@pytest.mark.parametrize("url", ["", "127.0.0.1:80", "ftp://127.0.0.1", "http://", "http://a:b"])
+@pytest.mark.parametrize("url", ["", "a:80", "ftp://a", "http://", "http://a:b", "http://[::1"])
 def test_invalid_url_is_reported(url: str) -> None:
     with pytest.raises(Misconfigured, match="the address is not a valid URL"):
         Server(SYSTEM, url, create_tls_context, check="the CA")

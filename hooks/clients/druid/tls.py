@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from hooks.clients.druid.values import Router, Untrusted
-from hooks.clients.http import create_tls_context
+from hooks.clients.tls import create_tls_context
 
 SYSTEM = "Druid"
 

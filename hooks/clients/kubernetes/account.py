@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import ssl
-from collections.abc import Callable
-from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import yaml
+from kubernetes.client import Configuration
+from kubernetes.config import ConfigException, load_kube_config
+from kubernetes.config.incluster_config import InClusterConfigLoader
 
 from hooks.clients.files import credential
-from hooks.clients.http import create_tls_context
+from hooks.clients.http_adapter import POOL_SIZE
+from hooks.clients.tls import create_tls_context
 from hooks.core.errors import Misconfigured
-
-if TYPE_CHECKING:
-    from kubernetes.client.configuration import Configuration
 
 SYSTEM = "Kubernetes"
 CHECK = "the API server's address and CA"
@@ -26,30 +22,44 @@ POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 """Where the kubelet mounts the CA and the ServiceAccount token, which it rotates."""
 
 
-@dataclass(frozen=True, slots=True)
 class Account:
-    """An API server and the credentials for it.
+    """An API server and the credentials for it, as the kubernetes package has loaded them."""
 
-    Attributes:
-        trust: creates the TLS context of a connection, with the client certificate if there is one.
-        authorization: returns the Authorization header; empty if a client certificate is used.
-        name: the name that the server's certificate must have, if it differs from the host.
-        proxy: the URL of an HTTP proxy.
-    """
+    def __init__(self, config: Configuration) -> None:
+        self.config = config
 
-    url: str
-    trust: Callable[[], ssl.SSLContext]
-    authorization: Callable[[], str] = field(repr=False)
-    name: str = ""
-    proxy: str = ""
+    @property
+    def url(self) -> str:
+        """The server's URL."""
+        return self.config.host
+
+    @property
+    def name(self) -> str:
+        """The name that the server's certificate must have, if it differs from the host."""
+        return self.config.tls_server_name or ""
 
     def context(self) -> ssl.SSLContext:
         """Return the TLS context of a new connection, or raise Misconfigured."""
+        config = self.config
         try:
-            return self.trust()
+            context = create_tls_context(cafile=config.ssl_ca_cert)
+            if config.cert_file:
+                context.load_cert_chain(config.cert_file, config.key_file)
         except OSError:
             # The cause may quote the key.
             raise Misconfigured(SYSTEM, "cannot read the CA or the client certificate") from None
+        if not config.verify_ssl:
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return context
+
+    def authorization(self) -> str:
+        """Return the Authorization header; empty if a client certificate is used."""
+        try:
+            # Rereads the Pod's token, or runs the kubeconfig's plugin if its token has expired.
+            return self.config.get_api_key_with_prefix("BearerToken") or ""
+        except (ConfigException, OSError, ValueError):
+            # The cause may quote the token.
+            raise Misconfigured(SYSTEM, "the kubeconfig's credentials cannot be used") from None
 
 
 def find(kubeconfig: Path | None) -> Account:
@@ -71,62 +81,41 @@ def of_user(context: str = "") -> Account:
 
 
 def _from_pod() -> Account:
-    host = os.environ.get("KUBERNETES_SERVICE_HOST", "")  # noqa: TID251  the kubelet sets it
-    port = os.environ.get("KUBERNETES_SERVICE_PORT", "")  # noqa: TID251  the same
-    if not host or not port or not (POD / "token").is_file():
+    config = _new_config()
+    loader = InClusterConfigLoader(str(POD / "token"), str(POD / "ca.crt"))  # type: ignore[no-untyped-call]  # untyped library
+    try:
+        loader.load_and_set(config)  # type: ignore[no-untyped-call]  # as above
+    except (ConfigException, OSError, ValueError):
         raise Misconfigured(
             SYSTEM,
             "the Pod's ServiceAccount is missing or cannot be used; outside of a cluster set"
             " KUBECONFIG to the path of a kubeconfig file",
-        )
-    return Account(
-        url=f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}",
-        trust=partial(create_tls_context, cafile=str(POD / "ca.crt")),
-        authorization=lambda: f"Bearer {credential(POD / 'token', SYSTEM, 'token of the Pod')}",
-    )
+        ) from None
+    # The loader's own hook would keep sending a replaced token for up to a minute.
+    config.refresh_api_key_hook = _reload_pod_token  # type: ignore[assignment]  # declared as None
+    return Account(config)
+
+
+def _reload_pod_token(config: Configuration) -> None:
+    token = credential(POD / "token", SYSTEM, "token of the Pod")
+    config.api_key["BearerToken"] = f"Bearer {token}"
 
 
 def _from_kubeconfig(path: Path | None, context: str = "") -> Account:
-    # This library takes longer to import than the whole controller, and a Pod does not need it.
-    from kubernetes.config.config_exception import ConfigException  # noqa: PLC0415
-
+    config = _new_config()
     try:
-        config = _read(path, context)
+        load_kube_config(  # type: ignore[no-untyped-call]  # untyped library
+            path and str(path), context or None, client_configuration=config, persist_config=False
+        )
     except (ConfigException, OSError, yaml.YAMLError):
         problem = "is missing or cannot be used: set KUBECONFIG to its path"
         if context:
             problem = f"has no usable context {context}"
         # The cause may quote the file, which holds credentials.
         raise Misconfigured(SYSTEM, f"the kubeconfig {problem}") from None
-
-    def trust() -> ssl.SSLContext:
-        context = create_tls_context(cafile=config.ssl_ca_cert)
-        if not config.verify_ssl:
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        if config.cert_file:
-            context.load_cert_chain(config.cert_file, config.key_file)
-        return context
-
-    def authorization() -> str:
-        try:
-            # Runs the kubeconfig's credential plugin if the token has expired.
-            return config.get_api_key_with_prefix("BearerToken", alias="authorization") or ""
-        except (ConfigException, OSError, ValueError):
-            # The cause may quote the token.
-            raise Misconfigured(SYSTEM, "the kubeconfig's credentials cannot be used") from None
-
-    return Account(
-        config.host, trust, authorization, config.tls_server_name or "", config.proxy or ""
-    )
+    return Account(config)
 
 
-def _read(path: Path | None, context: str) -> Configuration:
-    from kubernetes.client.configuration import Configuration  # noqa: PLC0415  as above
-    from kubernetes.config import load_kube_config  # noqa: PLC0415  as above
-
-    config = Configuration()
-    config.proxy = None  # a proxy from the environment does not reach the API server
-    load_kube_config(  # type: ignore[no-untyped-call]  # untyped library
-        path and str(path), context or None, client_configuration=config, persist_config=False
-    )
-    return config
+def _new_config() -> Configuration:
+    """Return a configuration without retries, redirects and the environment's proxy settings."""
+    return Configuration(retries=False, proxy="", no_proxy="", connection_pool_maxsize=POOL_SIZE)

@@ -1,5 +1,8 @@
 """Requests to the Kubernetes API, and the interpretation of their responses.
 
+The kubernetes package sends them. Its typed APIs are not used, because the hooks work on manifests.
+The API server is trusted, so a timeout applies to each read and not to the whole response.
+
 No error text from the server leaves this module: an EffectError names only the verb, the kind and
 the namespace.
 
@@ -12,16 +15,19 @@ from __future__ import annotations
 
 import base64
 import binascii
-import dataclasses
 import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from urllib.parse import quote, urlencode
+from functools import partial
+from urllib.parse import quote
 
-from hooks.clients.http import Call, Server
+from kubernetes.client import ApiClient, ApiException
+
+from hooks.clients.http import TRANSPORT_ERRORS, base_url, read_response, translate_error
 from hooks.clients.kubernetes.account import CHECK, SYSTEM, Account
 from hooks.clients.kubernetes.values import Resource, Secret
+from hooks.clients.tls import TlsConnection
 from hooks.core import manifests
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, Misconfigured, Refused, Unavailable
@@ -34,6 +40,7 @@ _CONFLICT, _GONE, _TOO_MANY, _FIRST_SERVER_ERROR = 409, 410, 429, 500
 
 SECRETS = Resource("", "v1", "secrets")
 _ACCEPT_OBJECT = "application/json"
+_WRITE_HEADERS = {"Accept": _ACCEPT_OBJECT, "Content-Type": "application/json"}
 # The second media type is the fallback for a server that returns only whole objects.
 _ACCEPT_METADATA = (
     "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io,application/json"
@@ -81,7 +88,12 @@ class ApiRequest:
         parts.append(resource.plural)
         if self.name:
             parts.append(self.name)
-        return "".join(f"/{quote(part, safe='')}" for part in parts)
+        return "".join(f"/{_path_segment(part)}" for part in parts)
+
+
+def _path_segment(text: str) -> str:
+    # urllib3 would resolve these two, and so request another path.
+    return text.replace(".", "%2E") if text in {".", ".."} else quote(text, safe="")
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,14 +129,7 @@ class ApiServer:
 
     def __init__(self, account: Account) -> None:
         self.account = account
-        self._server = Server(
-            SYSTEM,
-            account.url,
-            account.context,
-            check=CHECK,
-            name=account.name,
-            proxy=account.proxy,
-        )
+        self._client = _create_client(account)
 
     def bind(self, deadline: Deadline) -> Kubernetes:
         """Return a client that is bound to the deadline of one request."""
@@ -134,29 +139,54 @@ class ApiServer:
         self, request: ApiRequest, accept: str, query: Mapping[str, str], timeout: float
     ) -> ApiResponse:
         """Send a GET and return the response, whatever its status."""
-        target = f"{request.path}?{urlencode(query)}" if query else request.path
-        return self._send(
-            request, Call("GET", target, {"Accept": accept}, limit=_MAX_RESPONSE_BYTES), timeout
-        )
+        return self._send("GET", request, {"Accept": accept}, timeout, query=query)
 
     def replace(self, request: ApiRequest, desired: Manifest, timeout: float) -> ApiResponse:
         """Send a PUT and return the response, whatever its status."""
-        headers = {"Accept": "application/json", "Content-Type": "application/json"}
-        call = Call(
-            "PUT", request.path, headers, json.dumps(desired).encode(), limit=_MAX_RESPONSE_BYTES
-        )
-        return self._send(request, call, timeout)
+        return self._send("PUT", request, _WRITE_HEADERS, timeout, body=desired)
 
-    def _send(self, request: ApiRequest, call: Call, timeout: float) -> ApiResponse:
-        headers = {**call.headers, "User-Agent": "database-hooks"}
+    def _send(
+        self,
+        method: str,
+        request: ApiRequest,
+        headers: Mapping[str, str],
+        timeout: float,
+        *,
+        query: Mapping[str, str] | None = None,
+        body: Manifest | None = None,
+    ) -> ApiResponse:
         if authorization := self.account.authorization():
-            headers["Authorization"] = authorization
-        response = self._server.send(dataclasses.replace(call, headers=headers), timeout)
+            headers = {**headers, "Authorization": authorization}
+        call = self._client.param_serialize(
+            method, request.path, query_params=query, header_params=dict(headers), body=body
+        )
+        try:
+            with self._client.call_api(*call, _request_timeout=timeout).response as raw:
+                response = read_response(SYSTEM, raw, _MAX_RESPONSE_BYTES)
+        except ApiException as error:  # replaces a TLS error
+            raise translate_error(SYSTEM, error.__context__ or error, check=CHECK) from None
+        except TRANSPORT_ERRORS as error:
+            # The cause may quote the server or the token.
+            raise translate_error(SYSTEM, error, check=CHECK) from None
         if not response.whole:
             raise TooLong(SYSTEM, "the response is too large")
         return ApiResponse(
             request, response.status, _object(response.content), response.retry_after
         )
+
+
+def _create_client(account: Account) -> ApiClient:
+    """Return a client that has not connected yet, or raise Misconfigured for an invalid URL."""
+    url = base_url(SYSTEM, account.url)
+    if account.config.proxy:
+        base_url(SYSTEM, account.config.proxy)
+    client = ApiClient(account.config)
+    client.user_agent = "database-hooks"
+    pool = client.rest_client.pool_manager.connection_from_url(url)
+    if pool.scheme == "https":
+        # With urllib3's own context, Python 3.13 rejects a CA without a key usage extension.
+        pool.ConnectionCls = partial(TlsConnection, account.context)  # type: ignore[assignment]  # urllib3 only calls it
+    return client
 
 
 def _object(content: bytes) -> Manifest:

@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from hooks.clients.http import Call, HttpResponse, Server, create_tls_context
+from hooks.clients.http import Call, HttpResponse, Server
+from hooks.clients.tls import create_tls_context
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
 

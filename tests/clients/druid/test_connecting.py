@@ -14,7 +14,6 @@ from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import (
     BasicAuth,
-    DruidUnavailable,
     ProtocolError,
     Redirected,
     Router,
@@ -25,7 +24,6 @@ from hooks.core.errors import EffectError
 from hooks_demo.druid.server import Behaviour, DruidServer, Fault, User
 from hooks_demo.servers.certificates import Authority
 from metalocal.http_server import HttpServer, Response
-from metalocal.processes import free_port
 
 LOGIN = BasicAuth("operator", 'pä:ss "w"\n')
 NO_TLS = Untrusted(
@@ -87,13 +85,6 @@ def test_router_ca_overrides_ca_file(
 ) -> None:
     router = Router(secure.url, ca_pem=untrusted_ca.ca_file.read_bytes())
     assert failure(cluster(router, ca_file=authority.ca_file)) == NO_TLS
-
-
-def test_certificate_for_another_host_is_rejected(authority: Authority) -> None:
-    certificate = authority.issue("elsewhere", dns=["elsewhere.test"])
-    with DruidServer(certificate=certificate) as server:
-        router = Router(server.url, ca_pem=authority.ca_file.read_bytes())
-        assert failure(cluster(router)) == NO_TLS
 
 
 def test_verification_is_skipped_only_when_disabled(
@@ -183,12 +174,6 @@ def test_https_to_plaintext_router_is_untrusted(server: DruidServer) -> None:
     assert server.seen == []
 
 
-@pytest.mark.parametrize("host", ["127.0.0.1", "router.no-such-namespace.invalid"])
-def test_unreachable_router_is_unavailable(host: str) -> None:
-    unreachable = cluster(Router(f"http://{host}:{free_port()}"))
-    assert failure(unreachable) == DruidUnavailable("Druid", "no connection")
-
-
 def test_client_reconnects_after_router_restart() -> None:
     """The pool still has a connection to the previous Router."""
     nothing = Response.of([])
@@ -199,9 +184,9 @@ def test_client_reconnects_after_router_restart() -> None:
         assert client.running_tasks("any") == ()
 
 
-@pytest.mark.parametrize("url", ["router:8888", "http://", "ftp://router", "http://[::1"])
-def test_invalid_url_is_reported(url: str) -> None:
-    assert failure(cluster(Router(url))) == ProtocolError("Druid", "the address is not a valid URL")
+def test_invalid_url_is_reported() -> None:
+    expected = ProtocolError("Druid", "the address is not a valid URL")
+    assert failure(cluster(Router("router:8888"))) == expected
 
 
 def test_password_may_contain_special_characters() -> None:

@@ -25,7 +25,6 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, OutOfTime
 from hooks_demo.druid.server import DruidServer, Fault
 from tests.support.druid.contract import native
-from tests.support.listener import Listener
 from tests.support.tables import rows
 
 LOGIN = BasicAuth("an-operator-in-no-text", "a-password-in-no-text")
@@ -35,8 +34,6 @@ NO_PROXY = ProxyDisabled(
     "API path not found: set druid.router.managementProxy.enabled=true on the Router",
     code="404",
 )
-NOT_HTTP = "the response is not HTTP: check the server's address and port"
-NOT_DRUIDS = "unexpected response: check the Router's Service"
 BATCH = native("ds", "2026-03-01T00:00:00Z,A", task_id="mine")
 
 REQUESTS: dict[str, Callable[[Cluster], object]] = {
@@ -162,24 +159,10 @@ def test_empty_500_on_config_write_suggests_invalid_config(
     assert failure(cluster, REQUESTS[name]) == DruidUnavailable("Druid", text, code="500")
 
 
-@pytest.mark.parametrize(
-    ("header", "expected"),
-    [
-        ("7", 7.0),
-        ("86400", 300.0),
-        pytest.param("9" * 5000, 300.0, id="5000 digits"),
-        ("0", None),
-        ("-1", None),
-        ("soon", None),
-        ("²", None),
-    ],
-)
 @pytest.mark.parametrize("status", [429, 503])
-def test_retry_after_is_parsed_and_capped(
-    server: DruidServer, cluster: Cluster, status: int, header: str, expected: float | None
-) -> None:
-    server.faults.append(Fault(status=status, headers={"Retry-After": header}))
-    assert failure(cluster, REQUESTS["task"]).retry_after == expected
+def test_error_includes_retry_after(server: DruidServer, cluster: Cluster, status: int) -> None:
+    server.faults.append(Fault(status=status, headers={"Retry-After": "7"}))
+    assert failure(cluster, REQUESTS["task"]).retry_after == 7.0
 
 
 @pytest.mark.parametrize(
@@ -211,64 +194,6 @@ def test_no_request_is_sent_near_deadline(server: DruidServer) -> None:
     )
     assert failure(at(server.url, 0.5), REQUESTS["submit"]) == expected
     assert server.seen == []
-
-
-@rows(
-    "response",
-    {
-        "body": b"HTTP/1.1 200 OK\r\nContent-Length: 9999\r\n\r\n" + b" " * 9999,
-        "head": b"HTTP/1.1 200 OK\r\nX: " + b"x" * 9999,
-        "endless 100 Continue": b"HTTP/1.1 100 Continue\r\n\r\n" * 500,
-    },
-)
-def test_slow_response_times_out(response: bytes) -> None:
-    with Listener(response, every=0.02) as raw:
-        expected = DruidUnavailable("Druid", "the request timed out")
-        assert failure(at(raw.url, 1.5), REQUESTS["task"]) == expected
-
-
-@rows(
-    ("response", "expected"),
-    {
-        "endless head": (
-            b"HTTP/1.1 100 Continue\r\n\r\n" * 100_000,
-            ProtocolError("Druid", "the response is not HTTP: check the server's address and port"),
-        ),
-        "a chunk for each byte": (
-            b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + b"1\r\n \r\n" * 100_000,
-            DruidUnavailable("Druid", "the response has too many chunks"),
-        ),
-    },
-)
-def test_excessive_headers_or_chunks_abort_request(response: bytes, expected: EffectError) -> None:
-    with Listener(response) as raw:
-        assert failure(at(raw.url, 20), REQUESTS["supervisor"]) == expected
-
-
-@rows(
-    ("response", "expected"),
-    {
-        "half-a-body": (
-            b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{",
-            DruidUnavailable("Druid", "the server closed the connection"),
-        ),
-        "half-a-chunk": (
-            b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n{",
-            DruidUnavailable("Druid", "the server closed the connection"),
-        ),
-        "nothing": (b"", DruidUnavailable("Druid", "the server closed the connection")),
-        "another-protocol": (b"SSH-2.0-OpenSSH_9.2\r\n", ProtocolError("Druid", NOT_HTTP)),
-        "unrequested compression": (
-            b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 2\r\n\r\nhi",
-            ProtocolError("Druid", NOT_DRUIDS, code="200"),
-        ),
-    },
-)
-def test_truncated_or_malformed_response_is_an_error(
-    response: bytes, expected: EffectError
-) -> None:
-    with Listener(response) as raw:
-        assert failure(at(raw.url), REQUESTS["task"]) == expected
 
 
 @pytest.mark.parametrize(

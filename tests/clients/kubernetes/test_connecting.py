@@ -6,17 +6,21 @@ import traceback
 from pathlib import Path
 
 import pytest
+import yaml
 
 from hooks.clients import TENANTS, Kubernetes
 from hooks.clients.kubernetes import account, connect
 from hooks.core.deadline import Deadline
-from hooks.core.errors import EffectError, Misconfigured, Refused
+from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority
-from metalocal.processes import free_port
+from metalocal.cluster.memory import MemoryCluster
 from tests.support.api_server import TOKEN, Server
+from tests.support.certificates import without_key_usage
+from tests.support.listener import Listener
 from tests.support.server.process import kubeconfig
 
 SYSTEM = "Kubernetes"
+UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection: check the API server's address and CA")
 
 
 def failure(kubernetes: Kubernetes) -> EffectError:
@@ -30,9 +34,7 @@ def test_certificate_from_unknown_ca_is_rejected(server: Server, tmp_path: Path)
     file = Path(kubeconfig(tmp_path, server.url, token=TOKEN))
     ca = f"    server: {server.url}\n    certificate-authority: {other_ca.ca_file}\n"
     file.write_text(file.read_text().replace(f"    server: {server.url}\n", ca))
-    assert failure(connect(file).bind(Deadline())) == Refused(
-        SYSTEM, "no trusted TLS connection: check the API server's address and CA"
-    )
+    assert failure(connect(file).bind(Deadline())) == UNTRUSTED
 
 
 @pytest.mark.parametrize(
@@ -72,7 +74,8 @@ class Pod:
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         self.token = directory / "token"
-        (directory / "ca.crt").write_text(authority.ca_file.read_text())
+        self.ca_file = directory / "ca.crt"
+        self.ca_file.write_text(authority.ca_file.read_text())
         monkeypatch.setattr(account, "POD", directory)
         host, _, port = server.url.removeprefix("https://").partition(":")
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", host)
@@ -111,15 +114,44 @@ def test_unusable_token_is_reported_without_its_value(pod: Pod, content: str | N
 
 def test_missing_ca_file_is_reported(pod: Pod) -> None:
     pod.token.write_text(TOKEN)
-    pod.token.with_name("ca.crt").unlink()
-    error = failure(connect(None).bind(Deadline()))
-    assert error == Misconfigured(SYSTEM, "cannot read the CA or the client certificate")
+    kubernetes = connect(None).bind(Deadline())
+    pod.ca_file.unlink()
+    expected = Misconfigured(SYSTEM, "cannot read the CA or the client certificate")
+    assert failure(kubernetes) == expected
 
 
-def test_proxy_environment_variables_are_ignored(
+def test_ca_without_key_usage_is_trusted(cluster: MemoryCluster, tmp_path: Path) -> None:
+    ca_file = tmp_path / "old-ca.pem"
+    with Server(cluster, tls=without_key_usage(ca_file), ca_file=ca_file, token=TOKEN) as server:
+        assert connect(server.kubeconfig(tmp_path / "config")).bind(Deadline()).list(TENANTS) == []
+
+
+def client(server: Server, directory: Path, fields: dict[str, object]) -> Kubernetes:
+    """Return a client whose kubeconfig has more fields in its cluster."""
+    file = server.kubeconfig(directory / "kubeconfig")
+    document = yaml.safe_load(file.read_text())
+    document["clusters"][0]["cluster"] |= fields
+    file.write_text(yaml.safe_dump(document))
+    return connect(file).bind(Deadline())
+
+
+def test_kubeconfig_selects_how_certificate_is_verified(server: Server, tmp_path: Path) -> None:
+    named: dict[str, object] = {"tls-server-name": "elsewhere.test"}
+    assert failure(client(server, tmp_path, named)) == UNTRUSTED
+    assert client(server, tmp_path, named | {"insecure-skip-tls-verify": True}).list(TENANTS) == []
+
+
+def test_only_proxy_of_kubeconfig_is_used(
     server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name in ("HTTPS_PROXY", "ALL_PROXY"):
-        monkeypatch.setenv(name, f"http://127.0.0.1:{free_port()}")
-    kubernetes = connect(server.kubeconfig(tmp_path / "kubeconfig")).bind(Deadline())
-    assert kubernetes.list(TENANTS) == []
+    with Listener(b"HTTP/1.1 403 Forbidden\r\n\r\n") as proxy:
+        for name in ("https_proxy", "all_proxy"):
+            monkeypatch.setenv(name, proxy.url)
+        monkeypatch.setenv("no_proxy", "elsewhere.test")
+        assert (client(server, tmp_path, {}).list(TENANTS), proxy.seen) == ([], [])
+        monkeypatch.setenv("no_proxy", "*")
+        proxied = client(server, tmp_path, {"proxy-url": proxy.url})
+        assert failure(proxied) == Unavailable(SYSTEM, "no connection")
+    assert [sent.split()[:2] for sent in proxy.seen] == [
+        [b"CONNECT", b"127.0.0.1:%d" % server.port]
+    ]

@@ -15,6 +15,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Unavailable
 from metalocal.http_server import HttpServer, Request, Response
 from tests.support.api_server import TOKEN, Server
+from tests.support.listener import Listener
 from tests.support.server.process import kubeconfig
 from tests.support.tables import rows
 
@@ -62,7 +63,7 @@ def failure(kubernetes: Kubernetes) -> EffectError:
             Misconfigured(SYSTEM, f"unexpected response to {GET}", code="400"),
         ),
         "redirect": (
-            Response(307),
+            Response(307, headers={"Location": "/elsewhere"}),
             Misconfigured(SYSTEM, f"unexpected response to {GET}", code="307"),
         ),
     },
@@ -78,6 +79,28 @@ def test_retry_after_header_is_parsed(beside: Kubernetes, bare: HttpServer) -> N
     bare.respond = lambda _request: Response(429, headers={"Retry-After": "7"})
     error = failure(beside)
     assert (error, error.retry_after) == (Unavailable(SYSTEM, BUSY, code="429"), 7.0)
+
+
+@rows(
+    ("response", "every", "detail"),
+    {
+        "closed": (b"", 0, "the server closed the connection"),
+        "silent": (b"H", 60, "the request timed out"),
+    },
+)
+def test_failed_request_is_not_retried(
+    tmp_path: Path, response: bytes, every: float, detail: str
+) -> None:
+    with Listener(response, every=every) as raw:
+        api = connect(Path(kubeconfig(tmp_path, raw.url, token=TOKEN)))
+        error = failure(api.bind(Deadline(1.0, clock=lambda: 0.0)))
+    assert (error, len(raw.seen)) == (Unavailable(SYSTEM, detail), 1)
+
+
+def test_dots_in_name_do_not_select_another_path(tmp_path: Path) -> None:
+    with Listener() as raw, pytest.raises(Unavailable):
+        connect(Path(kubeconfig(tmp_path, raw.url))).bind(Deadline()).secret("shop", "..")
+    assert raw.seen[0].split()[1] == b"/api/v1/namespaces/shop/secrets/%2E%2E"
 
 
 def test_no_request_is_sent_near_deadline(server: Server, tmp_path: Path) -> None:

@@ -1,0 +1,151 @@
+"""The transport adapter for requests, which limits the duration and the headers of a call.
+
+The timeout of requests applies to each socket operation. The timeout here covers the whole call,
+even if the server reads the request or sends the response one byte at a time. The sockets therefore
+set their timeout to the remaining time before each operation.
+"""
+
+from __future__ import annotations
+
+import http.client
+import socket
+import ssl
+import threading
+import time
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import requests
+import urllib3
+from requests.adapters import HTTPAdapter
+from urllib3.connection import HTTPConnection
+from urllib3.exceptions import NewConnectionError
+
+from hooks.clients.tls import TlsConnection, Trust
+
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer, WriteableBuffer
+
+POOL_SIZE = 32
+"""Idle connections to keep: one per thread."""
+_MAX_HEADER_BYTES = 256 * 1024
+"""Includes "100 Continue" responses, which a server could send indefinitely."""
+
+
+class BoundedAdapter(HTTPAdapter):
+    """The connections to one server, which all threads share."""
+
+    def __init__(self, url: str, trust: Trust) -> None:
+        super().__init__(pool_maxsize=POOL_SIZE)
+        self._pool: urllib3.HTTPConnectionPool = self.poolmanager.connection_from_url(url)
+        is_tls = self._pool.scheme == "https"
+        factory = partial(_HttpsConnection, trust) if is_tls else _HttpConnection
+        self._pool.ConnectionCls = factory
+
+    def send_within(self, request: requests.PreparedRequest, seconds: float) -> requests.Response:
+        """Send a request. The time limit includes reading the body, which this thread must do."""
+        _limits.end, _limits.header_bytes_left = time.monotonic() + seconds, _MAX_HEADER_BYTES
+        response = self.send(request, stream=True, timeout=seconds)
+        _limits.header_bytes_left = None
+        return response
+
+    def get_connection_with_tls_context(self, *_: Any, **__: Any) -> urllib3.HTTPConnectionPool:  # noqa: ANN401  unused
+        """Return the server's pool."""
+        return self._pool
+
+    def cert_verify(self, *_: Any, **__: Any) -> None:  # noqa: ANN401  unused
+        """Leave verification to the TLS context, to which requests would add certifi's CAs."""
+
+    def build_response(
+        self, req: requests.PreparedRequest, resp: urllib3.BaseHTTPResponse
+    ) -> requests.Response:
+        """Return the response in `raw`, without parsing its cookies, which takes quadratic time."""
+        response = requests.Response()
+        response.request, response.status_code, response.raw = req, resp.status, resp
+        return response
+
+
+class _CallLimits(threading.local):
+    """The limits of this thread's current call.
+
+    Attributes:
+        end: its deadline.
+        header_bytes_left: how many more header bytes are allowed; None after the headers.
+    """
+
+    end = 0.0
+    header_bytes_left: int | None = None
+
+    def left(self) -> float:
+        """Return the remaining seconds, or raise TimeoutError."""
+        left = self.end - time.monotonic()
+        if left <= 0:
+            raise TimeoutError
+        return left
+
+    def count_received(self, size: int) -> None:
+        """Count received bytes against the header limit, until the headers are complete."""
+        if self.header_bytes_left is None:
+            return
+        if not size:
+            raise ConnectionResetError
+        self.header_bytes_left -= size
+        if self.header_bytes_left < 0:
+            raise http.client.HTTPException("the head does not end")
+
+
+_limits = _CallLimits()
+
+
+class _Socket(socket.socket):
+    """A socket whose operations time out at the deadline of the current call."""
+
+    __slots__ = ()
+
+    def recv_into(self, buffer: WriteableBuffer, nbytes: int | None = None, flags: int = 0) -> int:
+        """Receive data, and count it against the header limit."""
+        self.settimeout(_limits.left())
+        size = super().recv_into(buffer, nbytes or 0, flags)
+        _limits.count_received(size)
+        return size
+
+    def send(self, data: ReadableBuffer, flags: int = 0) -> int:
+        """Send some data; SSLSocket.sendall calls this repeatedly."""
+        self.settimeout(_limits.left())
+        return super().send(data, flags)
+
+    def sendall(self, data: ReadableBuffer, flags: int = 0) -> None:
+        """Send all data."""
+        self.settimeout(_limits.left())
+        super().sendall(data, flags)
+
+
+class _TlsSocket(_Socket, ssl.SSLSocket):
+    def do_handshake(self, block: bool = False) -> None:  # noqa: FBT001, FBT002  inherited signature
+        """Perform the TLS handshake."""
+        self.settimeout(_limits.left())
+        super().do_handshake(block)
+
+
+class _HttpConnection(HTTPConnection):
+    def _new_conn(self) -> socket.socket:
+        """Connect to the first reachable address; each gets a share of the remaining time."""
+        try:
+            found = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
+        except (OSError, UnicodeError) as error:
+            raise NewConnectionError(self, "no address") from error
+        for tried, (family, kind, protocol, _, address) in enumerate(found):
+            sock = _Socket(family, kind, protocol)
+            try:
+                sock.settimeout(_limits.left() / (len(found) - tried))
+                sock.connect(address)
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            except OSError:
+                sock.close()
+            else:
+                return sock
+        raise NewConnectionError(self, "no address answers")
+
+
+class _HttpsConnection(_HttpConnection, TlsConnection):
+    socket_class = _TlsSocket
