@@ -10,6 +10,7 @@ from pathlib import Path
 import structlog
 
 from hooks.account.spec import Config as TenantConfig
+from hooks.account.spec import no_authorities
 from hooks.clients import Services, druid, kubernetes, openbao, postgres
 from hooks.core.deadline import Deadline
 from hooks.ingestion.hooks import IngestionHooks
@@ -96,7 +97,7 @@ def tenant_config(settings: Settings) -> TenantConfig:
         store_name=settings.secret_store_name,
         store_kind=settings.secret_store_kind,
         refresh_interval=settings.secret_refresh_interval,
-        authorities=CaCertificates(ca_file) if ca_file else str,
+        authorities=CaCertificates(ca_file) if ca_file else no_authorities,
         connect_roles=frozenset(settings.connect_keepers),
     )
 

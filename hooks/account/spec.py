@@ -35,6 +35,11 @@ PENDING = "Pending"
 """The phase before anything is recorded in the registry."""
 
 
+def no_authorities() -> str:
+    """Return the empty CA bundle of a controller without POSTGRES_CA_FILE."""
+    return ""
+
+
 @dataclass(frozen=True, slots=True)
 class Config:
     """The controller settings that apply to all accounts.
@@ -56,7 +61,7 @@ class Config:
     store_name: str
     store_kind: Literal["SecretStore", "ClusterSecretStore"]
     refresh_interval: str
-    authorities: Callable[[], str] = str
+    authorities: Callable[[], str] = no_authorities
     connect_roles: frozenset[str] = frozenset()
 
     def kv_path(self, *names: str) -> str:
