@@ -19,6 +19,7 @@ from hooks.initsql.job import Config as InitSqlConfig
 from hooks.instance.hooks import InstanceHooks
 from hooks.instance.spec import Config as InstanceConfig
 from hooks.login.hooks import LoginHooks
+from hooks.serving import telemetry
 from hooks.serving.app import Controller, Limits, create_app
 from hooks.serving.asgi import AsgiApp
 from hooks.serving.telemetry import Effects, Metrics
@@ -29,21 +30,26 @@ from hooks.tenant.hooks import TenantHooks
 _log = structlog.get_logger(__name__)
 
 
+def start_logging(settings: Settings) -> None:
+    """Configure the logs of a server process, and report deprecated and unknown variables."""
+    telemetry.setup(settings.log_level)
+    for problem in settings.variable_warnings():
+        _log.warning("setting", problem=problem)
+
+
 def build(settings: Settings) -> AsgiApp:
-    """Build the application that the server runs."""
+    """Build the application that `hooks serve` runs; its `wsgi` is the Flask application."""
     metrics = Metrics()
     served = controllers(settings, Effects(metrics))
+    tokens = TokenFiles(settings.hook_token_files)
     app = create_app(
         served,
         services(settings),
+        tokens=tokens,
         metrics=metrics,
         limits=Limits(settings.max_in_flight, settings.request_seconds),
     )
-    return AsgiApp(
-        app,
-        tokens=TokenFiles(settings.hook_token_files),
-        threads=settings.max_in_flight * (len(served) + 1),
-    )
+    return AsgiApp(app, tokens=tokens, threads=settings.max_in_flight * (len(served) + 1))
 
 
 def controllers(settings: Settings, effects: Effects) -> tuple[Controller, ...]:

@@ -7,14 +7,13 @@ from pathlib import Path
 
 import pytest
 from structlog.testing import capture_logs
-from werkzeug.test import Client
 
 from hooks import wiring
 from hooks.clients.openbao import AppRole
 from hooks.settings import Settings
 from hooks.settings.ca_files import CaCertificates
 from tests.support.server.process import environ, kubeconfig
-from tests.support.server.stubs import as_wsgi, bearer
+from tests.support.server.stubs import bearer
 
 
 def rotate(path: Path, text: str) -> None:
@@ -104,7 +103,7 @@ def parent(kind: str, **spec: object) -> bytes:
 
 def test_application_responds_with_all_dependencies_down(tmp_path: Path) -> None:
     settings = Settings.from_env(environ(tmp_path) | {"KUBECONFIG": kubeconfig(tmp_path)})
-    client = Client(as_wsgi(wiring.build(settings)))
+    client = wiring.build(settings).wsgi.test_client()
     endpoint = {
         "host": "db.example.org",
         "hostaddr": "127.0.0.1",

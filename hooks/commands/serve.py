@@ -4,15 +4,11 @@ from __future__ import annotations
 
 import argparse
 
-import structlog
-
 from hooks import wiring
 from hooks.commands import print_errors
 from hooks.core.errors import EffectError
-from hooks.serving import server, telemetry
+from hooks.serving import server
 from hooks.settings import Settings
-
-_log = structlog.get_logger(__name__)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -22,9 +18,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def main(_arguments: argparse.Namespace) -> int:
     """Run the server and return the exit code."""
     settings = Settings.from_process()
-    telemetry.setup(settings.log_level)
-    for problem in settings.variable_warnings():
-        _log.warning("setting", problem=problem)
+    wiring.start_logging(settings)
     try:
         server.serve(settings, wiring.build(settings))
     except EffectError as error:  # such as missing cluster credentials or an unreadable CA

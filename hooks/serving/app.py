@@ -32,6 +32,7 @@ from hooks.core.report import WARNING
 from hooks.diagnosis import Diagnosis, Kind
 from hooks.serving.in_flight import InFlightLimiter, Overloaded
 from hooks.serving.telemetry import Metrics
+from hooks.serving.tokens import Tokens, has_valid_token
 
 Hook = Literal["sync", "finalize", "customize"]
 HOOKS: tuple[Hook, ...] = ("sync", "finalize", "customize")
@@ -149,18 +150,17 @@ def create_app(
     controllers: Iterable[Controller],
     services: Callable[[Deadline], Services],
     *,
+    tokens: Tokens,
     metrics: Metrics,
     limits: Limits = Limits(),
 ) -> flask.Flask:
-    """Build the WSGI application. `AsgiApp` checks the token, and sets REMOTE_USER if it is valid.
-
-    `services` creates the clients for one request.
-    """
+    """Build the WSGI application; `services` creates the clients for one request."""
     app = flask.Flask(__name__, static_folder=None)
     app.config["MAX_CONTENT_LENGTH"] = MAX_REQUEST_BYTES
     # Do not redirect doubled slashes: clients repeat a redirected POST as a GET.
     app.url_map.merge_slashes = False
-    handler = _HookHandler(services, metrics, limits.seconds, InFlightLimiter(limits.in_flight))
+    in_flight = InFlightLimiter(limits.in_flight)
+    handler = _HookHandler(services, tokens, metrics, limits.seconds, in_flight)
     views: dict[str, tuple[str, Callable[[], flask.Response]]] = {
         f"/{controller.resource}/{hook}": ("POST", partial(handler.serve, controller, hook))
         for controller in controllers
@@ -223,6 +223,7 @@ class _HookHandler:
     """Authorizes, limits, runs, logs and measures hook requests."""
 
     services: Callable[[Deadline], Services]
+    tokens: Tokens
     metrics: Metrics
     seconds: float
     in_flight: InFlightLimiter
@@ -265,7 +266,7 @@ class _HookHandler:
 
     def _read_request(self) -> Request:
         """Require an authenticated client, parse the request, and add its parent to the log."""
-        if not flask.request.remote_user:
+        if not has_valid_token(flask.request.headers.get("Authorization", ""), self.tokens()):
             raise Unauthorized("no valid token", www_authenticate=WWWAuthenticate("bearer"))
         request = contract.parse(flask.request.get_data(cache=False))
         structlog.contextvars.bind_contextvars(

@@ -8,20 +8,18 @@ client therefore occupies no thread, and busy threads do not delay probes.
 from __future__ import annotations
 
 import asyncio
-import hmac
 import io
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+import flask
 from werkzeug.wrappers import Response
 
 from hooks.serving.app import MAX_REQUEST_BYTES
 from hooks.serving.in_flight import Overloaded
-
-if TYPE_CHECKING:
-    from _typeshed.wsgi import WSGIApplication
+from hooks.serving.tokens import Tokens, has_valid_token
 
 Environ = dict[str, object]
 Scope = dict[str, Any]
@@ -43,18 +41,15 @@ MAX_QUEUE_SECONDS = 2.0
 class AsgiApp:
     """A Flask application behind an event loop."""
 
-    def __init__(
-        self, wsgi: WSGIApplication, *, tokens: Callable[[], Sequence[bytes]], threads: int
-    ) -> None:
-        """Wrap a WSGI application.
+    def __init__(self, wsgi: flask.Flask, *, tokens: Tokens, threads: int) -> None:
+        """Wrap a Flask application.
 
         Args:
-            wsgi: the application, which must not block on a request without a body. REMOTE_USER is
-                set if the request has a valid token.
-            tokens: returns the bearer tokens that are currently valid.
+            wsgi: the application, which must not block on a request without a body.
+            tokens: the application's tokens. Here they only decide whether a body is read.
             threads: one for each request that may block at the same time, plus a few for the rest.
         """
-        self._wsgi = wsgi
+        self.wsgi = wsgi
         self._tokens = tokens
         self._threads = ThreadPoolExecutor(threads, "call")
         self._bytes_in_flight = 0
@@ -65,8 +60,8 @@ class AsgiApp:
         headers = {name: value.decode("latin-1") for name, value in scope["headers"]}
         authorization = headers.get(b"authorization", "")
         length = int(headers.get(b"content-length", 0))
-        is_authorized = _has_valid_token(authorization, self._tokens())
-        environ = _environ(scope, length, user="metacontroller" if is_authorized else "")
+        is_authorized = has_valid_token(authorization, self._tokens())
+        environ = _environ(scope, length, authorization)
         if is_authorized and 0 < length <= MAX_REQUEST_BYTES:
             response = await self._read_and_call(length, receive, environ)
             if response is None:
@@ -104,7 +99,7 @@ class AsgiApp:
             self._bytes_in_flight -= large
 
     def _call_wsgi(self, environ: Environ) -> Response:
-        return Response.from_app(self._wsgi, environ, buffered=True)
+        return Response.from_app(self.wsgi, environ, buffered=True)
 
 
 class _RejectedBody(io.RawIOBase):
@@ -119,15 +114,6 @@ class _RejectedBody(io.RawIOBase):
         raise Overloaded("too many large requests in flight", retry_after=2)
 
 
-def _has_valid_token(header: str, tokens: Sequence[bytes]) -> bool:
-    """Return whether an Authorization header contains one of the tokens."""
-    scheme, _, given = header.partition(" ")
-    candidate = given.strip().encode("latin-1", "replace")
-    # Compare every token, so that the timing does not reveal which one matched.
-    matches = [hmac.compare_digest(candidate, token) for token in tokens if token]
-    return scheme.lower() == "bearer" and any(matches)
-
-
 async def _read_body(receive: Receive) -> bytes | None:
     parts = []
     while True:
@@ -139,8 +125,8 @@ async def _read_body(receive: Receive) -> bytes | None:
             return b"".join(parts)
 
 
-def _environ(scope: Scope, length: int, *, user: str) -> Environ:
-    """Return the WSGI environ of a request; the application needs no header but Content-Length."""
+def _environ(scope: Scope, length: int, authorization: str) -> Environ:
+    """Return the WSGI environ of a request; it has only the headers that the application needs."""
     return {
         "REQUEST_METHOD": scope["method"],
         "SCRIPT_NAME": "",
@@ -150,7 +136,7 @@ def _environ(scope: Scope, length: int, *, user: str) -> Environ:
         "SERVER_PORT": "0",
         "SERVER_PROTOCOL": "HTTP/1.1",
         "CONTENT_LENGTH": str(length),
-        "REMOTE_USER": user,
+        "HTTP_AUTHORIZATION": authorization,
         "wsgi.version": (1, 0),
         "wsgi.url_scheme": scope["scheme"],
         "wsgi.input": io.BytesIO(),

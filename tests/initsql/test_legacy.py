@@ -7,7 +7,6 @@ from copy import deepcopy
 from pathlib import Path
 
 import pytest
-from werkzeug.test import Client
 
 from hooks import wiring
 from hooks.core import manifests
@@ -35,7 +34,7 @@ from tests.support.initsql.builders import (
 )
 from tests.support.manifests.files import COMPONENTS, load
 from tests.support.server.process import environ, kubeconfig
-from tests.support.server.stubs import as_wsgi, bearer
+from tests.support.server.stubs import bearer
 
 LEFT: Manifest = json.loads((Path(__file__).parent / "earlier.json").read_text())
 BOTH = pytest.mark.parametrize("label", ["composite", "decorator"])
@@ -194,7 +193,7 @@ def test_max_attempts_annotation_limits_retries() -> None:
 
 def test_legacy_route_responds_like_current_route(tmp_path: Path) -> None:
     given = environ(tmp_path) | {"KUBECONFIG": kubeconfig(tmp_path), "SERVE_INIT_SQL": "true"}
-    client = Client(as_wsgi(wiring.build(Settings.from_env(given))))
+    client = wiring.build(Settings.from_env(given)).wsgi.test_client()
     call = json.dumps({"object": LEFT["decorator"]["cluster"], "attachments": {}, "related": {}})
     for hook in ("sync", "customize"):
         responses = [

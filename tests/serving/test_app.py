@@ -23,7 +23,6 @@ from tests.support.server.stubs import (
     bearer,
     call,
     make,
-    served,
     services,
 )
 from tests.support.tables import rows
@@ -96,7 +95,7 @@ def test_invalid_token_returns_401_before_parsing(client: FlaskClient, header: s
 
 
 def test_empty_token_never_authenticates() -> None:
-    app = served(create_app([Stub()], services, metrics=Metrics()), "")
+    app = create_app([Stub()], services, tokens=lambda: [b""], metrics=Metrics())
     response = app.test_client().post("/stub/sync", data=call(), headers=bearer(""))
     assert response.status_code == 401
 

@@ -179,7 +179,7 @@ class InitSqlEnvironment:
             return replace(stubs.services(deadline), kubernetes=kubernetes, now=self.now())
 
         hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
-        app = stubs.served(create_app([hooks], services, metrics=Metrics()), stubs.TOKEN)
+        app = create_app([hooks], services, tokens=stubs.tokens, metrics=Metrics())
         server = make_server("127.0.0.1", 0, app, threaded=True, request_handler=_Quiet)
         self._thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         self._thread.start()

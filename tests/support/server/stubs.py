@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, cast
+from typing import cast
 
 import flask
 
@@ -16,7 +15,6 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
 from hooks.core.manifests import Manifest, timestamp
 from hooks.serving.app import Limits, create_app
-from hooks.serving.asgi import AsgiApp
 from hooks.serving.telemetry import Metrics
 
 TOKEN = "first-hook-token"
@@ -100,52 +98,15 @@ def bearer(token: str = TOKEN) -> dict[str, str]:
     return {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
 
 
+def tokens() -> list[bytes]:
+    """Return the valid tokens."""
+    return [TOKEN.encode(), OTHER_TOKEN.encode()]
+
+
 def make(
     *,
     env: Callable[[Deadline], Services] = services,
     limits: Limits = DEFAULT,
 ) -> flask.Flask:
     """Build the application around a stub."""
-    return served(create_app([Stub()], env, metrics=Metrics(), limits=limits), TOKEN, OTHER_TOKEN)
-
-
-def served(app: flask.Flask, *tokens: str) -> flask.Flask:
-    """Wrap an application in the server's ASGI layer, which checks tokens and reads the body."""
-    app.wsgi_app = as_wsgi(
-        AsgiApp(app.wsgi_app, tokens=lambda: [token.encode() for token in tokens], threads=10)
-    )
-    return app
-
-
-def as_wsgi(asgi_app: AsgiApp) -> Callable[..., list[bytes]]:
-    """Adapt an ASGI application to WSGI, for Flask's test client."""
-
-    def wsgi_app(environ: dict[str, Any], start_response: Callable[..., object]) -> list[bytes]:
-        named = {"Authorization": "HTTP_AUTHORIZATION", "Content-Length": "CONTENT_LENGTH"}
-        scope = {
-            "type": "http",
-            "method": environ["REQUEST_METHOD"],
-            "path": environ["PATH_INFO"],
-            "scheme": "http",
-            "headers": [
-                (name.lower().encode(), environ[key].encode("latin-1"))
-                for name, key in named.items()
-                if environ.get(key)
-            ],
-        }
-        body = environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0))
-        sent: list[dict[str, Any]] = []
-
-        async def receive() -> dict[str, Any]:
-            return {"type": "http.request", "body": body, "more_body": False}
-
-        async def send(message: dict[str, Any]) -> None:
-            sent.append(message)
-
-        asyncio.run(asgi_app(scope, receive, send))
-        start, rest = sent
-        headers = [(name.decode(), value.decode("latin-1")) for name, value in start["headers"]]
-        start_response(f"{start['status']} -", headers)
-        return [rest["body"]]
-
-    return wsgi_app
+    return create_app([Stub()], env, tokens=tokens, metrics=Metrics(), limits=limits)
