@@ -74,9 +74,11 @@ def echoing(context: ssl.SSLContext | None = None) -> Iterator[Echoes]:
             server.socket = context.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=functools.partial(server.serve_forever, 0.05))
         thread.start()
-        yield server
-        server.shutdown()
-        thread.join()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+            thread.join()
 
 
 @pytest.fixture
