@@ -19,7 +19,6 @@ from hooks.clients.http_adapter import BoundedAdapter
 from hooks.clients.tls import create_tls_context
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority
-from tests.support.certificates import without_key_usage
 from tests.support.listener import Listener
 from tests.support.tables import rows
 
@@ -189,12 +188,6 @@ def test_ca_bundles_of_requests_are_not_trusted(
     with echoing(authority.issue("server", ips=["127.0.0.1"]).context()) as echo:
         target = server(echo.server_port, Authority(tmp_path / "other"))
         assert failure(target, call(), 9) == UNTRUSTED
-
-
-def test_ca_without_key_usage_is_trusted(authority: Authority) -> None:
-    context = without_key_usage(authority.ca_file)
-    with echoing(context) as echo:
-        assert server(echo.server_port, authority).send(call(), 9).status == 200
 
 
 def test_unresolvable_host_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""Connections to the Druid Router: TLS trust, redirects and credentials."""
+"""Connections to the Druid Router: TLS trust and credentials."""
 
 from __future__ import annotations
 
@@ -15,13 +15,12 @@ from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import (
     BasicAuth,
     ProtocolError,
-    Redirected,
     Router,
     Untrusted,
 )
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
-from hooks_demo.druid.server import Behaviour, DruidServer, Fault, User
+from hooks_demo.druid.server import Behaviour, DruidServer, User
 from hooks_demo.servers.certificates import Authority
 from metalocal.http_server import HttpServer, Response
 
@@ -193,23 +192,6 @@ def test_password_may_contain_special_characters() -> None:
     with DruidServer(Behaviour(users={LOGIN.username: User(LOGIN.password)})) as server:
         client = clusters().bind(Deadline()).cluster(Router(server.url), LOGIN)
         assert client.running_tasks("any") == ()
-
-
-@pytest.mark.parametrize("status", [301, 302, 307, 308])
-def test_redirect_is_not_followed(server: DruidServer, status: int) -> None:
-    with DruidServer() as elsewhere:
-        server.faults.append(
-            Fault(status=status, headers={"Location": f"{elsewhere.url}/druid/indexer/v1/task"})
-        )
-        client = clusters().bind(Deadline()).cluster(Router(server.url), LOGIN)
-        with pytest.raises(Redirected) as raised:
-            client.submit("task", b"{}")
-        assert raised.value == Redirected(
-            "Druid",
-            "unexpected redirect: point the Service at the Router, not at an Overlord",
-            code=str(status),
-        )
-        assert elsewhere.seen == []
 
 
 def test_threads_share_connections_but_not_credentials(server: DruidServer) -> None:

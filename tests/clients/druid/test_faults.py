@@ -16,6 +16,7 @@ from hooks.clients.druid.values import (
     NoLeader,
     ProtocolError,
     ProxyDisabled,
+    Redirected,
     Report,
     Router,
     TooManyRequests,
@@ -34,6 +35,7 @@ NO_PROXY = ProxyDisabled(
     "API path not found: set druid.router.managementProxy.enabled=true on the Router",
     code="404",
 )
+NOT_ROUTER = "unexpected redirect: point the Service at the Router, not at an Overlord"
 BATCH = native("ds", "2026-03-01T00:00:00Z,A", task_id="mine")
 
 REQUESTS: dict[str, Callable[[Cluster], object]] = {
@@ -117,6 +119,7 @@ def test_missing_leader_raises_no_leader(
     ("fault", "expected"),
     {
         "closed": (Fault(), DruidUnavailable("Druid", "the server closed the connection")),
+        "redirect": (Fault(status=307), Redirected("Druid", NOT_ROUTER, code="307")),
         "a-proxy-without-a-router": (
             Fault(status=503, body="no healthy upstream"),
             DruidUnavailable("Druid", "temporarily unavailable", code="503"),

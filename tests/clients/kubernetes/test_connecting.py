@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import ssl
 import traceback
 from pathlib import Path
 
 import pytest
+import trustme
 import yaml
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from hooks.clients import TENANTS, Kubernetes
 from hooks.clients.kubernetes import account, connect
@@ -15,7 +19,6 @@ from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.api_server import TOKEN, Server
-from tests.support.certificates import without_key_usage
 from tests.support.listener import Listener
 from tests.support.server.process import kubeconfig
 
@@ -120,7 +123,25 @@ def test_missing_ca_file_is_reported(pod: Pod) -> None:
     assert failure(kubernetes) == expected
 
 
+def without_key_usage(ca_file: Path) -> ssl.SSLContext:
+    """Write a CA without a key usage extension; return the context of a server that it signed."""
+    ca = trustme.CA()
+    usual = x509.load_pem_x509_certificate(ca.cert_pem.bytes())
+    key = serialization.load_pem_private_key(ca.private_key_pem.bytes(), None)
+    validity = usual.not_valid_before_utc, usual.not_valid_after_utc
+    old = (
+        x509.CertificateBuilder(usual.issuer, usual.subject, key.public_key(), 1, *validity)
+        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+        .sign(key, hashes.SHA256())
+    )
+    ca_file.write_bytes(old.public_bytes(serialization.Encoding.PEM))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    ca.issue_cert("127.0.0.1").configure_cert(context)
+    return context
+
+
 def test_ca_without_key_usage_is_trusted(cluster: MemoryCluster, tmp_path: Path) -> None:
+    """Python 3.13 rejects such a CA by default."""
     ca_file = tmp_path / "old-ca.pem"
     with Server(cluster, tls=without_key_usage(ca_file), ca_file=ca_file, token=TOKEN) as server:
         assert connect(server.kubeconfig(tmp_path / "config")).bind(Deadline()).list(TENANTS) == []
