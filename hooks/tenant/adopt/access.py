@@ -36,11 +36,10 @@ def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
     """Yield what the administrator should know before approving the plan."""
     others = []
     for role in findings.dependents:
-        hints = ", has grants" * role.has_grants + ", is connected" * role.is_connected
-        subject = f"role {role.name!r} (relies on PUBLIC{hints})"
+        subject = f"role {role.name!r} ({', '.join(_hints(role))})"
         if role.name in plan.keep or role.name in facts.spec.config.connect_roles:
             yield f"{subject} keeps access"
-        elif role.is_managed and not hints:
+        elif role.is_managed and not _uses_database(role):
             others.append(repr(role.name))
         else:
             yield f"{subject} loses access, unless it is in --keep-connect"
@@ -54,6 +53,14 @@ def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
         )
     if findings.owner:
         yield from _owner_notes(findings.owner, plan)
+
+
+def _hints(role: Dependent) -> Iterator[str]:
+    yield "relies on PUBLIC"
+    if role.has_grants:
+        yield "has grants"
+    if role.is_connected:
+        yield "is connected"
 
 
 def foreign_grants(owner: Owner | None) -> Iterator[str]:

@@ -152,12 +152,11 @@ def _role(facts: AccountFacts, name: str, role: Role | None) -> Iterator[str]:
         return
     subject, alter = f"role {name!r}", f"ALTER ROLE {quote(name)}"
     for attribute in sorted(role.attributes - facts.instance.options.allowed_attributes(name)):
-        allow = f"allow it in the Instance's {ALLOWED_ATTRIBUTES}; or " * (attribute in ALLOWABLE)
         who = "as the admin role" if attribute.startswith("CREATE") else "have a superuser"
-        yield (
-            f"{subject} has the disallowed attribute {attribute}: {allow}if the application does"
-            f" not need it, {who} run {alter} NO{attribute}"
-        )
+        fix = f"if the application does not need it, {who} run {alter} NO{attribute}"
+        if attribute in ALLOWABLE:
+            fix = f"allow it in the Instance's {ALLOWED_ATTRIBUTES}; or {fix}"
+        yield f"{subject} has the disallowed attribute {attribute}: {fix}"
     if role.memberships:
         cause, fix = describe_memberships(role.memberships, name)
         yield f"{subject} {cause}: grant it directly what the application needs; then {fix}"

@@ -121,8 +121,10 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
             f" scram_iterations = {ITERATIONS} for your session; then, {convert}"
         )
     elif supplied and isinstance(probe, EffectError) and findings.verified is None:
-        md5 = f"; if it is correct but stored as md5, {convert}" * (probe.code == INVALID_PASSWORD)
-        yield f"the password of role {name!r} was not verified: {probe}{md5}"
+        problem = f"the password of role {name!r} was not verified: {probe}"
+        if probe.code == INVALID_PASSWORD:
+            problem += f"; if it is correct but stored as md5, {convert}"
+        yield problem
 
 
 def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
