@@ -7,8 +7,9 @@ from dataclasses import fields
 from hooks.account import adoption, refill
 from hooks.account.adoption import StepName
 from hooks.account.facts import AccountFacts, intent
-from hooks.account.spec import Recovery
+from hooks.account.spec import Fix, Recovery
 from hooks.clients import Row
+from hooks.core.errors import Remedy
 from hooks.tenant.facts import TenantFacts
 
 
@@ -48,6 +49,8 @@ def advised(tenant: TenantFacts) -> AccountFacts:
         return facts
     command = adoption.command_for(facts, facts.spec.identity.name)
     fix = adoption.advice(steps, command, "Tenant", "database")
+    if former := row_of_another_base_path(facts):
+        fix = Fix(f"to adopt the database, first {base_path_fix(former)}", Remedy.ADOPT)
     return adoption.with_advice(facts, **{case.name: fix for case in fields(Recovery)})
 
 
@@ -60,6 +63,21 @@ def retained_row(facts: AccountFacts) -> Row | None:
     """Return the row of a deleted Tenant that retained this database and role."""
     wanted, rows = ("unmanaged", facts.spec.database, facts.spec.role), facts.server.conflicts
     return next((row for row in rows if (row.state, row.database, row.role) == wanted), None)
+
+
+def row_of_another_base_path(facts: AccountFacts) -> Row | None:
+    """Return the row of the Tenant's name, if its credential is not where this controller looks."""
+    row = facts.row_of_name
+    return row if row and row.role_oid is not None and row.kv_path != facts.spec.kv_path else None
+
+
+def base_path_fix(row: Row) -> str:
+    """Advise the base path under which a row's credential is stored."""
+    base_path = row.kv_path.removesuffix(f"{row.namespace}/{row.name}").rstrip("/")
+    return (
+        f"set the controller's OPENBAO_BASE_PATH to {base_path!r}, as described in"
+        " docs/operate/recovery.md#another-base-path"
+    )
 
 
 def has_credential_of_another_instance(facts: AccountFacts) -> bool:

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 from hooks.account import refill
 from hooks.account.facts import AccountFacts, intent
-from hooks.clients import Admin, Credentials, Postgres
+from hooks.account.session import AccountSession
+from hooks.clients import Credentials
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.scram import ITERATIONS
 from hooks.core.errors import EffectError, read_or_error
@@ -14,9 +15,10 @@ from hooks.tenant.adopt.model import Choices, Findings
 from hooks.tenant.steps import former_row
 
 
-def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postgres) -> Findings:
+def inspect(facts: AccountFacts, choices: Choices, session: AccountSession) -> Findings:
     """Read who uses the database, and verify the password if the database is not registered."""
-    spec, registry = facts.spec, admin.registry.info()
+    admin, postgres = session.admin(), session.services.postgres
+    spec, registry, former = facts.spec, admin.registry.info(), former_row(facts)
     # A sync grants CONNECT to the database's own PostgreSQLLogins.
     own = {name for row in admin.logins.rows.in_database(spec.database) for name in row.usernames}
     findings = Findings(
@@ -27,6 +29,9 @@ def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postg
         ),
         can_record_salt=registry is not None and not registry.outdated,
     )
+    if former and not spec.identity.has_name_of(former):
+        previous = read_or_error(lambda: session.services.credentials.read(former.kv_path))
+        findings = replace(findings, previous_credential=previous)
     if findings.owner is None:
         return findings
     if findings.owner.name != spec.role:
@@ -42,7 +47,7 @@ def inspect(facts: AccountFacts, choices: Choices, admin: Admin, postgres: Postg
     findings = replace(findings, challenge=challenge)
     if isinstance(challenge, EffectError) or challenge.iterations != ITERATIONS:
         return findings
-    if credentials is None or former_row(facts) is not None:
+    if credentials is None or former is not None:
         return findings
     salted = replace(credentials, salt=challenge.salt)
     probe = read_or_error(lambda: postgres.log_in(endpoint, salted))

@@ -32,6 +32,7 @@ class Findings:
     Attributes:
         owner_role: the owner's attributes, if it is not the role in the spec.
         can_record_salt: the registry is migrated.
+        previous_credential: what OpenBao holds for the Tenant that `moved` replaces.
         probe: the result of logging in to an unregistered database.
         verified: the credentials that the server accepted, with their verifier's salt.
     """
@@ -41,6 +42,7 @@ class Findings:
     owner_role: Role | None = None
     dependents: tuple[Dependent, ...] = ()
     can_record_salt: bool = True
+    previous_credential: StoredCredential | EffectError | None = None
     challenge: Challenge | EffectError | None = None
     probe: SessionInfo | EffectError | None = None
     verified: Credentials | None = None

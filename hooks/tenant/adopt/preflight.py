@@ -11,6 +11,7 @@ from hooks.clients import Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.scram import ITERATIONS
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
+from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
 from hooks.tenant.adopt.model import Findings, Plan
 from hooks.tenant.extensions import extensions_available
@@ -25,6 +26,7 @@ def problems(
     facts, former = tenant.account, draft.former
     if former is not None:
         yield from _registry(facts, former, instances)
+        yield from _base_path(facts, former, findings)
     owners = {facts.spec.identity.uid, former.uid if former else ""}
     conflicts = [row for row in facts.server.conflicts if row.uid not in owners]
     for row in conflicts:
@@ -70,6 +72,19 @@ def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> It
             f"the database belongs to PostgreSQLInstance {former.instance_name}, which still"
             " exists: recreate the Tenant with that spec.instanceRef"
         )
+
+
+def _base_path(facts: AccountFacts, former: Row, findings: Findings) -> Iterator[str]:
+    """Check that the controller can reach the recorded path, which the adoption writes."""
+    is_unread = isinstance(findings.previous_credential, EffectError)
+    is_elsewhere = former.kv_path != facts.spec.config.kv_path(former.namespace, former.name)
+    if steps.row_of_another_base_path(facts) or (is_unread and is_elsewhere):
+        yield (
+            f"the credential is at {former.kv_path}, under another base path:"
+            f" {steps.base_path_fix(former)}"
+        )
+    elif is_unread:
+        yield f"the credential at {former.kv_path} was not read: {findings.previous_credential}"
 
 
 def _renamed(facts: AccountFacts) -> list[str]:

@@ -79,7 +79,7 @@ def _plan(tenant: facts.TenantFacts, choices: Choices, session: AccountSession) 
     services, account, findings = session.services, tenant.observation, None
     instances = frozenset(map(manifests.uid, services.kubernetes.list(INSTANCES)))
     if isinstance(account, AccountFacts):
-        findings = inspect(account, choices, session.admin(), services.postgres)
+        findings = inspect(account, choices, session)
     plan = planning.plan(tenant, instances, findings)
     if not plan.problems:
         plan = _with_restored_slots(plan, session.admin())
