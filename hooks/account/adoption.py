@@ -24,7 +24,7 @@ _CONDITIONS: Mapping[StepName, str] = {
     "restored": "if it was restored from a dump",
     "instance": "if it is the same server",
     "refill": "to store the Secret's password in OpenBao",
-    "credential": "to generate a new password",
+    "credential": "to generate a new password if a dry run finds none to keep",
     "lost": "to start over with an empty database",
 }
 

@@ -18,7 +18,7 @@ from hooks.account.reasons import (
     IMMUTABLE_FIELD,
     PROVISIONING_FAILED,
 )
-from hooks.account.secret import name_conflict
+from hooks.account.secret import has_left_over_secret, name_conflict
 from hooks.account.session import AccountSession
 from hooks.clients import Row
 from hooks.core.conditions import RECONCILING
@@ -67,6 +67,12 @@ def register(
 
 def insert(facts: AccountFacts) -> Verdict[Provision]:
     """Insert the row, unless a name in Kubernetes is taken or the object was deleted."""
+    if has_left_over_secret(facts):
+        spec, kind = facts.spec, facts.spec.identity.kind
+        return spec.recovery.data_lost.conflict(
+            f"Secret {spec.secret_name} is from a previous {kind.noun} of this name, whose"
+            f" {kind.asset} is not on the server: restore the server from a backup; or"
+        )
     action = InsertRow(intent(facts.spec, facts.instance))
     obstacle = name_conflict(facts) or deleted(facts)
     return obstacle or Act(action, PROVISIONING_FAILED, "recording the names in the registry")

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import hmac
 from dataclasses import replace
+from typing import TypeGuard
 
 from hooks.account import client_endpoint
 from hooks.account.external_secret import expected_values
-from hooks.account.facts import AccountFacts, Provision, secret_credentials
+from hooks.account.facts import AccountFacts, Provision, intent, secret_credentials
 from hooks.account.reasons import (
     CONFLICT,
     CREDENTIAL_PROJECTION_FAILED,
@@ -19,7 +20,7 @@ from hooks.account.reasons import (
     PROVISIONING_FAILED,
 )
 from hooks.account.secret_options import MANAGED_BY
-from hooks.clients import Credentials, Secret, SessionInfo, StoredCredential
+from hooks.clients import Credentials, Row, Secret, SessionInfo, StoredCredential
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core import manifests
 from hooks.core.conditions import RECONCILING
@@ -58,11 +59,13 @@ def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
     if isinstance(found, EffectError):
         return Wait.on(found, reason=DEPENDENCY_UNAVAILABLE)
     if isinstance(found, Secret):
-        if _is_orphaned_projection(facts, found):
+        row = facts.server.row
+        if row is not None and row.opened and is_left_over(row, found, None):
             return None
         controller = found.controller_uid
+        fix = "save its password and remove it" if secret_credentials(found) else "remove it"
         message = (
-            f"Secret {spec.secret_name} exists and was not projected for this {noun}: remove it, or"
+            f"Secret {spec.secret_name} exists and was not projected for this {noun}: {fix}, or"
             " set spec.credential.secretName"
         )
     elif found is None or manifests.controller_uid(found) == spec.identity.uid:
@@ -80,20 +83,26 @@ def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
     return (Wait if controller else Stuck)(CONFLICT, message, remedy=Remedy.INSPECT_CHILD)
 
 
-def is_restored(external: object) -> bool:
+def is_restored(external: object) -> TypeGuard[Manifest]:
     """Return whether this is one of the controller's ExternalSecrets that has lost its owner."""
     if not isinstance(external, dict) or manifests.controller_uid(external) is not None:
         return False
     return (manifests.metadata(external).get("labels") or {}).get(MANAGED_BY) == "database-hooks"
 
 
-def _is_orphaned_projection(facts: AccountFacts, secret: Secret) -> bool:
-    """Return whether the Secret was projected for this account, and has no ExternalSecret now."""
-    row, held = facts.server.row, secret_credentials(secret)
-    if row is None or held is None or secret.controller_uid is not None:
+def is_left_over(row: Row, secret: object, external: object) -> bool:
+    """Return whether the Secret was projected for these names, and no object maintains it now."""
+    if not isinstance(secret, Secret) or (held := secret_credentials(secret)) is None:
         return False
+    restored = manifests.uid(external) if is_restored(external) else None
     names = held.username in row.usernames and secret.data.get("database") == row.database.encode()
-    return row.opened and names and _DATA_HASH in secret.annotations
+    return names and secret.controller_uid in (None, restored) and _DATA_HASH in secret.annotations
+
+
+def has_left_over_secret(facts: AccountFacts) -> bool:
+    """Return whether an account without a row has the Secret of a predecessor, as from a backup."""
+    wanted = intent(facts.spec, facts.instance)
+    return facts.server.row is None and is_left_over(wanted, facts.secret, facts.external_secret)
 
 
 def projected(facts: AccountFacts) -> Verdict[Provision]:

@@ -16,7 +16,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import STEP_NAMES, Choices, LoginPlan, Plan, StepName, adopt
+from hooks.tenant.adopt import STEP_NAMES, Choices, LoginPlan, Plan, StepName, adopt, failure
 
 MAX_PASSWORD_BYTES = 1024
 
@@ -135,7 +135,7 @@ def _adopt_each(
         try:
             plan = adopt(services, config, (namespace, each), approved, choices)
         except EffectError as error:
-            plan = Plan((str(error),))
+            plan = failure(bind(Deadline(settings.request_seconds)), (namespace, each), error)
         _report(namespace, each, plan, approved, services.credentials.named)
         plans.append(plan)
     if not all(plan.is_complete(approved) for plan in plans):
@@ -161,16 +161,18 @@ def _report(
 ) -> None:
     tenant = f"{namespace}/{name}"
     print_errors(*(f"{tenant}: {name_vault(text)}" for text in (*plan.problems, *plan.notes)))
-    parts: list[tuple[str, Plan | LoginPlan]] = [("", plan)]
-    for login in plan.logins:
-        subject = f"PostgreSQLLogin {login.row.name}: "
-        print_errors(*(f"{tenant}: {subject}{name_vault(text)}" for text in login.problems))
-        parts.append((subject, login))
-    lines: list[str] = []
-    for subject, part in parts:
+
+    def steps(part: Plan | LoginPlan, subject: str = "") -> list[str]:
         missing = ",".join(dict.fromkeys([*plan.unapproved(approved), *part.unapproved(approved)]))
         outcome = f"not done, --apply lacks {missing}" if missing else "done"
-        lines += (f"{step.name}: {subject}{step.description} ({outcome})" for step in part.steps)
-    if not lines and plan.is_complete(approved):
+        return [f"{step.name}: {subject}{step.description} ({outcome})" for step in part.steps]
+
+    lines = steps(plan)
+    if not plan.required and plan.is_complete(approved):
         lines = ["nothing to adopt"]
+    for login in plan.logins:
+        subject = f"PostgreSQLLogin {login.name}: "
+        print_errors(*(f"{tenant}: {subject}{name_vault(text)}" for text in login.problems))
+        if not login.problems:
+            lines += steps(login, subject) or [f"{subject}{login.state}"]
     sys.stdout.writelines(f"{tenant}: {line}\n" for line in lines)

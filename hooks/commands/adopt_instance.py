@@ -16,7 +16,7 @@ from hooks.core import manifests, messages
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.settings import Settings
-from hooks.tenant.adopt import STEP_NAMES, Busy, Choices, LoginPlan, Plan, StepName, adopt
+from hooks.tenant.adopt import STEP_NAMES, Busy, Choices, LoginPlan, Plan, StepName, adopt, failure
 
 STEPS: frozenset[StepName] = frozenset({"retained", "instance", "restored", "refill"})
 """The steps that keep all data and passwords, and so can be approved for many Tenants at once."""
@@ -45,6 +45,7 @@ def run(settings: Settings, instance: str, approved: frozenset[StepName], choice
         lambda target: adopt(
             bind(Deadline(settings.request_seconds)), config, target, approved, choices
         ),
+        lambda target, error: failure(bind(Deadline(settings.request_seconds)), target, error),
     )
     name_vault = bind(Deadline(settings.request_seconds)).credentials.named
     print_errors(*map(name_vault, _problems(plans)))
@@ -57,7 +58,9 @@ def run(settings: Settings, instance: str, approved: frozenset[StepName], choice
 
 
 def _adopt_each(
-    targets: Sequence[Target], adopt_one: Callable[[Target], Plan]
+    targets: Sequence[Target],
+    adopt_one: Callable[[Target], Plan],
+    failed: Callable[[Target, EffectError], Plan],
 ) -> dict[Target, Plan]:
     """Continue after a failure, and return to the Tenants that a sync had locked."""
     plans: dict[Target, Plan] = {}
@@ -69,7 +72,7 @@ def _adopt_each(
             try:
                 plans[target] = adopt_one(target)
             except EffectError as error:
-                plans[target] = Plan((str(error),))
+                plans[target] = failed(target, error)
                 if isinstance(error, Busy):
                     busy.append(target)
         targets = busy
@@ -82,7 +85,7 @@ def _problems(plans: Mapping[Target, Plan]) -> Iterator[str]:
             f"pgtenant {namespace}/{name}: {text}" for text in (*plan.problems, *plan.notes)
         )
         for login in plan.logins:
-            yield from (f"pglogin {namespace}/{login.row.name}: {text}" for text in login.problems)
+            yield from (f"pglogin {namespace}/{login.name}: {text}" for text in login.problems)
 
 
 def _rows(
@@ -97,7 +100,7 @@ def _rows(
         yield "pgtenant", f"{namespace}/{name}", database, shown, *outcome
         for login in plan.logins:
             outcome = _outcome(login, approved, is_held=is_held)
-            yield "pglogin", f"{namespace}/{login.row.name}", database, "-", *outcome
+            yield "pglogin", f"{namespace}/{login.name}", database, "-", *outcome
 
 
 def _outcome(
@@ -107,8 +110,7 @@ def _outcome(
     if plan.problems:
         return "-", "failed"
     if not plan.steps:
-        is_absent = isinstance(plan, LoginPlan) and not plan.has_object
-        return "-", "no object" if is_absent else "nothing to adopt"
+        return "-", plan.state if isinstance(plan, LoginPlan) else "nothing to adopt"
     result = "not done" if is_held or plan.unapproved(approved) else "done"
     return _joined({step.name for step in plan.steps}), result
 

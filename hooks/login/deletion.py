@@ -31,6 +31,12 @@ def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
     # If the server has the Tenant, it was restored from a backup that predates this login.
     if nothing and stored and isinstance(facts.tenant_row, Row):
         return Met()
+    is_unregistered = isinstance(server, Snapshot) and server.row is None and server.role
+    if is_unregistered and facts.account.identity.owns(credential):
+        return facts.account.recovery.role_replaced.conflict(
+            "the registry has no row for this PostgreSQLLogin, so its role cannot be verified and"
+            " was not dropped:"
+        )
     return deletion.known(facts.account, instance_missing=facts.account.manual_fix)
 
 

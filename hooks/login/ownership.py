@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from hooks.account import adoption, registration
+from dataclasses import fields
+
+from hooks.account import adoption, registration, secret
 from hooks.account.adoption import StepName
-from hooks.account.facts import AccountFacts, Provision
+from hooks.account.facts import AccountFacts, Provision, intent
 from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING_FAILED
+from hooks.account.spec import Fix, Recovery
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.login.facts import LoginFacts
@@ -33,25 +36,40 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
 
 def advised(facts: LoginFacts) -> AccountFacts:
     """Return the account, with advice that names all of the adoption steps that it requires."""
-    account, row, role = facts.account, facts.account.row_of_name, facts.account.server.role
-    if row is None or row.role_oid is None:
+    account, steps = facts.account, _required_steps(facts.account)
+    if not steps:
         return account
+    command = adoption.command_for(account, facts.spec.tenant)
+    if "credential" in steps:
+        # `--apply credential` would also replace a password of the Tenant that `refill` keeps.
+        text = f"to keep the password if possible, apply the steps listed by {command}"
+        fix = Fix(text, Remedy.ADOPT)
+    elif steps == ["lost"]:
+        text = "to create a new role, without the previous one's settings, policies and revokes"
+        fix = Fix(f"{text}, run {command} --apply lost", Remedy.ADOPT)
+    elif steps == ["restored"] and account.server.role is None:
+        fix = Fix(f"to recreate it, run {command} --apply restored", Remedy.ADOPT)
+    else:
+        fix = adoption.advice(steps, command, LOGIN.noun, LOGIN.asset)
+    return adoption.with_advice(account, **{case.name: fix for case in fields(Recovery)})
+
+
+def _required_steps(account: AccountFacts) -> list[StepName]:
+    row, role = account.row_of_name, account.server.role
+    if row is None and role is None:
+        return ["lost"] if secret.has_left_over_secret(account) else []
+    if row is None:
+        wanted = intent(account.spec, account.instance)
+        return ["restored", *adoption.password_steps(wanted, account.credential, account.refill)]
+    if row.role_oid is None:
+        return []
     differences: dict[StepName, bool] = {
-        "retained": row.uid != facts.spec.identity.uid,
+        "retained": row.uid != account.spec.identity.uid,
         "restored": role is None or role.oid != row.role_oid,
         "instance": row.instance_uid != account.instance.uid,
     }
     steps = [step for step, differs in differences.items() if differs]
-    steps += adoption.password_steps(row, account.credential, account.refill)
-    if not steps:
-        return account
-    fix = account.spec.recovery.credential_lost
-    if "credential" not in steps:
-        command = adoption.command_for(account, facts.spec.tenant)
-        fix = adoption.advice(steps, command, LOGIN.noun, LOGIN.asset)
-    return adoption.with_advice(
-        account, instance_replaced=fix, role_replaced=fix, credential_lost=fix
-    )
+    return steps + adoption.password_steps(row, account.credential, account.refill)
 
 
 def registered(facts: AccountFacts) -> Verdict[Provision]:
@@ -72,8 +90,9 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
             return registration.insert(facts)
     unmanaged = Stuck(
         CONFLICT,
-        "a role of this name exists on the server and was not created for this PostgreSQLLogin:"
-        " choose another name, or have the role removed",
+        "a role of this name exists on the server and is not registered for this PostgreSQLLogin:"
+        " if it is this one's, see docs/operate/recovery.md#the-registry-is-lost; otherwise choose"
+        " another name, or have the role removed",
     )
     return registration.register(
         facts, conflict=conflict, unmanaged=unmanaged if server.role else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import fields
 
-from hooks.account import adoption, refill
+from hooks.account import adoption, refill, secret
 from hooks.account.adoption import StepName
 from hooks.account.facts import AccountFacts, intent
 from hooks.account.spec import Fix, Recovery
@@ -17,7 +17,8 @@ def required(facts: AccountFacts) -> list[StepName]:
     """Return the steps for the Tenant's row, role, database and password."""
     former, role, database = former_row(facts), facts.server.role, facts.server.database
     recorded = former or intent(facts.spec, facts.instance)
-    if database is None and (recorded.role_oid is not None or facts.previous.provisioned):
+    was_created = recorded.role_oid is not None or facts.previous.provisioned
+    if database is None and (was_created or secret.has_left_over_secret(facts)):
         return ["lost"]
     steps = _ownership_steps(facts, recorded)
     if role is None or database is None:

@@ -13,7 +13,7 @@ from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
 from hooks.clients.postgres.memberships import V16
 from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.roles import Roles
-from hooks.clients.postgres.rows import TenantRows
+from hooks.clients.postgres.rows import LoginRows, TenantRows
 from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import Credentials, Row
 from hooks.core.errors import Denied, Taken
@@ -170,6 +170,23 @@ class Adoption:
                 self._replace_public(row, database.public_privileges, keep)
 
         self._table.retry(row.role, write)
+
+    @translating("cannot record the login in the ownership registry")
+    def register_login(self, row: Row) -> None:
+        """Insert the whole row of a PostgreSQLLogin atomically.
+
+        Without its access level, a sync would grant again what the owner has revoked.
+        """
+        table = Table(self._connection, self._table.schema, "login")
+
+        def write() -> None:
+            LoginRows(table).insert_row(row)
+            table.write(
+                "UPDATE {table} SET access = %s, salt = %s, rotation = %s::jsonb WHERE uid = %s",
+                [row.access, row.salt, row.rotation.dump(), row.uid],
+            )
+
+        table.retry(row.role, write)
 
     def _replace_public(self, row: Row, privileges: frozenset[str], keep: Sequence[str]) -> None:
         def grant(what: frozenset[str], roles: Sequence[str]) -> None:

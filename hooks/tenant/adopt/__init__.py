@@ -7,6 +7,16 @@ applies them only if an administrator has approved them all. The next sync does 
 from hooks.account.adoption import STEP_NAMES, StepName
 from hooks.tenant.adopt.model import Choices, LoginPlan, Plan
 from hooks.tenant.adopt.planning import plan
-from hooks.tenant.adopt.run import Busy, adopt
+from hooks.tenant.adopt.run import Busy, adopt, failure
 
-__all__ = ["STEP_NAMES", "Busy", "Choices", "LoginPlan", "Plan", "StepName", "adopt", "plan"]
+__all__ = [
+    "STEP_NAMES",
+    "Busy",
+    "Choices",
+    "LoginPlan",
+    "Plan",
+    "StepName",
+    "adopt",
+    "failure",
+    "plan",
+]

@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from hooks.account import refill
 from hooks.account.facts import AccountFacts, intent
 from hooks.account.session import AccountSession
-from hooks.clients import Credentials
+from hooks.clients import Credentials, Row
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.scram import ITERATIONS
-from hooks.core.errors import EffectError, read_or_error
-from hooks.tenant.adopt.model import Choices, Findings
-from hooks.tenant.steps import former_row
+from hooks.core.errors import EffectError, Refused, read_or_error
+from hooks.tenant import steps
+from hooks.tenant.adopt import passwords
+from hooks.tenant.adopt.model import Choices, Findings, LoginPlan
 
 
-def inspect(facts: AccountFacts, choices: Choices, session: AccountSession) -> Findings:
+def inspect(
+    facts: AccountFacts, logins: Iterable[LoginPlan], choices: Choices, session: AccountSession
+) -> Findings:
     """Read who uses the database, and verify the password if the database is not registered."""
-    admin, postgres = session.admin(), session.services.postgres
-    spec, registry, former = facts.spec, admin.registry.info(), former_row(facts)
+    admin, spec, former = session.admin(), facts.spec, steps.former_row(facts)
+    registry = admin.registry.info()
     # A sync grants CONNECT to the database's own PostgreSQLLogins.
-    own = {name for row in admin.logins.rows.in_database(spec.database) for name in row.usernames}
+    rows = admin.logins.rows.in_database(spec.database)
+    rows += [each.row for each in logins if each.row and each.steps]
+    own = {name for row in rows for name in row.usernames}
     findings = Findings(
         choices,
         admin.adoption.database_owner(spec.database),
@@ -36,20 +42,47 @@ def inspect(facts: AccountFacts, choices: Choices, session: AccountSession) -> F
         return findings
     if findings.owner.name != spec.role:
         return replace(findings, owner_role=admin.tenants.roles.role(findings.owner.name))
-    stored = refill.usable(facts.credential, intent(spec, facts.instance))
-    credentials = Credentials(spec.role, choices.password) if choices.password else stored
-    address, username = (
-        admin.adoption.server_address(),
-        credentials.username if credentials else spec.role,
-    )
+    row, required = former or intent(spec, facts.instance), steps.required(facts)
+    credentials = refill.usable(facts.credential, row)
+    if choices.password:
+        credentials = Credentials(spec.role, choices.password)
+    elif "credential" in required and "imported" not in required and not choices.new_password:
+        credentials = passwords.in_secret(facts.secret, row)
+        findings = replace(findings, is_from_secret=True, obstacle=_obstacle(facts, row, session))
+    return _with_login(findings, facts, credentials, session)
+
+
+def _obstacle(facts: AccountFacts, row: Row, session: AccountSession) -> str | None:
+    if isinstance(facts.secret, EffectError):
+        return str(facts.secret)
+    held = passwords.in_secret(facts.secret, row)
+    if held is None:
+        return None
+    return passwords.obstacle(row, held.username, facts.instance.endpoint, session)
+
+
+def _with_login(
+    findings: Findings,
+    facts: AccountFacts,
+    credentials: Credentials | None,
+    session: AccountSession,
+) -> Findings:
+    """Read how the server authenticates the role, and log in to an unregistered database."""
+    spec, postgres = facts.spec, session.services.postgres
+    address = session.admin().adoption.server_address()
     endpoint = replace(facts.instance.endpoint, database=spec.database, hostaddr=address)
+    username = credentials.username if credentials else spec.role
     challenge = read_or_error(lambda: postgres.challenge(endpoint, username))
     findings = replace(findings, challenge=challenge)
     if isinstance(challenge, EffectError) or challenge.iterations != ITERATIONS:
         return findings
-    if credentials is None or former is not None:
+    if credentials is None or steps.former_row(facts) is not None:
         return findings
     salted = replace(credentials, salt=challenge.salt)
     probe = read_or_error(lambda: postgres.log_in(endpoint, salted))
-    is_accepted = isinstance(probe, LimitReached) or not isinstance(probe, EffectError)
-    return replace(findings, probe=probe, verified=salted if is_accepted else None)
+    findings = replace(findings, probe=probe)
+    if isinstance(probe, LimitReached) or not isinstance(probe, EffectError):
+        return replace(findings, verified=salted)
+    if findings.is_from_secret and not isinstance(probe, Refused):
+        return replace(findings, obstacle=findings.obstacle or str(probe))
+    return findings

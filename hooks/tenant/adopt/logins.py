@@ -3,25 +3,42 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from hooks.account import adoption, external_secret, refill
 from hooks.account.credential import generate
-from hooks.account.facts import AccountFacts, secret_credentials
+from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
-from hooks.account.spec import login_child_name
-from hooks.clients import EXTERNAL_SECRETS, Admin, Credentials, Row, StoredCredential
+from hooks.clients import LOGINS, Admin, Kubernetes, Row
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
+from hooks.tenant import steps
+from hooks.tenant.adopt import passwords, unregistered_logins
 from hooks.tenant.adopt.apply import write_credential
-from hooks.tenant.adopt.model import LoginPlan, Step
+from hooks.tenant.adopt.model import Choices, LoginPlan, Step, another_owner
+
+
+def objects(kubernetes: Kubernetes, namespace: str, tenant: str) -> dict[str, Manifest]:
+    """Read the PostgreSQLLogins that reference a Tenant, by name."""
+    try:
+        found = kubernetes.labelled(LOGINS, namespace, "").values()
+    except EffectError as error:
+        if error.code != "404":  # the CRD is not installed
+            raise
+        return {}
+    own = (each for each in found if manifests.spec_text(each, "tenantRef") == tenant)
+    return {manifests.name(each): each for each in own}
+
+
+def waiting(found: Mapping[str, Manifest]) -> tuple[LoginPlan, ...]:
+    """Return the plans for the logins of a Tenant that cannot be adopted, or is not provisioned."""
+    return tuple(LoginPlan(name, state="waits for its Tenant") for name in sorted(found))
 
 
 def restored(admin: Admin, database: str, namespace: str) -> Iterator[LoginPlan]:
-    """Yield a plan for each login of a namespace, with the step for roles that have new OIDs."""
+    """Yield a plan for each row of a namespace, with the step for roles that have new OIDs."""
     replaced = admin.logins.rows.restored_logins(database, namespace)
     for row in admin.logins.rows.in_database(database):
         if row.namespace != namespace:
@@ -30,82 +47,83 @@ def restored(admin: Admin, database: str, namespace: str) -> Iterator[LoginPlan]
         roles = ", ".join(sorted({row.role}.intersection(replaced).union(slots)))
         step = Step("restored", f"adopt the current roles, or recreate them if missing: {roles}")
         rotation = replace(row.rotation, slots={**row.rotation.slots, **slots})
-        yield LoginPlan(row, replace(row, rotation=rotation), (step,) if roles else ())
+        yield LoginPlan(row.name, row, replace(row, rotation=rotation), (step,) if roles else ())
 
 
-def with_object(
-    plan: LoginPlan, found: Manifest | None, tenant: AccountFacts, session: AccountSession
+def plan_all(
+    found: Mapping[str, Manifest], tenant: AccountFacts, choices: Choices, session: AccountSession
+) -> Iterator[LoginPlan]:
+    """Yield a plan for each of the Tenant's PostgreSQLLogins, and for each row without one."""
+    spec, is_moved = tenant.spec, "moved" in steps.required(tenant)
+    rows = restored(session.admin(), spec.database, spec.identity.namespace)
+    registered = {each.name: each for each in rows if each.name in found or not is_moved}
+    for name in sorted(found.keys() | registered.keys()):
+        if name not in found:
+            yield replace(registered[name], state="no object")
+            continue
+        try:
+            if name in registered:
+                plan = _with_object(registered[name], found[name], tenant, choices, session)
+            else:
+                plan = unregistered_logins.plan(found[name], tenant, choices, session)
+        except EffectError as error:
+            plan = LoginPlan(name).failed(str(error))
+        identity = replace(spec.identity, uid=manifests.uid(found[name]), name=name)
+        yield replace(plan, owner=identity.owner(tenant.instance.name, tenant.instance.uid))
+
+
+def _with_object(
+    plan: LoginPlan,
+    found: Manifest,
+    tenant: AccountFacts,
+    choices: Choices,
+    session: AccountSession,
 ) -> LoginPlan:
-    """Add the steps that give the role and its password to the existing PostgreSQLLogin."""
-    former, owner = plan.former, tenant.spec.identity
-    if found is None:
-        return replace(plan, has_object=False)
-    # An object that is being deleted would drop the role that it is given.
-    if manifests.deleting(found) or former.state == "deleting" or former.role_oid is None:
-        return plan
-    path = tenant.spec.config.kv_path(owner.namespace, owner.name, former.name)
-    if (manifests.spec_text(found, "tenantRef"), former.kv_path) != (owner.name, path):
-        return plan
+    """Add the steps that give the registered role and its password to the PostgreSQLLogin."""
+    former, row, owner = plan.former, plan.row, tenant.spec.identity
+    assert former is not None and row is not None  # noqa: S101, PT018  the plan is of a row
+    if manifests.deleting(found):  # it would drop the role that it is given
+        return replace(plan, state="being deleted")
+    if former.state == "deleting" or former.role_oid is None:
+        return replace(plan, state="new")
+    if former.kv_path != tenant.spec.config.kv_path(owner.namespace, owner.name, former.name):
+        return plan.failed(
+            f"role {former.role!r} is registered for a PostgreSQLLogin of this name, of another"
+            " Tenant: see docs/operate/recovery.md#remove-a-leftover-login"
+        )
     if (uid := manifests.uid(found)) != former.uid:
         # The UID is the default salt, and a new verifier would break logins through poolers.
         salt = former.salt or base64.b64encode(former.uid.encode()).decode()
         description = f"take over role {former.role!r} from a previous PostgreSQLLogin of this name"
-        steps = (Step("retained", description), *plan.steps)
-        plan = replace(plan, row=replace(plan.row, uid=uid, salt=salt), steps=steps)
-    try:
-        return _with_credential(plan, tenant, session)
-    except EffectError as error:
-        return replace(plan, steps=(), problems=(str(error),))
-
-
-def _with_credential(plan: LoginPlan, tenant: AccountFacts, session: AccountSession) -> LoginPlan:
-    row, credential = plan.row, session.services.credentials.read(plan.row.kv_path)
-    if credential and credential.owner.get("tenant-uid") not in (plan.former.uid, row.uid):
-        problem = f"OpenBao path {row.kv_path} has another owner: find out whose credential it is"
-        return replace(plan, steps=(), problems=(problem,))
-    candidate = _refill(row, credential, tenant, session) if tenant.server.database else None
-    steps = (
-        Step.for_password(name) for name in adoption.password_steps(row, credential, candidate)
-    )
-    identity = replace(tenant.spec.identity, uid=row.uid, name=row.name)
-    return replace(
-        plan,
-        steps=(*plan.steps, *steps),
-        owner=identity.owner(tenant.instance.name, tenant.instance.uid),
-        stored=credential,
-        verified=candidate,
-    )
-
-
-def _refill(
-    row: Row, credential: StoredCredential | None, tenant: AccountFacts, session: AccountSession
-) -> Credentials | None:
-    api = session.services.kubernetes
-    secret = api.secret(row.namespace, row.secret_name)
-    if secret is None:
-        return None
-    child = api.get(EXTERNAL_SECRETS, login_child_name(row.name), row.namespace)
-    stamp = external_secret.stamp_of(child or {})
-    server = session.services.postgres, tenant.instance.endpoint
-    return refill.candidate(row, credential, secret_credentials(secret), stamp, server)
+        row = replace(row, uid=uid, salt=salt)
+        plan = replace(plan, row=row, steps=(Step("retained", description), *plan.steps))
+    stored = session.services.credentials.read(row.kv_path)
+    if stored and stored.owner.get("tenant-uid") not in (former.uid, row.uid):
+        return plan.failed(another_owner(row.kv_path, "PostgreSQLLogin"))
+    return passwords.for_login(replace(plan, stored=stored), row, tenant, choices, session)
 
 
 def apply(plan: LoginPlan, session: AccountSession) -> LoginPlan:
     """Apply a plan; a failure becomes its problem, so that the other logins are still adopted."""
-    failure = read_or_error(lambda: _write(plan, session))
-    return plan if failure is None else replace(plan, steps=(), problems=(str(failure),))
+    row = plan.row
+    assert row is not None  # noqa: S101  the plan has steps
+    failure = read_or_error(lambda: _write(plan, row, session))
+    return plan if failure is None else plan.failed(str(failure))
 
 
-def _write(plan: LoginPlan, session: AccountSession) -> None:
+def _write(plan: LoginPlan, row: Row, session: AccountSession) -> None:
     """Write OpenBao first and the UID last, so that a sync never finds the row alone."""
-    logins, row = session.admin().logins, plan.row
-    if plan.has_step("retained", "refill", "credential"):
+    logins, former = session.admin().logins, plan.former
+    if former is None or plan.has_step("retained", "refill", "credential"):
         credentials = generate(row.role) if plan.has_step("credential") else plan.verified
         store = session.services.credentials
         write_credential(store, row.kv_path, plan.stored, plan.owner, credentials)
-    if row.rotation != plan.former.rotation:
-        logins.slots.record(plan.former, partial(replace, slots=row.rotation.slots))
+    if former is None:
+        session.admin().adoption.register_login(row)
+        return
+    if row.rotation != former.rotation:
+        logins.slots.record(former, partial(replace, slots=row.rotation.slots))
     if plan.has_step("restored"):
         logins.rows.adopt_logins([row.role])
     if plan.has_step("retained"):
-        logins.rows.reassign(row, former=plan.former.uid)
+        logins.rows.reassign(row, former=former.uid)

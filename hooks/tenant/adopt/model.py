@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Literal
 
 from hooks.account.adoption import STEP_NAMES, StepName
 from hooks.clients import Credentials, Role, Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.adoption import Dependent, Owner
 from hooks.clients.postgres.challenge import Challenge
 from hooks.core.errors import EffectError
+
+LoginState = Literal[
+    "nothing to adopt", "no object", "new", "being deleted", "waits for its Tenant"
+]
+"""Why a login has no steps. A sync creates the role of a `new` one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +41,8 @@ class Findings:
         previous_credential: what OpenBao holds for the Tenant that `moved` replaces.
         probe: the result of logging in to an unregistered database.
         verified: the credentials that the server accepted, with their verifier's salt.
+        is_from_secret: those are the Secret's, because OpenBao has none.
+        obstacle: why the Secret's password could not be tested.
     """
 
     choices: Choices = field(default_factory=Choices)
@@ -46,6 +54,8 @@ class Findings:
     challenge: Challenge | EffectError | None = None
     probe: SessionInfo | EffectError | None = None
     verified: Credentials | None = None
+    is_from_secret: bool = False
+    obstacle: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,10 +66,16 @@ class Step:
     description: str
 
     @classmethod
-    def for_password(cls, name: StepName) -> Step:
-        """Describe the step `refill` or `credential`."""
+    def for_password(cls, name: StepName, stored: StoredCredential | None) -> Step:
+        """Describe the step `refill` or `credential`, given what OpenBao holds."""
         if name == "refill":
             return cls(name, "store the Secret's password, which logs in, in OpenBao")
+        if stored and stored.version:
+            return cls(
+                name,
+                "generate a new password; to keep an earlier one, restore its version instead, as"
+                " in docs/operate/credentials.md#restore-a-credential",
+            )
         return cls(name, "generate a new password")
 
 
@@ -85,20 +101,25 @@ class LoginPlan(Approvable):
     """What an adoption would do for a PostgreSQLLogin.
 
     Attributes:
-        former, row: its registry row, before and after.
-        has_object: false if the row's PostgreSQLLogin does not exist.
+        former, row: its registry row, before and after; None if it has none.
+        state: reported if it has neither steps nor problems.
         stored, owner: what OpenBao holds, and the ownership metadata to write there.
         verified: existing credentials to store in OpenBao.
     """
 
-    former: Row
-    row: Row
+    name: str
+    former: Row | None = None
+    row: Row | None = None
     steps: tuple[Step, ...] = ()
     problems: tuple[str, ...] = ()
-    has_object: bool = True
+    state: LoginState = "nothing to adopt"
     stored: StoredCredential | None = None
     owner: Mapping[str, str] = field(default_factory=dict)
     verified: Credentials | None = None
+
+    def failed(self, *problems: str) -> LoginPlan:
+        """Return the plan with these problems instead of its steps."""
+        return replace(self, steps=(), problems=problems)
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,3 +156,12 @@ class Plan(Approvable):
         """Return whether nothing failed and, unless this is a dry run, nothing was left out."""
         parts: tuple[Plan | LoginPlan, ...] = (self, *self.logins)
         return not any(each.problems or (approved and each.unapproved(approved)) for each in parts)
+
+
+def another_owner(path: str, noun: str) -> str:
+    """Return the problem of a credential whose metadata names another object."""
+    return (
+        f"OpenBao path {path} has another owner: if the credential is this {noun}'s, restore its"
+        " metadata, as in docs/operate/credentials.md#ownership-metadata; if it is unused, run"
+        " bao kv metadata delete, which destroys all versions"
+    )

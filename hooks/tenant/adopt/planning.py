@@ -13,7 +13,7 @@ from hooks.clients import Credentials, Row, Snapshot
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError
 from hooks.tenant import steps
-from hooks.tenant.adopt import access, preflight
+from hooks.tenant.adopt import access, passwords, preflight
 from hooks.tenant.adopt.model import Findings, Plan, Step
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import PROVISIONING_GATES
@@ -33,13 +33,20 @@ def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | No
     draft = _with_credential(_draft(facts, findings), facts, findings)
     if problems := tuple(preflight.problems(tenant, draft, instances, findings)):
         return Plan(problems)
-    if draft.has_step("refill") and isinstance(facts.refill, EffectError):
-        return Plan((f"the password in the Secret was not verified: {facts.refill}",))
+    if cause := _why_unverified(draft, facts, findings):
+        return Plan((passwords.unverified(cause),))
     draft = replace(draft, notes=tuple(access.foreign_grants(findings.owner)))
     if draft.steps:
         draft = replace(draft, keep=access.kept_roles(findings, draft))
         return replace(draft, notes=(*access.notes(facts, findings, draft), *draft.notes))
     return replace(draft, problems=_other_problems(tenant))
+
+
+def _why_unverified(draft: Plan, facts: AccountFacts, findings: Findings) -> str | None:
+    """Return why the Secret's password, which the plan stores or replaces, could not be tested."""
+    if draft.has_step("refill") and isinstance(facts.refill, EffectError):
+        return str(facts.refill)
+    return findings.obstacle if draft.has_step("credential") else None
 
 
 def _other_problems(tenant: TenantFacts) -> tuple[str, ...]:
@@ -59,7 +66,9 @@ def _draft(facts: AccountFacts, findings: Findings) -> Plan:
     recorded = former or wanted
     if findings.choices.new_password:
         names = ["credential" if name == "refill" else name for name in names]
-    if findings.verified or findings.choices.password:
+    if findings.verified and findings.is_from_secret:
+        names = ["refill" if name == "credential" else name for name in names]
+    elif findings.verified or findings.choices.password:
         names = [name for name in names if name not in ("refill", "credential")]
     described = tuple(_describe(name, facts, recorded) for name in names)
     is_moved = not facts.spec.identity.has_name_of(recorded)
@@ -92,9 +101,9 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     }.get(name)
     if description:
         return Step(name, description)
-    step, role = Step.for_password(name), facts.server.role
     if "imported" not in steps.required(facts):
-        return step
+        return Step.for_password(name, refill.stored(facts.credential))
+    step, role = Step.for_password(name, None), facts.server.role
     effect = ", and set LOGIN on the role"
     if role and role.can_login:
         effect = ", which locks out current clients; --password-stdin keeps theirs instead"

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hooks.account.credential import is_unused
 from hooks.account.facts import AccountFacts
 from hooks.account.role import INVALID_PASSWORD
 from hooks.account.secret import name_conflict
 from hooks.clients import Row, SessionInfo, StoredCredential
+from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.scram import ITERATIONS
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
 from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
-from hooks.tenant.adopt.model import Findings, Plan
+from hooks.tenant.adopt.model import Findings, Plan, another_owner
 from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import names_allowed, namespace_allowed
@@ -50,11 +52,9 @@ def problems(
     if (
         isinstance(credential, StoredCredential)
         and credential.owner.get("tenant-uid") not in owners
+        and not (draft.has_step("lost") and is_unused(facts, credential))
     ):
-        yield (
-            f"OpenBao path {facts.spec.kv_path} has another owner: find out whose credential it is,"
-            " and if it is unused, run bao kv metadata delete, which destroys all versions"
-        )
+        yield another_owner(facts.spec.kv_path, "Tenant")
 
 
 def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
@@ -106,6 +106,8 @@ def _spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
     verdicts: list[object] = [names_allowed(tenant), extensions_available(tenant)]
     if draft.has_step("imported", "moved"):  # the database is new to this Tenant's name
         verdicts += [namespace_allowed(tenant), name_conflict(tenant.account)]
+    elif draft.former is None:
+        verdicts.append(namespace_allowed(tenant))
     return (each.message for each in verdicts if isinstance(each, Stuck | Wait))
 
 
@@ -127,7 +129,11 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
     elif challenge is None or (draft.has_step("imported") and not supplied):
         return
     elif supplied and findings.owner and not findings.owner.can_login:
-        yield f"role {name!r} is NOLOGIN: use --apply imported,credential without --password-stdin"
+        yield (
+            f"role {name!r} is NOLOGIN, so its password cannot be verified: only if it has none,"
+            " use --apply imported,credential without --password-stdin; otherwise have a superuser"
+            f" run ALTER ROLE {quote(name)} LOGIN"
+        )
     elif challenge.method == "md5":
         yield f"role {name!r} has an md5 password: {convert}"
     elif supplied and challenge.iterations != ITERATIONS:
@@ -137,9 +143,8 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
         )
     elif supplied and isinstance(probe, EffectError) and findings.verified is None:
         problem = f"the password of role {name!r} was not verified: {probe}"
-        if probe.code == INVALID_PASSWORD:
-            problem += f"; if it is correct but stored as md5, {convert}"
-        yield problem
+        md5 = f"if it is correct but stored as md5, {convert}"
+        yield f"{problem}; {md5}" if probe.code == INVALID_PASSWORD else problem
 
 
 def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:

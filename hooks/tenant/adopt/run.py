@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from hooks.account.adoption import StepName
 from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession, connect
 from hooks.account.spec import Config, logins_lock
-from hooks.clients import INSTANCES, LOGINS, TENANTS, Admin, Services
+from hooks.clients import INSTANCES, TENANTS, Admin, Services
 from hooks.core import manifests
-from hooks.core.errors import EffectError, Misconfigured, Unavailable
+from hooks.core.errors import EffectError, Misconfigured, Unavailable, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.tenant import facts, status
 from hooks.tenant.adopt import logins, planning
 from hooks.tenant.adopt.apply import apply
 from hooks.tenant.adopt.inspection import inspect
-from hooks.tenant.adopt.model import Choices, Plan, Step
+from hooks.tenant.adopt.model import Choices, LoginPlan, Plan, Step
 from hooks.tenant.spec import TENANT, TenantSpec, parse
 
 
@@ -39,25 +39,36 @@ def adopt(
     """
     namespace, name = target
     parent = services.kubernetes.get(TENANTS, name, namespace)
+    found = logins.objects(services.kubernetes, namespace, name)
     new_password = "credential" in approved and "refill" not in approved
     choices = replace(choices or Choices(), new_password=new_password)
     with connect(TENANT, config, services) as session:
         if parent is None:
-            return _apply_to_logins(_plan_orphans(session, namespace, name), approved, session)
+            orphans = _plan_orphans(session, target, found.values())
+            return _apply_to_logins(orphans, approved, session)
         spec = parse(parent, config)
         if isinstance(spec, list):
-            return Plan(tuple(spec))
+            return Plan(tuple(spec), logins=logins.waiting(found))
         session.instance(spec.account.instance)
         _lock(session.admin(), spec)
         tenant = facts.gather(spec, status.previous(parent), session)
-        plan = _plan(tenant, choices, session)
+        plan = _plan(tenant, found, choices, session)
         if manifests.deleting(parent) and plan.has_step("retained", "moved", "imported"):
-            return Plan(("the Tenant is being deleted: create it again first",))
+            problem = "the Tenant is being deleted: create it again first"
+            return Plan((problem,), logins=logins.waiting(found))
         if plan.unapproved(approved):
             return plan
         if plan.steps:
             apply(plan, tenant.account, session.admin(), services.credentials)
         return _apply_to_logins(plan, approved, session)
+
+
+def failure(services: Services, target: tuple[str, str], error: EffectError) -> Plan:
+    """Return the plan of an adoption that raised this error."""
+    found = read_or_error(lambda: logins.objects(services.kubernetes, *target))
+    return Plan(
+        (str(error),), logins=() if isinstance(found, EffectError) else logins.waiting(found)
+    )
 
 
 def _lock(admin: Admin, spec: TenantSpec) -> None:
@@ -75,24 +86,24 @@ def _lock(admin: Admin, spec: TenantSpec) -> None:
         raise Busy("PostgreSQL", "a sync of this Tenant is running: try again")
 
 
-def _plan(tenant: facts.TenantFacts, choices: Choices, session: AccountSession) -> Plan:
-    services, account, findings = session.services, tenant.observation, None
-    instances = frozenset(map(manifests.uid, services.kubernetes.list(INSTANCES)))
+def _plan(
+    tenant: facts.TenantFacts,
+    found: Mapping[str, Manifest],
+    choices: Choices,
+    session: AccountSession,
+) -> Plan:
+    account, findings = tenant.observation, None
+    instances = frozenset(map(manifests.uid, session.services.kubernetes.list(INSTANCES)))
+    planned: tuple[LoginPlan, ...] = ()
     if isinstance(account, AccountFacts):
-        findings = inspect(account, choices, session)
+        planned = tuple(logins.plan_all(found, account, choices, session))
+        findings = inspect(account, planned, choices, session)
     plan = planning.plan(tenant, instances, findings)
     if not plan.problems:
         plan = _with_restored_slots(plan, session.admin())
-    if plan.row is None or not (plan.former or plan.steps) or plan.has_step("moved"):
-        return plan
-    found = list(logins.restored(session.admin(), plan.row.database, plan.row.namespace))
-    listed = _list_logins(services, plan.row.namespace) if found else ()
-    objects = {manifests.name(each): each for each in listed}
-    planned = (
-        logins.with_object(each, objects.get(each.row.name), tenant.account, session)
-        for each in found
-    )
-    return replace(plan, logins=tuple(planned))
+    if plan.row is None or not (plan.former or plan.steps):
+        return replace(plan, logins=logins.waiting(found))
+    return replace(plan, logins=planned)
 
 
 def _with_restored_slots(plan: Plan, admin: Admin) -> Plan:
@@ -117,21 +128,15 @@ def _apply_to_logins(plan: Plan, approved: frozenset[StepName], session: Account
     return replace(plan, logins=tuple(applied))
 
 
-def _plan_orphans(session: AccountSession, namespace: str, tenant: str) -> Plan:
+def _plan_orphans(
+    session: AccountSession, target: tuple[str, str], found: Iterable[Manifest]
+) -> Plan:
     """Plan for the roles of a deleted Tenant's PostgreSQLLogins, so that those can be deleted."""
-    for login in _list_logins(session.services, namespace):
+    namespace, tenant = target
+    for login in found:
         reported = login.get("status") or {}
-        if login["spec"].get("tenantRef") == tenant and reported.get("database"):
+        if reported.get("database"):
             session.instance(str(reported.get("instance")))
-            found = logins.restored(session.admin(), reported["database"], namespace)
-            return Plan(logins=tuple(found))
+            rows = logins.restored(session.admin(), reported["database"], namespace)
+            return Plan(logins=tuple(rows))
     raise Misconfigured("Kubernetes", f"PostgreSQLTenant {namespace}/{tenant} does not exist")
-
-
-def _list_logins(services: Services, namespace: str) -> Iterable[Manifest]:
-    try:
-        return services.kubernetes.labelled(LOGINS, namespace, "").values()
-    except EffectError as error:
-        if error.code != "404":  # the CRD is not installed
-            raise
-        return ()

@@ -249,6 +249,14 @@ def test_owner_group_gets_password_and_members_keep_access(env):
     use()
 
 
+def test_locked_owner_is_advised_to_keep_its_password(env):
+    owner = create_unmanaged(env)
+    env.as_superuser("ALTER ROLE {me} NOLOGIN")
+    follow_advice(env, refused(env, *IMPORT))
+    assert_adopted(env, *IMPORT)
+    assert env.login() == owner
+
+
 def test_import_checks_instance_policy_and_extensions(env):
     owner = create_unmanaged(env, extensions=["pageinspect"])
     env.as_superuser("ALTER ROLE {me} BYPASSRLS")

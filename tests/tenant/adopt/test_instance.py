@@ -58,6 +58,9 @@ def test_failing_objects_do_not_stop_the_others(env):
         env.create_ready_tenant()
     for login in ("foreign", "reader"):
         env.create_ready_login(login)
+    env.make_login("held", tenantRef=f"{name}a")
+    env.make_login("later")
+    env.make_login("invalid", loginRole="pg_reader")
     env.as_superuser(f"ALTER ROLE {name}a CREATEDB", f"DROP DATABASE {name}b")
     env.kv.update_metadata(f"{env.path}/foreign", custom_metadata={"tenant-uid": "another"})
     rebuild(env)
@@ -67,7 +70,10 @@ def test_failing_objects_do_not_stop_the_others(env):
         {
             "NAME": ("retained,instance", "done"),
             "foreign": ("-", "failed"),
+            "invalid": ("-", "failed"),
+            "later": ("-", "new"),
             "reader": ("retained", "done"),
+            "held": ("-", "waits for its Tenant"),
             "NAMEa": ("-", "failed"),
             "NAMEb": ("lost", "not done"),
         },
@@ -87,12 +93,15 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
 
 def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env):
     name, previous = env.name, manifests.uid(env.create_ready_tenant())
+    env.make_login()
     env.name = f"{name}z"
     env.create_ready_tenant()
     rebuild(env)
     with env.session(env.postgres.admin, "postgres") as sync:
         sync.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [previous])
-        assert "try again" in run_cli(env, "adopt", f"team-a/{name}", *APPLY)[1]
+        output = run_cli(env, "adopt", f"team-a/{name}", *APPLY)[1]
+        assert re.search("try again\n.* reader: waits for its Tenant\n", output)
         unlock = FaultInjector(before=lambda _: sync.execute("SELECT pg_advisory_unlock_all()"))
         code, results, _ = adopt(env, *APPLY, injector=unlock)
-    assert (code, list(results.values())) == (0, [("retained,instance", "done")] * 2)
+    done = ("retained,instance", "done")
+    assert (code, list(results.values())) == (0, [done, ("-", "new"), done])

@@ -1,0 +1,59 @@
+"""Keep an account's password: a new one is planned only if the existing one is known to be lost."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from hooks.account import adoption, external_secret, refill
+from hooks.account.facts import AccountFacts, secret_credentials
+from hooks.account.session import AccountSession
+from hooks.account.spec import login_child_name
+from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret
+from hooks.clients.postgres.privileges.model import quote
+from hooks.core.errors import EffectError, read_or_error
+from hooks.tenant.adopt.model import Choices, LoginPlan, Step
+
+
+def in_secret(secret: object, row: Row) -> Credentials | None:
+    """Return the credentials in a Secret, if they are for one of the account's roles."""
+    held = secret_credentials(secret) if isinstance(secret, Secret) else None
+    return held if held and held.username in row.usernames else None
+
+
+def obstacle(row: Row, username: str, endpoint: Endpoint, session: AccountSession) -> str | None:
+    """Return why the server would reject any password of this role, with the fix."""
+    role, alter = session.admin().tenants.roles.role(username), f"ALTER ROLE {quote(username)}"
+    if role is None or username in row.rotation.retired:
+        return None
+    if not role.can_login:
+        return f"role {username!r} is NOLOGIN: as the admin role, run {alter} LOGIN"
+    if role.expired:
+        fix = f"as the admin role, run {alter} VALID UNTIL 'infinity'"
+        return f"role {username!r} has expired: {fix}"
+    endpoint = replace(endpoint, database=row.database)
+    challenge = read_or_error(lambda: session.services.postgres.challenge(endpoint, username))
+    return f"role {username!r}: {challenge}" if isinstance(challenge, EffectError) else None
+
+
+def unverified(cause: object) -> str:
+    """Return the problem that keeps a plan from giving up on the Secret's password."""
+    return f"the password in the Secret was not verified: {cause}"
+
+
+def for_login(
+    plan: LoginPlan, row: Row, tenant: AccountFacts, choices: Choices, session: AccountSession
+) -> LoginPlan:
+    """Add the step that gives OpenBao a password for a login, if it needs one."""
+    api, endpoint = session.services.kubernetes, tenant.instance.endpoint
+    secret = api.secret(row.namespace, row.secret_name) if tenant.server.database else None
+    held, candidate = in_secret(secret, row), None
+    if held is not None:
+        child = api.get(EXTERNAL_SECRETS, login_child_name(row.name), row.namespace)
+        stamp, server = external_secret.stamp_of(child or {}), (session.services.postgres, endpoint)
+        candidate = refill.candidate(row, plan.stored, held, stamp, server)
+    names = adoption.password_steps(row, plan.stored, candidate)
+    is_presumed_lost = "credential" in names and not choices.new_password
+    if held and is_presumed_lost and (cause := obstacle(row, held.username, endpoint, session)):
+        return plan.failed(unverified(cause))
+    steps = (Step.for_password(name, plan.stored) for name in names)
+    return replace(plan, steps=(*plan.steps, *steps), verified=candidate)
