@@ -9,11 +9,14 @@ import pytest
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.initsql.attempt import Outcome
+from hooks.initsql.spec import RECORD
 from hooks_demo.servers.certificates import Authority
 from tests.e2e.apiserver.init_sql import InitSqlInstallation
 from tests.e2e.apiserver.init_sql_controllers import running_init_sql
 from tests.e2e.apiserver.init_sql_objects import TEAM, backup
+from tests.support.accounts.drill import as_velero_restores
 from tests.support.cluster import control_plane as control_planes
+from tests.support.docs.pages import commands
 from tests.support.initsql.pgo import FINALIZER, MEMORY
 from tests.support.server.process import run_why, until
 
@@ -27,6 +30,7 @@ NO_MORE_PODS = {
     "metadata": {"name": "no-more-pods", "namespace": TEAM},
     "spec": {"hard": {"pods": "1"}},
 }
+NO_FINALIZERS = ("--type=merge", "-p", '{"metadata":{"finalizers":null}}')
 MANAGER = "postgrescluster-controller"
 
 
@@ -59,6 +63,28 @@ def test_sql_is_applied_and_only_job_remains(env: InitSqlInstallation) -> None:
     assert (
         "Applied: the SQL was applied" in shown
     ) is not env.managed  # only our CRD has the column
+
+
+@pytest.mark.parametrize("is_marked", [False, True])
+def test_restored_cluster_runs_the_sql_unless_it_is_marked_as_applied(env, is_marked):
+    name = "okapi" if is_marked else "oryx"
+    env.start_cluster(name, SQL)
+    env.report_exit(env.attempt(name), APPLIED)
+    becomes_applied(env, name)
+    restored = as_velero_restores(env.cluster(name))
+    env.admin.kubectl("patch", "postgrescluster", name, "-n", TEAM, *NO_FINALIZERS)
+    # Without an instance nothing runs, as while Metacontroller is stopped.
+    env.admin.kubectl("delete", f"postgrescluster/{name}", f"pod/{name}-00-0", "-n", TEAM)
+    env.admin.apply(restored)
+    if env.managed and not is_marked:
+        env.admin.kubectl("annotate", "postgrescluster", name, "-n", TEAM, f"{RECORD}-")
+    if is_marked and not env.managed:
+        (mark,) = commands("Restore a PostgresCluster")
+        mark = mark.replace("hippo-init", "hippo").replace("hippo", name)
+        env.admin.run_shell(mark.replace("-n postgres", f"-n {TEAM}"))
+    env.start(name)
+    env.resync_twice(name)
+    assert len(env.created(name, "jobs")) == (0 if is_marked else 1)
 
 
 def test_sql_runs_again_after_record_is_cleared(env: InitSqlInstallation) -> None:

@@ -2,20 +2,30 @@
 
 import shlex
 import sys
+import uuid
 
 import pytest
 import yaml
 
 from hooks.core import manifests
-from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
-from tests.support.accounts.drill import Drill, adopt_all, steps_of
+from hooks_demo.servers.postgres import Credentials
+from tests.support.accounts.controller import GROUP, LOGINS, NAMESPACE, TENANTS
+from tests.support.accounts.drill import Drill, adopt_all, as_velero_restores, steps_of
 from tests.support.accounts.environment import Environment
-from tests.support.cluster.installation import ADMIN_SECRET
+from tests.support.cluster.installation import ADMIN_SECRET, set_up_team
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
 from tests.support.server.process import until
 
 STEPS = ["retained,instance", "retained"] * 2
+
+
+def follow(operation, block):
+    """Run a block of the manual. Without a node, `exec` starts a local process."""
+    variables = (f"{key}={value}" for key, value in operation.pod.environment.items())
+    program = shlex.join(["env", *variables, sys.executable])
+    run = f'if [ "${{3-}}" = exec ]; then {program} "${{@:7}}"; else command kubectl "$@"; fi'
+    return operation.administrator.run_shell(f"kubectl() {{ {run}; }}", block)
 
 
 class Clusters:
@@ -29,12 +39,9 @@ class Clusters:
         self.in_blue = Manual(blue, blue.directory, {"shared": self.instance}).follow
 
     def in_green(self, block):
-        """Run a block for this test's objects. Without a node, `exec` starts a local process."""
-        variables = (f"{key}={value}" for key, value in self.green.pod.environment.items())
-        program = shlex.join(["env", *variables, sys.executable])
-        run = f'if [ "${{3-}}" = exec ]; then {program} "${{@:7}}"; else command kubectl "$@"; fi'
+        """Run a block for this test's objects."""
         block = block.replace("shared", self.instance).replace("--all", self.selector)
-        return self.green.administrator.run_shell(f"kubectl() {{ {run}; }}", block)
+        return follow(self.green, block)
 
     def apply_from_git(self):
         instance, *others = self.drill.manifests()
@@ -87,12 +94,6 @@ def test_old_cluster_takes_the_databases_back(clusters):
     clusters.go_back()
 
 
-def as_velero_restores(found):
-    kept = ("name", "namespace", "labels", "annotations", "finalizers")
-    metadata = {key: value for key, value in found["metadata"].items() if key in kept}
-    return {key: value for key, value in found.items() if key != "status"} | {"metadata": metadata}
-
-
 @pytest.mark.parametrize("kinds", ["secret,externalsecret", "secret"])
 def test_restored_secrets_are_taken_over_without_being_removed(clusters, kinds):
     def secret_uids():
@@ -109,3 +110,70 @@ def test_restored_secrets_are_taken_over_without_being_removed(clusters, kinds):
     before = secret_uids()
     clusters.adopt_in_green()
     assert (len(before), secret_uids()) == (4, before)
+
+
+class Team:
+    """A namespace with a `Retain` Tenant, a `Delete` Tenant, and a login of the first."""
+
+    def __init__(self, operation):
+        self.operation, self.name = operation, f"t{uuid.uuid4().hex[:10]}"
+        kept, dropped = f"{self.name}kept", f"{self.name}dropped"
+        self.secrets = f"shared-{kept}-postgresql", f"shared-{dropped}-postgresql", "reader-login"
+        set_up_team(operation.installation, self.name)
+        self._create(TENANTS, kept, instanceRef="shared", deletionPolicy="Retain")
+        self._create(TENANTS, dropped, instanceRef="shared", deletionPolicy="Delete")
+        self._create(LOGINS, "reader", tenantRef=kept)
+
+    def _create(self, kind, name, **spec):
+        head = {"apiVersion": GROUP, "kind": kind.kind}
+        metadata = {"name": name, "namespace": self.name}
+        self.operation.administrator.apply(head | {"metadata": metadata, "spec": spec})
+        self.operation.await_ready(kind.plural, name, self.name)
+
+    def sql(self, secret, statement):
+        held = self.operation.secret(self.name, secret)
+        login, server = Credentials(held["username"], held["password"]), self.operation.installation
+        return server.postgres.sql(statement, database=held["database"], login=login)
+
+    def secret_uids(self):
+        return [manifests.uid(self.operation.get("secret", one, self.name)) for one in self.secrets]
+
+    def passwords(self):
+        return [self.operation.secret(self.name, each)["password"] for each in self.secrets]
+
+    def delete_and_restore(self):
+        admin = self.operation.administrator
+        kinds = "secret,configmap,serviceaccount,secretstore,externalsecret,pgtenant,pglogin"
+        backup = [
+            as_velero_restores(each)
+            for each in admin.get(kinds, "-n", self.name)["items"]
+            if manifests.name(each) not in ("default", "kube-root-ca.crt")
+        ]
+        admin.kubectl("delete", "namespace", self.name, "--timeout=170s")
+        admin.kubectl("create", "namespace", self.name)
+        admin.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(backup))
+
+
+def test_deleted_namespace_is_restored(shared):
+    team, kubectl = Team(shared), shared.administrator.kubectl
+    owner, dropped, reader = team.secrets
+    team.sql(owner, "CREATE TABLE orders AS SELECT 1")
+    team.delete_and_restore()
+    uids, passwords = team.secret_uids(), team.passwords()
+    conflict = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=Conflict'
+    kubectl("wait", "pgtenant", "--all", "-n", team.name, conflict, "--timeout=60s")
+    assert team.sql(owner, "TABLE orders") == [(1,)]
+
+    dry_run, *steps = (
+        each.replace("team-a", team.name) for each in commands("A deleted namespace")
+    )
+    listed = [line.split(": ")[1] for line in follow(shared, dry_run).splitlines()]
+    assert listed == ["lost", "retained", "lost"]
+    for step in steps:
+        follow(shared, step)
+
+    assert [team.sql(each, "TABLE orders") for each in (owner, reader)] == [[(1,)]] * 2
+    assert team.sql(dropped, "SELECT current_database()") == [(f"{team.name}dropped",)]
+    assert team.secret_uids() == uids
+    assert [each in passwords for each in team.passwords()] == [True, False, False]
+    kubectl("delete", "pglogin,pgtenant", "--all", "-n", team.name)

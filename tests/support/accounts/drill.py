@@ -114,6 +114,12 @@ def as_in_git(found):
     return {key: found[key] for key in ("apiVersion", "kind", "spec")} | {"metadata": metadata}
 
 
+def as_velero_restores(found):
+    kept = ("name", "namespace", "labels", "annotations", "finalizers")
+    metadata = {key: value for key, value in found["metadata"].items() if key in kept}
+    return {key: value for key, value in found.items() if key != "status"} | {"metadata": metadata}
+
+
 def rebuild(env, *, without=()):
     """Recreate the simulated cluster's objects with new UIDs, except those with these names."""
     objects = [each for kind in (INSTANCES, TENANTS, LOGINS) for each in env.cluster.list(kind)]

@@ -1,0 +1,118 @@
+"""A deleted namespace is restored as the recovery page describes."""
+
+import re
+
+import pytest
+
+from hooks.core import manifests
+from hooks_demo.external_secrets import EXTERNAL_SECRET
+from metalocal.cluster.kinds import SECRET
+from tests.support.accounts.adoption import adopt, run_cli
+from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
+from tests.support.accounts.drill import Drill, as_velero_restores
+from tests.support.accounts.environment import set_policy
+from tests.support.accounts.rotation import Account
+from tests.support.docs.manual import Manual
+from tests.support.docs.pages import commands
+
+
+def delete_and_restore(env, *kinds):
+    """Finalize all objects of the namespace, and restore them with those of these kinds."""
+    backup = [
+        each for kind in (*kinds, TENANTS, LOGINS) for each in env.cluster.list(kind, NAMESPACE)
+    ]
+    parents = [
+        (kind, manifests.name(each))
+        for kind in (LOGINS, TENANTS)
+        for each in env.cluster.list(kind)
+    ]
+    for kind, name in parents:
+        env.cluster.delete(kind, NAMESPACE, name)
+    for kind, name in parents:
+        assert env.settle(name, kind=kind) == {}
+    assert env.cluster.list(SECRET, NAMESPACE) == []
+    for each in backup:
+        env.cluster.create(as_velero_restores(each))
+
+
+def secret_uids(env):
+    return {manifests.uid(each) for each in env.cluster.list(SECRET, NAMESPACE)}
+
+
+def table(env, *arguments):
+    code, output = run_cli(env, "adopt", "--instance", "shared", *arguments)
+    return code, re.findall(r"^(pg\w+) +\S+ +\S+ +\S+ +(\S+) +(.+)$", output, re.M), output
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("kinds", [(SECRET, EXTERNAL_SECRET), (SECRET,)], ids=["all", "secrets"])
+def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds):
+    drill, manual = Drill(env), Manual(env, env.directory)
+    _, _, owner, (kept, previous, _) = drill.clients
+    delete_and_restore(env, *kinds)
+    restored = secret_uids(env)
+    assert env.settled_status()[1].endswith("adopt team-a/NAME --apply lost")
+    assert (env.snapshot()["database"], drill.failures([owner])) == ([], [])
+
+    dry_run, *steps = commands("A deleted namespace")
+    listed = [line.split(": ")[1] for line in manual.follow(dry_run).splitlines()]
+    assert listed == ["lost", "lost", "retained", "lost"]
+    manual.follow(*steps)
+
+    assert secret_uids(env) == restored
+    recreated = Account(env), Account(env, drill.logins[0])
+    assert [each.works(each.credentials()) for each in recreated] == [True, True]
+    current = env.credentials_of(drill.logins[1])
+    assert (current.name, current == previous) == (previous.name, False)
+    assert drill.failures([owner, (kept, current, 3)]) == []  # the policy that hid two rows is lost
+
+
+@pytest.fixture
+def retained(env):
+    env.create_ready_tenant(deletionPolicy="Retain")
+    env.create_ready_login()
+    return env
+
+
+def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
+    env = retained
+    delete_and_restore(env, SECRET)
+    code, rows, output = table(env, "--apply", "retained")
+    assert (code, rows) == (1, [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")])
+    assert output.endswith(f"adopt team-a/{env.name} --apply retained,lost\n")
+    env.settle()
+    reason, message = env.login_status("reader")
+    assert (reason, env.login_resources()) == ("Conflict", set())
+    Manual(env, env.directory).follow(message.partition(", run ")[2])
+    assert table(env)[1][1] == ("pglogin", "-", "new")
+    assert env.login_status("reader")[0] == "Ready"
+    reader = Account(env, "reader")
+    assert reader.works(reader.credentials())
+
+
+@pytest.mark.exhaustive
+def test_login_without_a_restored_secret_is_listed_as_new(retained):
+    delete_and_restore(retained)
+    code, rows, _ = table(retained, "--apply", "retained")
+    assert (code, rows) == (0, [("pgtenant", "retained", "done"), ("pglogin", "-", "new")])
+    assert (retained.settled_status()[0], retained.login_status("reader")[0]) == ("Ready", "Ready")
+
+
+@pytest.mark.exhaustive
+def test_restored_secret_does_not_admit_a_namespace_that_is_not_allowed(env):
+    env.create_ready_tenant()
+    delete_and_restore(env, SECRET)
+    set_policy(env, allowed_namespaces="team-b")
+    code, output = adopt(env, "--apply", "lost")
+    assert (code, "does not accept new Tenants" in output, env.snapshot()["row"]) == (1, True, [])
+
+
+@pytest.mark.exhaustive
+def test_dropped_database_keeps_the_password_of_a_restored_vault(env):
+    env.create_ready_tenant()
+    stored, before = env.credential(), env.login()
+    delete_and_restore(env, SECRET)
+    env.put(username=before.name, password=before.password)
+    env.set_ownership(**stored.owner)
+    assert adopt(env, "--apply", "lost")[0] == 0
+    assert (env.settled_status()[0], Account(env).credentials()) == ("Ready", before)

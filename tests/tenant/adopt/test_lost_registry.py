@@ -1,0 +1,139 @@
+"""Roles and databases that are restored without the registry."""
+
+import pytest
+
+from hooks.core import manifests
+from tests.support.accounts.adoption import adopt, create_role, verifier
+from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
+from tests.support.accounts.drill import Drill, adopt_all, rebuild, steps_of
+from tests.support.accounts.environment import try_sql
+from tests.support.accounts.restore import run_adoption
+from tests.support.accounts.rotation import Account
+from tests.support.docs.manual import Manual
+from tests.support.docs.pages import commands
+
+
+def rewind_clock(env):
+    """Without its record, an interval starts at the credential's creation, by OpenBao's clock."""
+    env.now = manifests.timestamp(env.credential().created)
+
+
+def lose_rows(env, *tables):
+    rewind_clock(env)
+    for table in tables or ("tenant", "login"):
+        statement = f"DELETE FROM tenant_registry.{table} WHERE database_name = %s RETURNING 1"  # noqa: S608
+        assert env.query_column(statement, env.name)
+
+
+def passwords(env):
+    """Return the credentials in the Secrets, and the verifiers of their roles."""
+    held = [Account(env).credentials(), env.credentials_of("reader")]
+    return held, [verifier(env, each.name) for each in held]
+
+
+def reasons(env):
+    return env.settled_status()[0], env.login_status("reader")[0]
+
+
+@pytest.fixture
+def ready(env):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    return env
+
+
+@pytest.mark.exhaustive
+def test_dump_without_the_registry_is_adopted_with_its_logins(env, restore):
+    drill = Drill(env)
+    restore()
+    env.as_superuser("DROP SCHEMA tenant_registry CASCADE")
+    env.restart()
+    rewind_clock(env)
+    env.sync_instance()
+    with drill.undisturbed():
+        assert steps_of(adopt_all(Manual(env, env.directory).follow)) == ["restored"] * 4
+    reader = Account(env, drill.logins[0])
+    assert [reader.next_interval().name for _ in "ba"] == [f"{reader.role}_b", f"{reader.role}_a"]
+
+
+@pytest.mark.rotated
+def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
+    env = ready
+    env.as_owner("CREATE TABLE shown ()", "CREATE TABLE hidden ()")
+    env.as_owner(f"REVOKE ALL ON hidden FROM {env.name}_reader")
+    before = passwords(env)
+    lose_rows(env, "login")
+    reason, message = env.login_status("reader")
+    assert (reason, message.partition(" --apply ")[2]) == ("Conflict", "restored")
+    Manual(env, env.directory).follow(message.partition(", run ")[2])
+    assert (reasons(env), passwords(env)) == (("Ready", "Ready"), before)
+    with env.session(env.credentials_of("reader")) as session:
+        assert [try_sql(session, f"TABLE {name}") for name in ("shown", "hidden")] == [
+            "yes",
+            "42501",
+        ]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_command_in_the_status_completes_the_deletion_of_a_login(ready):
+    env, reader = ready, Account(ready, "reader")
+    lose_rows(env)
+    env.request_deletion()
+    reason, message = env.login_status("reader")
+    assert (reason, env.login_resources()) == ("Conflict", {"role", "credential"})
+    Manual(env, env.directory).follow(message.partition(", run ")[2])
+    assert (env.settle_login(), env.login_resources(), reader.roles()) == ({}, set(), [])
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
+    env, before = ready, passwords(ready)
+    lose_rows(env)
+    for path in (env.path, f"{env.path}/reader"):
+        env.services().credentials.destroy(path)
+    assert steps_of(adopt_all(Manual(env, env.directory).follow)) == ["restored,refill"] * 2
+    assert passwords(env) == before
+
+
+@pytest.mark.exhaustive
+def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(ready):
+    env, before = ready, passwords(ready)
+    lose_rows(env)
+    rebuild(env)
+    code, output = adopt(env)
+    assert (code, "credentials.md#ownership-metadata" in output) == (1, True)
+    assert output.endswith("PostgreSQLLogin reader: waits for its Tenant\n")
+    (env.directory / ".vault-token").write_text(env.openbao.root_token)
+    instance = {"INSTANCE_UID": manifests.uid(env.get(INSTANCES, "shared"))}
+    login = {
+        "TENANT_UID": manifests.uid(env.get(LOGINS, "reader", NAMESPACE)),
+        "name=orders": "name=reader",
+        "team-a/orders": "team-a/orders/reader",
+    }
+    for placeholders in ({"TENANT_UID": manifests.uid(env.tenant())}, login):
+        Manual(env, env.directory, placeholders | instance).follow(*commands("Ownership metadata"))
+    assert run_adoption(env).required == {"imported", "restored"}
+    assert adopt(env, "--apply", "imported,restored")[0] == 0
+    assert (reasons(env), passwords(env)) == (("Ready", "Ready"), before)
+
+
+def test_role_that_only_has_the_name_in_the_spec_is_not_adopted(env):
+    env.create_ready_tenant()
+    create_role(env, f"{env.name}_reader")
+    env.make_login()
+    code, output = adopt(env, "--apply", "restored")
+    assert (code, "nothing shows that it was created for" in output) == (1, True)
+    assert env.login_rows() == []
+
+
+@pytest.mark.exhaustive
+def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
+    env, role = ready, f"{ready.name}_reader"
+    lose_rows(env, "login")
+    env.services().credentials.destroy(f"{env.path}/reader")
+    env.as_superuser(f"ALTER ROLE {role} PASSWORD 'another'")
+    assert (adopt(env, "--apply", "restored,credential")[0], env.login_rows()) == (1, [])
+    env.as_superuser(f"DROP OWNED BY {role}", f"DROP ROLE {role}", database=env.name)
+    assert env.login_status("reader")[0] == "Ready"
