@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from functools import partial
 from typing import Annotated
 
 from pydantic import Field, ValidationError
 
+from hooks.account import login_names
 from hooks.account.adoption import advice
 from hooks.account.options import AccountOptions
 from hooks.account.spec import (
@@ -78,7 +78,7 @@ class LoginSpec:
             identity=identity,
             instance=tenant_row.instance_name,
             database=tenant_row.database,
-            role=self.role or f"{tenant_row.role}_{re.sub('[^a-z0-9]', '_', identity.name)}",
+            role=self.role or login_names.default_role(tenant_row.role, identity.name),
             secret_name=self.secret_name,
             external_secret_name=login_child_name(identity.name),
             kv_path=self.config.kv_path(identity.namespace, self.tenant, identity.name),
@@ -127,10 +127,6 @@ def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:
         instance_replaced=step(["instance"]),
         role_replaced=step(["restored"]),
         data_lost=RECREATE,
-        # Do not advise `--apply credential` directly: it would also replace the Tenant's
-        # password, even where the `refill` step could keep it.
-        credential_lost=Fix(
-            f"to generate a new password, apply the steps listed by {adopt}", Remedy.ADOPT
-        ),
+        credential_lost=Fix(f"list the adoption steps with {adopt}", Remedy.ADOPT),
         row_lost=RECREATE,
     )
