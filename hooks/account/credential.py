@@ -13,7 +13,7 @@ from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING
 from hooks.account.refill import Outdated
 from hooks.account.secret import is_serving
 from hooks.account.session import AccountSession
-from hooks.clients import Credentials, StoredCredential
+from hooks.clients import Credentials, Secret, StoredCredential
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Misconfigured, Remedy, Taken
 
@@ -88,6 +88,11 @@ def _outdated(facts: AccountFacts, found: StoredCredential) -> Stuck:
             f" {spec.external_secret_name} {FORCE_SYNC}-"
         )
     fix = f"to set the restored password on the role, run {approval}"
+    if isinstance(facts.secret, Secret):  # a locked role rejects the current password too
+        fix = (
+            "to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
+            f" not lock the role out; otherwise, {fix}"
+        )
     return Stuck(CONFLICT, f"{problem} {fix}", Remedy.DESCRIBE)
 
 

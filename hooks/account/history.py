@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Row, Services, StoredCredential
-from hooks.clients.postgres.errors import LimitReached
+from hooks.clients.postgres.errors import NOT_AUTHORIZED, LimitReached
 from hooks.core.errors import EffectError, Refused
 
 
@@ -42,6 +42,8 @@ def _verified(
         services.postgres.log_in(endpoint, row.credentials(found))
     except LimitReached:
         pass  # the password was accepted
-    except Refused:
+    except Refused as error:
+        if error.code == NOT_AUTHORIZED:  # NOLOGIN or pg_hba.conf, whatever the password
+            raise
         return "its previous password does not log in"
     return found

@@ -158,3 +158,14 @@ def test_pin_avoids_a_number_that_another_version_has(version, year, is_pinned_b
     newest = StoredCredential(version, {}, None, created=f"{year}-01-01T00:00:00Z")
     (source,) = external_secret.pinned(child, "v2 2002-01-01T00:00:00Z", newest)["spec"]["dataFrom"]
     assert (source["extract"]["version"] == "2") == is_pinned_by_number
+
+
+@pytest.mark.exhaustive
+def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account):
+    _, current = restore_before_a_change(account)
+    env.as_superuser("ALTER ROLE {me} NOLOGIN")
+    assert "to keep the Secret's password, check that NOLOGIN" in env.settled_status()[1]
+    env.as_superuser("ALTER ROLE {me} LOGIN")
+    env.settle()
+    follow_advice(env)
+    assert (account.reconcile(), env.reason()) == (current, "Ready")

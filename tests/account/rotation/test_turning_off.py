@@ -3,6 +3,7 @@
 import pytest
 
 from hooks_demo.servers.openbao import MOUNT
+from hooks_demo.servers.postgres import HBA
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector
@@ -112,3 +113,17 @@ def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     account.sql(f"REVOKE ALL ON public.own FROM {slot.name}")
     account.reconcile()
     assert (account.roles(), account.condition()) == ([env.name], (None, None))
+
+
+@pytest.mark.exhaustive
+def test_original_password_returns_once_pg_hba_admits_the_role(env):
+    account = Account(env)
+    original = account.credentials()
+    account.start()
+    try:
+        env.set_hba_rules(f"host all {account.role} 127.0.0.1/32 reject", *HBA)
+        account.annotate(rotate_every=None)
+        assert "pg_hba.conf" in account.condition()[1]
+    finally:
+        env.set_hba_rules(*HBA)
+    assert account.reconcile() == original
