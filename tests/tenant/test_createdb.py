@@ -114,6 +114,7 @@ def test_advice_quotes_the_name_that_the_owner_gave_its_database(env):
     statement = f'ALTER DATABASE {quote(renamed)} RENAME TO "{env.name}"'
     assert env.settled_status()[0] == "Conflict"
     assert env.ready()["message"].endswith(f": run {statement}")
+    assert f": run {statement}\n" in adopt(env)[1]
     run(env, statement)
     assert env.settled_status()[0] == "Ready"
 

@@ -92,7 +92,7 @@ def _renamed(facts: AccountFacts) -> list[str]:
     spec, server = facts.spec, facts.server
     return [
         f"the recorded {kind} was renamed to {renamed!r}: run"
-        f' ALTER {kind.upper()} "{renamed}" RENAME TO "{name}"'
+        f" ALTER {kind.upper()} {quote(renamed)} RENAME TO {quote(name)}"
         for kind, name, found, renamed in (
             ("role", spec.role, server.role, server.renamed_role),
             ("database", spec.database, server.database, server.renamed_database),
