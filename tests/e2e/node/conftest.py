@@ -24,8 +24,8 @@ _HBA = ("host all all 127.0.0.1/32 scram-sha-256", f"host all all {PODS} scram-s
 
 
 @pytest.fixture(scope="session")
-def archives() -> list[Path]:
-    return images.build_all()
+def archives(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    return images.build_all(tmp_path_factory.mktemp("images"))
 
 
 @pytest.fixture(scope="session")

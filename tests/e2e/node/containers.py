@@ -11,7 +11,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from metalocal.processes import Process
-from tests.e2e.node import oci
 from tests.e2e.node.images import PAUSE
 from tests.e2e.node.paths import ADDRESS, BRIDGE, FIRST_POD, LOGS, PODS, RUN, SOCKET, STORE
 from tests.e2e.node.programs import Failed, find, run
@@ -63,7 +62,7 @@ _PLUGIN = {
 
 
 def start(archives: Sequence[Path]) -> Process:
-    """Start containerd and import the images that it lacks."""
+    """Start containerd and import the images."""
     config = RUN / "containerd.toml"
     config.write_text(_CONFIG)
     _CNI.mkdir()
@@ -76,10 +75,8 @@ def start(archives: Sequence[Path]) -> Process:
     )
     containerd.wait_until(_is_ready, despite=(Failed,))
     _remove_containers()
-    imported = _images()
     for archive in archives:
-        if oci.read(archive) not in imported:
-            _ctr("images", "import", str(archive))
+        _ctr("images", "import", str(archive))
     return containerd
 
 
@@ -100,11 +97,6 @@ def _remove_containers() -> None:
 
 def _is_ready() -> bool:
     return bool(_ctr("version"))
-
-
-def _images() -> set[tuple[str, str]]:
-    lines = _ctr("images", "list").splitlines()[1:]
-    return {(line.split()[0], line.split()[2]) for line in lines}
 
 
 def _ctr(*arguments: str) -> str:

@@ -12,7 +12,6 @@ HERE = Path(__file__).parent
 ROOT = HERE.parents[2]
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "database-hooks"  # noqa: TID251  not a controller setting
-IMAGES = CACHE / "node" / "images"
 # containerd's image store, which is kept so that images are unpacked only once.
 STORE = CACHE / "node" / "containerd"
 
