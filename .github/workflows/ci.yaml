@@ -18,6 +18,20 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae  # v5.0.5
         with:
           path: ~/.cache/database-hooks
-          key: programs-${{ hashFiles('tests/support/tools/**', 'hooks_demo/servers/**') }}
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends pgbouncer postgresql-16-cron
+          key: programs-${{ hashFiles('tests/support/tools/**', 'tests/support/images/**', 'Dockerfile', 'hooks_demo/servers/**') }}
+      - run: |
+          sudo apt-get update
+          sudo apt-get install --yes --no-install-recommends \
+            buildah debian-archive-keyring mmdebstrap pgbouncer postgresql-16-cron uidmap
+      - name: Allow the user namespaces that buildah and mmdebstrap need without root
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+
+  # The suites build the image with buildah, on a stand-in for its base image.
+  image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - run: docker build --tag database-hooks .
+      - run: docker run --rm --read-only --network none database-hooks --version
