@@ -16,7 +16,11 @@ MATRIX := --matrix -m "e2e or matrix"
 # The tests start Python hundreds of times; without a bytecode cache each start compiles the code.
 unexport PYTHONDONTWRITEBYTECODE
 NODE := tests/e2e/node
-NODE_PACKAGES := containerd containernetworking-plugins debootstrap nftables runc
+IMAGE_PACKAGES := buildah debian-archive-keyring mmdebstrap
+NODE_PACKAGES := $(IMAGE_PACKAGES) containerd containernetworking-plugins nftables runc
+# .ci/run runs suites in parallel, and apt-get fails if another one is running.
+APT_INSTALL := flock /run/database-hooks-apt.lock \
+	sh -c 'apt-get update -qq && apt-get install -qq --no-install-recommends "$$@"' sh
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
@@ -71,9 +75,9 @@ e2e-package: $(STAMP) ## Test the installed package, also with the oldest suppor
 
 e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
 	@PATH="$$PATH:/usr/sbin" command -v pgbouncer >/dev/null || test "$$(id -u)" != 0 || \
-		{ apt-get update -qq && apt-get install -qq --no-install-recommends pgbouncer; } || true
+		$(APT_INSTALL) pgbouncer || true
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
-		{ apt-get update -qq && apt-get install -qq --no-install-recommends '^postgresql-[0-9]+-cron$$'; }
+		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
 		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant
 
@@ -85,15 +89,16 @@ e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector in Chromium
 
 $(CHROMIUM):
 	@test "$$(id -u)" = 0 || { echo "chromium is needed" >&2; exit 1; }
-	@apt-get update -qq && apt-get install -qq --no-install-recommends chromium
+	@$(APT_INSTALL) chromium
 
-e2e-chart: $(STAMP) ## Test the charts: rendering, upgrades, rollbacks, --wait and Argo CD health
+e2e-chart: $(STAMP) ## Test the image and the charts: rendering, upgrades, rollbacks and Argo CD health
+	@dpkg --status $(IMAGE_PACKAGES) >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
+		$(APT_INSTALL) $(IMAGE_PACKAGES)
 	@$(PYTEST) -m e2e tests/e2e/chart
 
 e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentication)
 	@{ command -v java && command -v mvn; } >/dev/null || test "$$(id -u)" != 0 || \
-		{ apt-get update -qq && \
-		apt-get install -qq --no-install-recommends openjdk-17-jre-headless maven; }
+		$(APT_INSTALL) openjdk-17-jre-headless maven
 	@$(BIN)/python -m tests.support.druid.real.artifacts
 	@$(PYTEST) $(MATRIX) tests/e2e/druid tests/clients/druid
 
@@ -102,8 +107,7 @@ e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus and kube-state-metri
 
 e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node (needs root)
 	@test "$$(id -u)" = 0 || { echo "root is needed for containers and their network" >&2; exit 1; }
-	@dpkg --status $(NODE_PACKAGES) >/dev/null 2>&1 || \
-		{ apt-get update -qq && apt-get install -qq --no-install-recommends $(NODE_PACKAGES); }
+	@dpkg --status $(NODE_PACKAGES) >/dev/null 2>&1 || $(APT_INSTALL) $(NODE_PACKAGES)
 	@$(PYTEST) -m e2e $(NODE)
 
 e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20, and accidents on a real API server
