@@ -1,4 +1,4 @@
-"""Generates docs/reference from the CRDs, the manifests and the code."""
+"""Generates docs/reference and the charts' files from the CRDs, the manifests and the code."""
 
 from pathlib import Path
 

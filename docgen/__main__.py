@@ -1,21 +1,24 @@
-"""`make docs` writes the reference. With `--check`, as in `make check`, it only compares."""
+"""`make docs` writes the generated files. With `--check`, as in `make check`, it only compares."""
 
 import argparse
 import sys
 
 from docgen import ROOT
+from docgen.copies import copies
 from docgen.markdown import page
 from docgen.pages import PAGES
 
 
 def main() -> None:
-    """Write or compare every page."""
+    """Write or compare every page of the reference, and the charts' copies."""
     parser = argparse.ArgumentParser(prog="docgen")
-    parser.add_argument("--check", action="store_true", help="fail if a page is out of date")
+    parser.add_argument("--check", action="store_true", help="fail if a file is out of date")
     is_check = parser.parse_args().check
-    for name, paragraphs in PAGES.items():
-        path, text = ROOT / "docs" / "reference" / f"{name}.md", page(paragraphs())
+    reference = ROOT / "docs" / "reference"
+    pages = {reference / f"{name}.md": page(paragraphs()) for name, paragraphs in PAGES.items()}
+    for path, text in (pages | copies()).items():
         if not is_check:
+            path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")
         elif not path.is_file() or path.read_text(encoding="utf-8") != text:
             sys.exit(f"{path.relative_to(ROOT)} is out of date: run make docs")

@@ -1,17 +1,21 @@
-{{- /* files is a symlink to crds/. */}}
+{{- /* A copy from crds/, written by make docs. Arguments: (list root path). */}}
+{{- define "database-hooks-crds.file" -}}
+{{- $path := printf "files/%s" (index . 1) -}}
+{{- (index . 0).Files.Get $path | required (printf "the chart is incomplete: %s is missing" $path) -}}
+{{- end }}
 {{- if .Values.postgresql }}
 ---
-{{ .Files.Get "files/postgresqlinstances.database.ddupan.top.yaml" }}
+{{ include "database-hooks-crds.file" (list . "postgresqlinstances.database.ddupan.top.yaml") }}
 ---
-{{ .Files.Get "files/postgresqltenants.database.ddupan.top.yaml" }}
+{{ include "database-hooks-crds.file" (list . "postgresqltenants.database.ddupan.top.yaml") }}
 ---
-{{ .Files.Get "files/postgresqllogins.database.ddupan.top.yaml" }}
+{{ include "database-hooks-crds.file" (list . "postgresqllogins.database.ddupan.top.yaml") }}
 {{- end }}
 {{- if .Values.druid }}
 ---
-{{ .Files.Get "files/druidingestions.druid.apache.org.yaml" }}
+{{ include "database-hooks-crds.file" (list . "druidingestions.druid.apache.org.yaml") }}
 {{- end }}
 {{- if .Values.initSql }}
 ---
-{{ .Files.Get "files/init-sql/postgresclusters.postgres-operator.crunchydata.com.yaml" }}
+{{ include "database-hooks-crds.file" (list . "init-sql/postgresclusters.postgres-operator.crunchydata.com.yaml") }}
 {{- end }}

@@ -9,6 +9,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
+{{- /* A copy from metacontroller/, written by make docs. Arguments: (list root path). */}}
+{{- define "database-hooks.file" -}}
+{{- $path := printf "files/%s" (index . 1) -}}
+{{- (index . 0).Files.Get $path | required (printf "the chart is incomplete: %s is missing" $path) -}}
+{{- end }}
+
 {{- /* Replaces top-level fields of a map. Arguments: (list defaults overrides). */}}
 {{- define "database-hooks.override" -}}
 {{- $result := index . 0 -}}

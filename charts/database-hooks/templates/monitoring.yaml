@@ -30,7 +30,7 @@ metadata:
   labels:
     {{- include "database-hooks.labels" . | nindent 4 }}
 spec:
-  {{- (.Files.Get "files/prometheusrule.yaml" | fromYaml).spec | toYaml | nindent 2 }}
+  {{- (include "database-hooks.file" (list . "prometheusrule.yaml") | fromYaml).spec | toYaml | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -42,5 +42,5 @@ metadata:
     {{- include "database-hooks.labels" . | nindent 4 }}
 data:
   database-hooks.json: |
-    {{- .Files.Get "files/database-hooks.json" | nindent 4 }}
+    {{- include "database-hooks.file" (list . "database-hooks.json") | nindent 4 }}
 {{- end }}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from copy import deepcopy
 from pathlib import Path
 from typing import Any
@@ -10,6 +11,7 @@ import pytest
 
 from tests.e2e.chart.rendering import (
     CHART,
+    CHARTS,
     CRD_CHART,
     identity,
     kustomized,
@@ -87,12 +89,23 @@ def test_crd_chart_defaults_to_postgresql_crds() -> None:
     assert names == {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 
 
-@pytest.mark.parametrize("chart", [CHART, CRD_CHART], ids=lambda path: path.name)
-def test_packaged_chart_includes_symlinked_files(chart: Path, tmp_path: Path) -> None:
-    run("helm", "package", chart, "--destination", tmp_path)
-    (archive,) = tmp_path.glob("*.tgz")
-    values = ["monitoring.enabled=true"] if chart == CHART else ["druid=true"]
-    assert templated(archive, *values) == templated(chart, *values)
+@pytest.mark.parametrize(
+    ("chart", "values"), [(CHART, [MONITORING]), (CRD_CHART, ["druid=true", "initSql=true"])]
+)
+def test_chart_fails_to_render_without_any_one_of_its_files(chart, values, tmp_path):
+    copy = shutil.copytree(chart, tmp_path / chart.name)
+    files = [path for path in (copy / "files").rglob("*") if path.is_file()]
+    assert files
+    for path in files:
+        aside = path.rename(tmp_path / "aside")
+        with pytest.raises(AssertionError, match=f"{path.relative_to(copy)} is missing"):
+            templated(copy, *values)
+        aside.rename(path)
+
+
+def test_charts_have_no_symbolic_links():
+    """Flux omits them from a Git source."""
+    assert [path for path in CHARTS.rglob("*") if path.is_symlink()] == []
 
 
 def test_crd_kustomization_excludes_postgrescluster() -> None:

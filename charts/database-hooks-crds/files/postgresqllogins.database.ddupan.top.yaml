@@ -1,0 +1,291 @@
+# Requires Kubernetes 1.32 or later, where selectableFields is always enabled.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: postgresqllogins.database.ddupan.top
+  labels:
+    app.kubernetes.io/name: database-hooks
+  annotations:
+    # Deleting a CRD deletes every object of its kind, so helm uninstall must keep it.
+    helm.sh/resource-policy: keep
+spec:
+  group: database.ddupan.top
+  scope: Namespaced
+  names:
+    kind: PostgreSQLLogin
+    listKind: PostgreSQLLoginList
+    plural: postgresqllogins
+    singular: postgresqllogin
+    shortNames: [pglogin]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      selectableFields:
+        # kubectl get pglogin --field-selector spec.tenantRef=<name>
+        - jsonPath: .spec.tenantRef
+        # The finalizer of an Instance lists its PostgreSQLLogins by this field.
+        - jsonPath: .status.instance
+      additionalPrinterColumns:
+        - name: Tenant
+          type: string
+          jsonPath: .spec.tenantRef
+        - name: Access
+          type: string
+          jsonPath: .status.access
+        - name: Phase
+          type: string
+          jsonPath: .status.phase
+        - name: Secret
+          type: string
+          jsonPath: .status.credential.secretRef.name
+        - name: Ready
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+        - name: Role
+          type: string
+          priority: 1
+          jsonPath: .status.loginRole
+        - name: Reason
+          type: string
+          priority: 1
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+        - name: Message
+          type: string
+          priority: 1
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
+      schema:
+        openAPIV3Schema:
+          description: |-
+            PostgreSQLLogin provisions an additional role for the database of a
+            PostgreSQLTenant in the same namespace. The role has read-only or read-write
+            access to all tables and cannot change the schema. Its credential is stored
+            in OpenBao, and an ExternalSecret copies it to a Secret. Example:
+
+              apiVersion: database.ddupan.top/v1alpha1
+              kind: PostgreSQLLogin
+              metadata:
+                name: reader
+                namespace: team-a
+              spec:
+                tenantRef: orders
+                access: ReadOnly
+          type: object
+          required: [spec]
+          # tenantRef is always immutable, because it is part of the OpenBao path. Two more fields
+          # become immutable once the credential exists, but can be set to their value in the status.
+          x-kubernetes-validations:
+            - rule: size(self.metadata.name) <= 247
+              message: >-
+                metadata.name must have at most 247 characters (<name>-login is the name of the
+                ExternalSecret)
+              fieldPath: .spec.tenantRef
+            - rule: self.spec.tenantRef == oldSelf.spec.tenantRef
+              message: >-
+                spec.tenantRef is immutable: restore the previous value, or create another
+                PostgreSQLLogin
+              fieldPath: .spec.tenantRef
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.phase) ||
+                oldSelf.status.phase in ['Pending', 'Planned'] ||
+                (has(self.spec.loginRole) ? self.spec.loginRole : '') ==
+                (has(oldSelf.spec.loginRole) ? oldSelf.spec.loginRole : '') ||
+                (has(self.spec.loginRole) && has(oldSelf.status.loginRole) &&
+                oldSelf.status.loginRole == self.spec.loginRole)
+              message: >-
+                spec.loginRole is immutable once the credential exists: restore the previous value,
+                or create another PostgreSQLLogin
+              fieldPath: .spec.loginRole
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.phase) ||
+                oldSelf.status.phase in ['Pending', 'Planned'] ||
+                (has(self.spec.credential) && has(self.spec.credential.secretName) ?
+                self.spec.credential.secretName : self.metadata.name + '-login') ==
+                (has(oldSelf.spec.credential) && has(oldSelf.spec.credential.secretName) ?
+                oldSelf.spec.credential.secretName : oldSelf.metadata.name + '-login') ||
+                (has(oldSelf.status.credential) && has(oldSelf.status.credential.secretRef) &&
+                oldSelf.status.credential.secretRef.name ==
+                (has(self.spec.credential) && has(self.spec.credential.secretName) ?
+                self.spec.credential.secretName : self.metadata.name + '-login'))
+              message: >-
+                spec.credential.secretName is immutable once the credential exists (it defaults to
+                <name>-login): restore the previous value, or create another PostgreSQLLogin
+              fieldPath: .spec.credential.secretName
+          properties:
+            apiVersion:
+              description: database.ddupan.top/v1alpha1
+              type: string
+            kind:
+              description: PostgreSQLLogin
+              type: string
+            metadata:
+              type: object
+            spec:
+              description: Desired state. Only access is mutable once the credential exists.
+              type: object
+              required: [tenantRef]
+              properties:
+                tenantRef:
+                  description: Name of a PostgreSQLTenant in the same namespace. Immutable.
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                access:
+                  description: >-
+                    Privileges of the role. ReadOnly (the default) allows reading all current and
+                    future tables, views and sequences of the Tenant. ReadWrite also allows INSERT,
+                    UPDATE and DELETE. Neither allows creating, altering or truncating tables. Can
+                    be changed at any time.
+                  type: string
+                  enum: [ReadOnly, ReadWrite]
+                  default: ReadOnly
+                loginRole:
+                  description: >-
+                    Name of the role. Must be a lowercase PostgreSQL identifier. Defaults to
+                    <Tenant's role>_<metadata.name>, with hyphens and dots replaced by underscores.
+                    Immutable once the credential exists.
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  pattern: ^[a-z][a-z0-9_]{0,62}$
+                credential:
+                  description: >-
+                    Settings of the Secret that receives the credential. The OpenBao path is derived
+                    from the namespace, tenantRef and name and is not configurable.
+                  type: object
+                  properties:
+                    secretName:
+                      description: >-
+                        Name of the Secret that the ExternalSecret creates in the same namespace.
+                        Defaults to <metadata.name>-login. Immutable once the credential exists.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+            status:
+              description: >-
+                Observed state, written only by the controller. It contains no credentials.
+              type: object
+              # kstatus (Helm, Flux) considers an object without a status ready.
+              default:
+                observedGeneration: 0
+              properties:
+                observedGeneration:
+                  description: >-
+                    Last generation that the controller observed, or 0 before the first sync. The
+                    observedGeneration of the Ready condition is the last generation that was fully
+                    evaluated.
+                  type: integer
+                  format: int64
+                  minimum: 0
+                phase:
+                  description: >-
+                    The last completed step, as for a Tenant, for display. In RoleCreated the role
+                    cannot log in yet, and in RightsGiven its privileges have been granted.
+                    Automation should use the Ready condition.
+                  type: string
+                  enum:
+                    - Pending
+                    - Planned
+                    - CredentialCreated
+                    - RoleCreated
+                    - RightsGiven
+                    - ExternalSecretCreated
+                    - CredentialProjected
+                    - Ready
+                    - Deleting
+                database:
+                  description: Name of the Tenant's database.
+                  type: string
+                  maxLength: 63
+                loginRole:
+                  description: >-
+                    Effective name of the role. Like database and instance, it is not set while the
+                    name is invalid, such as a default of more than 63 characters.
+                  type: string
+                  maxLength: 63
+                instance:
+                  description: Name of the PostgreSQLInstance that hosts the role.
+                  type: string
+                  maxLength: 253
+                access:
+                  description: Access level that was last granted to the role.
+                  type: string
+                  enum: [ReadOnly, ReadWrite]
+                credential:
+                  description: Locations of the credential.
+                  type: object
+                  properties:
+                    secretRef:
+                      description: Secret that contains the credential, in the same namespace.
+                      type: object
+                      required: [name]
+                      properties:
+                        name:
+                          description: Name of the Secret.
+                          type: string
+                          maxLength: 253
+                    openBaoURL:
+                      description: >-
+                        URL of the credential in the KV v2 API, in the form
+                        <address>/v1/<mount>/data/<path>. The URL alone grants no access.
+                      type: string
+                      maxLength: 2048
+                lastHandledRotateNow:
+                  description: >-
+                    Value of the annotation database.ddupan.top/rotate-now for which all previous
+                    passwords were last revoked.
+                  type: string
+                  maxLength: 16384
+                conditions:
+                  description: >-
+                    Conditions of the object. Only Ready is guaranteed to be reported. Its reasons
+                    are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
+                    InstanceNotReady, TenantNotReady, Conflict, ProvisioningFailed and
+                    CredentialProjectionFailed. PrivilegesMatch reports whether the catalog agrees
+                    with spec.access, and CredentialRotated the state of credential rotation.
+                    Warning reports problems that leave the object Ready. CredentialProjected
+                    reports the state of the Secret while it is not Ready. ClientEndpointVerified is
+                    present while the login through a pooler is pending.
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [lastTransitionTime, message, reason, status, type]
+                    properties:
+                      type:
+                        description: Type of the condition, such as Ready.
+                        type: string
+                        maxLength: 316
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                      status:
+                        description: True, False or Unknown.
+                        type: string
+                        enum: ["True", "False", "Unknown"]
+                      observedGeneration:
+                        description: Last generation for which the condition was fully evaluated.
+                        type: integer
+                        format: int64
+                        minimum: 0
+                      lastTransitionTime:
+                        description: Time at which the status of the condition last changed.
+                        type: string
+                        format: date-time
+                      reason:
+                        description: Machine-readable cause of the status, in CamelCase.
+                        type: string
+                        minLength: 1
+                        maxLength: 1024
+                        pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      message:
+                        description: Human-readable explanation of the status.
+                        type: string
+                        maxLength: 32768
