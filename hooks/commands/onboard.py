@@ -1,4 +1,4 @@
-"""`hooks onboard`: print a shell script that sets up OpenBao or an application namespace.
+"""`hooks onboard`: print a shell script that sets up OpenBao or application namespaces.
 
 The script is derived from the controller's settings and is idempotent. An administrator reviews it,
 then pipes it into `sh`.
@@ -26,6 +26,8 @@ from hooks.settings.ca_files import certificates
 _METHOD = "kubernetes"
 _DEFAULT_PATH = "secret/postgresql"
 """The default path of the credentials, which policy names omit."""
+_ALL_NAMESPACES = "_all-namespaces"
+"""The suffix of the shared role and policy. That of a namespace starts with a hyphen."""
 _PREAMBLE = """\
 set -eu
 # The Vault CLI accepts the same arguments.
@@ -46,7 +48,7 @@ _CHECK_ROLE_OWNER = """\
 role={role}
 policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
 case $(for policy in $policies; do bao policy read "$policy"; done) in
-  '' | *'"{path}/*"'*) ;;
+  '' | *'"{path}/{below}'*) ;;
   *)
     echo "$role is for a path other than {path}: if another cluster uses it, set" \\
       "OPENBAO_AUTH_MOUNT; if not, run bao delete $role" >&2
@@ -54,6 +56,19 @@ case $(for policy in $policies; do bao policy read "$policy"; done) in
     ;;
 esac
 """
+_ALL_NAMESPACES_POLICY = """\
+# Anyone who can create a namespace can read everything under {path}/<its name>/,
+# retained passwords included, in every cluster that shares this path. So store nothing else under
+# it, and do not nest another base path in it.
+# External Secrets must be 0.17.0 or later: earlier versions share a token between namespaces.
+accessor=$(bao read -field=accessor sys/auth/{mount})
+bao policy write {name} - <<END
+{rules}END
+"""
+_LOGIN_NAMESPACE = "{{identity.entity.aliases.$accessor.metadata.service_account_namespace}}"
+"""A policy template for the namespace of the ServiceAccount that logged in."""
+_ALL_NAMESPACES_AUDIENCE = "database-hooks"
+"""Not the cluster's default audience, so that the token of a Pod cannot log in."""
 _UPDATE_LEGACY_STORE = """\
 # Update the legacy SecretStore, if this command created it: ExternalSecrets may still use it.
 if kubectl -n {namespace} get secretstore {store} -o yaml 2>/dev/null |
@@ -70,6 +85,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="NAMESPACE",
         help="application namespace; omit it to set up OpenBao for the controller",
     )
+    parser.add_argument(
+        "--all-namespaces",
+        action="store_true",
+        help="set up OpenBao for the controller and for the ClusterSecretStore, through which every"
+        " namespace reads its own passwords; needs External Secrets 0.17.0 or later",
+    )
 
 
 def main(arguments: argparse.Namespace) -> int:
@@ -77,14 +98,16 @@ def main(arguments: argparse.Namespace) -> int:
     namespace = arguments.namespace
     if namespace is not None and not re.fullmatch(r"[a-z0-9]([-a-z0-9]{,61}[a-z0-9])?", namespace):
         return print_errors(f"'{namespace}' is not a valid namespace name")
+    if namespace is not None and arguments.all_namespaces:
+        return print_errors("specify either a namespace or --all-namespaces")
     settings = Settings.from_process()
-    if namespace is None:
-        print(for_controller(settings), end="")  # noqa: T201  CLI output
-        return 0
-    kind, store = settings.secret_store_kind, _store(settings)
-    if kind == "ClusterSecretStore":
-        return print_errors(f"a namespace needs nothing of its own: all use the {kind} {store}")
-    print(for_namespace(settings, namespace), end="")  # noqa: T201  CLI output
+    if namespace is not None:
+        script = for_namespace(settings, namespace)
+    elif arguments.all_namespaces:
+        script = for_all_namespaces(settings)
+    else:
+        script = for_controller(settings)
+    print(script, end="")  # noqa: T201  CLI output
     return 0
 
 
@@ -92,18 +115,32 @@ def for_controller(settings: Settings) -> str:
     """Return the script that allows the controller to write credentials."""
     policy = controller_policy(settings.openbao_mount, settings.openbao_base_path)
     name = _policy_name(settings)
-    parts = [_ENABLE_AUTH.format(mount=_auth_mount(settings)), _policy(name, policy)]
+    parts = [_ENABLE_AUTH.format(mount=auth_mount(settings)), _policy(name, policy)]
     if settings.openbao_auth == _METHOD:
         role, namespace = settings.openbao_role, settings.controller_namespace
-        path = f"{settings.openbao_mount}/data/{settings.openbao_base_path}"
-        parts.append(
-            _CHECK_ROLE_OWNER.format(
-                role=quote(f"auth/{_auth_mount(settings)}/role/{role}"), path=path
-            )
-        )
+        parts.append(_check_role_owner(settings, role, below='*"'))
         subject = _subject("database-hooks", namespace, _audience(settings.openbao_jwt_file))
         parts.append(_role(settings, role, name, subject))
     return _script(settings, parts)
+
+
+def for_all_namespaces(settings: Settings) -> str:
+    """Return the controller's script, extended so that every namespace can read its credentials."""
+    mount, base = settings.openbao_mount, settings.openbao_base_path
+    role = all_namespaces_role(settings)
+    # The policy contains the accessor of the auth mount, so each cluster needs its own.
+    name = f"{_policy_name(settings, _ALL_NAMESPACES)}@{auth_mount(settings)}"
+    policy = _ALL_NAMESPACES_POLICY.format(
+        path=f"{mount}/{base}",
+        mount=auth_mount(settings),
+        name=quote(name),
+        rules=reader_policy(mount, f"{base}/{_LOGIN_NAMESPACE}"),
+    )
+    # By default, a namespace would get a new identity entity each time it is recreated.
+    subject = _subject("default", "'*'", _ALL_NAMESPACES_AUDIENCE)
+    subject += " alias_name_source=serviceaccount_name"
+    check = _check_role_owner(settings, role, below="{{")
+    return for_controller(settings) + check + policy + _role(settings, role, name, subject)
 
 
 def for_namespace(settings: Settings, namespace: str) -> str:
@@ -111,7 +148,10 @@ def for_namespace(settings: Settings, namespace: str) -> str:
     path = f"{settings.openbao_base_path}/{namespace}"
     name = _policy_name(settings, f"-{namespace}")
     accounts, legacy = _store(settings), ""
-    if not settings.secret_store_name:  # each store logs in as the ServiceAccount of its name
+    # The manifests of the ClusterSecretStore set the default name, and switching back unsets it.
+    is_shared = (settings.secret_store_kind, accounts) == ("ClusterSecretStore", stores.DEFAULT)
+    if is_shared or not settings.secret_store_name:
+        # Each store logs in as the ServiceAccount of its name.
         accounts += f",{stores.LEGACY}"
         legacy = _UPDATE_LEGACY_STORE.format(
             namespace=namespace,
@@ -144,6 +184,20 @@ def reader_policy(mount: str, base: str) -> str:
     return f'path "{mount}/data/{base}/*" {{ capabilities = ["read"] }}\n'
 
 
+def all_namespaces_role(settings: Settings) -> str:
+    """Return the role with which the ClusterSecretStore logs in."""
+    return f"{settings.openbao_role or 'database-hooks'}{_ALL_NAMESPACES}"
+
+
+def _check_role_owner(settings: Settings, role: str, *, below: str) -> str:
+    """Return a guard for a role; in its policy, the base path is followed by `below`."""
+    return _CHECK_ROLE_OWNER.format(
+        role=quote(f"auth/{auth_mount(settings)}/role/{role}"),
+        path=f"{settings.openbao_mount}/data/{settings.openbao_base_path}",
+        below=below,
+    )
+
+
 def _policy_name(settings: Settings, suffix: str = "") -> str:
     """Return a policy name, which includes a custom path because clusters may share the server."""
     path = f"{settings.openbao_mount}/{settings.openbao_base_path}"
@@ -151,7 +205,7 @@ def _policy_name(settings: Settings, suffix: str = "") -> str:
     return f"{settings.openbao_role or 'database-hooks'}{suffix}{path_suffix}"
 
 
-def _auth_mount(settings: Settings) -> str:
+def auth_mount(settings: Settings) -> str:
     """Return the Kubernetes auth mount; SecretStores use it even if the controller does not."""
     return settings.openbao_auth_mount if settings.openbao_auth == _METHOD else _METHOD
 
@@ -171,7 +225,7 @@ def _policy(name: str, text: str) -> str:
 
 
 def _role(settings: Settings, name: str, policy: str, subject: str) -> str:
-    role = quote(f"auth/{_auth_mount(settings)}/role/{name}")
+    role = quote(f"auth/{auth_mount(settings)}/role/{name}")
     return f"bao write {role} token_policies={quote(policy)} token_ttl=1h \\\n  {subject}\n"
 
 
@@ -211,7 +265,7 @@ def _objects(settings: Settings, store: str, namespace: str, role: str) -> Itera
     reference: Manifest = {"name": store}
     if audience := _store_audience(settings):
         reference["audiences"] = [audience]
-    login = {"mountPath": _auth_mount(settings), "role": role, "serviceAccountRef": reference}
+    login = {"mountPath": auth_mount(settings), "role": role, "serviceAccountRef": reference}
     provider: Manifest = {
         "server": settings.openbao_consumer_address,
         "path": settings.openbao_mount,

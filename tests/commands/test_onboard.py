@@ -22,6 +22,7 @@ from metalocal.http_server import HttpServer
 from tests.support.openbao import accept_any_token, jwt
 from tests.support.server.process import environ
 
+ALL = "database-hooks_all-namespaces"
 OTHERS = "https://a-cluster-of-others:6443"
 
 
@@ -34,6 +35,17 @@ def shell(openbao: OpenBaoServer, tmp_path: Path) -> Mapping[str, str]:
         "BAO_ADDR": openbao.address,
         "BAO_CACERT": str(openbao.ca_file),
         "BAO_TOKEN": openbao.root_token,
+    }
+
+
+def shell_of(server: OpenBaoServer, home: Path) -> Mapping[str, str]:
+    """Return the environment of an administrator who has only this server's own CLI."""
+    return {
+        "PATH": f"{Path(server.executable()).parent}:{os.defpath}",
+        "HOME": str(home),
+        "VAULT_ADDR": server.address,
+        "VAULT_CACERT": str(server.ca_file),
+        "VAULT_TOKEN": server.root_token,
     }
 
 
@@ -108,13 +120,7 @@ def test_roles_are_bound_to_the_audience_of_the_tokens_in_use(
         "CONTROLLER_NAMESPACE": "hooks",
         "SECRET_STORE_NAME": "",
     }
-    shell = {
-        "PATH": f"{Path(server.executable()).parent}:{os.defpath}",
-        "HOME": str(tmp_path),
-        "VAULT_ADDR": server.address,
-        "VAULT_CACERT": str(server.ca_file),
-        "VAULT_TOKEN": server.root_token,
-    }
+    shell = shell_of(server, tmp_path)
     root = server.client(server.root_token)
     root.sys.enable_auth_method("kubernetes", path="audiences")
     prelude = 'exec 2>&1; kubectl() { test "$1" = apply && cat; }\n'
@@ -193,6 +199,77 @@ def test_legacy_secret_store_keeps_working(
     assert run_script(shell, "bao auth disable onboarded")[0] == 0
     assert (code, applied.count("kind: SecretStore\n")) == (0, stores)
     assert bound == (0, "[database-hooks openbao]")
+
+
+@pytest.mark.exhaustive
+def test_each_namespace_of_two_clusters_reads_only_its_own_path(
+    openbao_or_vault, onboard, tmp_path
+):
+    server = openbao_or_vault
+    root, shell = server.client(server.root_token), shell_of(server, tmp_path)
+    bases = {"all-blue": "all/blue", "all/green": "all/green"}
+    paths = [f"{base}/{name}/orders" for base in bases.values() for name in ("pr-1", "pr-10")]
+    for path in paths:
+        root.secrets.kv.v2.create_or_update_secret(path, {"password": "any"})
+
+    def log_in(mount, namespace, account="default", audience="database-hooks"):
+        token = jwt(account, audience, namespace=namespace)
+        response = root.auth.kubernetes.login(ALL, token, use_token=False, mount_point=mount)
+        return response["auth"]["client_token"]
+
+    def access(token):
+        found = root.sys.get_capabilities([f"secret/data/{path}" for path in paths], token)["data"]
+        allowed = {path: found[f"secret/data/{path}"] for path in paths}
+        return {path: verbs for path, verbs in allowed.items() if verbs != ["deny"]}
+
+    with HttpServer(accept_any_token) as reviewer:
+        config = {"kubernetes_host": reviewer.url, "kubernetes_ca_cert": server.ca_file.read_text()}
+        for mount, base in bases.items():
+            root.sys.enable_auth_method("kubernetes", path=mount)
+            root.adapter.post(
+                f"/v1/auth/{mount}/config", json=config | {"disable_local_ca_jwt": True}
+            )
+            script = onboard("--all-namespaces", OPENBAO_AUTH_MOUNT=mount, OPENBAO_BASE_PATH=base)
+            assert run_script(shell, script + script)[0] == 0
+        for mount, base in bases.items():
+            for namespace in ("pr-1", "pr-10"):
+                assert access(log_in(mount, namespace)) == {f"{base}/{namespace}/orders": ["read"]}
+        with pytest.raises(Forbidden):
+            log_in("all-blue", "pr-1", audience="https://kubernetes.default.svc")
+        with pytest.raises(Forbidden):
+            log_in("all-blue", "pr-1", account="another")
+
+
+def test_all_namespaces_policy_is_named_after_the_auth_mount(onboard):
+    script = onboard("--all-namespaces")
+    assert script.startswith(onboard())
+    assert f"bao policy write {ALL}@onboarded - " in script
+    assert ALL not in onboard() + onboard("all-namespaces")
+
+
+@pytest.mark.exhaustive
+def test_all_namespaces_role_of_another_base_path_is_not_overwritten(shell, onboard):
+    """With token auth, the controller has no role of its own that would reveal the conflict."""
+    token = {"OPENBAO_AUTH": "token", "OPENBAO_TOKEN_FILE": __file__, "OPENBAO_ROLE": "guarded"}
+    role = "bao read -field=token_policies auth/kubernetes/role/guarded_all-namespaces"
+    assert run_script(shell, "bao auth enable kubernetes")[0] == 0
+    first = run_script(shell, onboard("--all-namespaces", **token))[0]
+    second = run_script(shell, onboard("--all-namespaces", OPENBAO_BASE_PATH="other", **token))[0]
+    policies = run_script(shell, role)[1]
+    assert run_script(shell, "bao auth disable kubernetes")[0] == 0
+    assert (first, second, policies) == (0, 1, "[guarded_all-namespaces@kubernetes]")
+
+
+def test_namespace_can_be_onboarded_before_switching_back_to_secret_stores(onboard):
+    shared = onboard(
+        "team-a", SECRET_STORE_KIND="ClusterSecretStore", SECRET_STORE_NAME="database-hooks"
+    )
+    assert shared == onboard("team-a", SECRET_STORE_KIND="SecretStore", SECRET_STORE_NAME="")
+
+
+def test_namespace_and_all_namespaces_are_exclusive(capsys):
+    assert main(["onboard", "team-a", "--all-namespaces"]) == 2
+    assert capsys.readouterr() == ("", "hooks: specify either a namespace or --all-namespaces\n")
 
 
 @pytest.mark.parametrize("name", ["", "Team", "a/b", "$(id)"])

@@ -36,12 +36,12 @@ def fault_proxy(server: OpenBaoServer, tls: ssl.SSLContext | None = None) -> Htt
     return HttpServer(forward, tls=tls)
 
 
-def jwt(name: str, *audiences: str) -> str:
+def jwt(name: str, *audiences: str, namespace: str = "hooks") -> str:
     """Return a ServiceAccount token with an invalid signature, which the tests never verify."""
-    account = {"namespace": "hooks", "serviceaccount": {"name": name, "uid": f"uid-{name}"}}
+    account = {"namespace": namespace, "serviceaccount": {"name": name, "uid": f"uid-{name}"}}
     claims = {
         "iss": "kubernetes/serviceaccount",
-        "sub": f"system:serviceaccount:hooks:{name}",
+        "sub": f"system:serviceaccount:{namespace}:{name}",
         "kubernetes.io": account,
         "aud": audiences,
     }
