@@ -50,6 +50,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if or .Values.initSql.enabled (has .Values.initSql.mode (list "composite" "decorator")) }}true{{ end -}}
 {{- end }}
 
+{{- /* Non-empty if the chart provides the ClusterSecretStore. */}}
+{{- define "database-hooks.clusterSecretStore" -}}
+{{- if and .Values.postgresql.enabled (.Values.clusterSecretStore).enabled }}true{{ end -}}
+{{- end }}
+
 {{- /* A volume name, prefixed if extraVolumes already uses it. */}}
 {{- define "database-hooks.volume" -}}
 {{- $name := index . 1 -}}
@@ -90,6 +95,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $settings = merge $settings (include "database-hooks.stringMap" .Values.postgresql.settings | fromYaml) -}}
 {{- else -}}
 {{- $_ := set $settings "SERVE_POSTGRESQL" "false" -}}
+{{- end -}}
+{{- if include "database-hooks.clusterSecretStore" . -}}
+{{- $_ := set $settings "SECRET_STORE_KIND" "ClusterSecretStore" -}}
+{{- $_ := set $settings "SECRET_STORE_NAME" ($settings.SECRET_STORE_NAME | default "database-hooks") -}}
 {{- end -}}
 {{- if .Values.druid.enabled -}}
 {{- $_ := set $settings "SERVE_DRUID" "true" -}}

@@ -28,6 +28,7 @@ DRUID, MONITORING = "druid.enabled=true", "monitoring.enabled=true"
 INIT_SQL = "initSql.enabled=true"
 CASES = {
     "base": ([], []),
+    "cluster-secret-store": (["cluster-secret-store"], ["clusterSecretStore.enabled=true"]),
     "druid": (["druid"], [DRUID]),
     "init-sql": (["init-sql"], [INIT_SQL]),
     "monitoring": (["monitoring"], [MONITORING]),
