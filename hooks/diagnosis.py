@@ -39,6 +39,7 @@ class Diagnosis:
         notes: notes on the condition, such as what the next sync will do.
         footer: a note on the diagnosis itself.
         details: further facts, by their key in the JSON output.
+        commands: what to run before the kind's next steps.
     """
 
     ready: Condition
@@ -47,6 +48,7 @@ class Diagnosis:
     footer: str = ""
     remedy: Remedy | None = None
     details: Mapping[str, str] = field(default_factory=dict)
+    commands: tuple[str, ...] = ()
 
     def next_step(self, *, conflict: Remedy = Remedy.EDIT) -> Remedy:
         """Return the verdict's remedy, or the reason's usual one if there is only a status."""

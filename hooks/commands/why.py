@@ -20,6 +20,7 @@ from hooks import wiring
 from hooks.clients import Kubernetes
 from hooks.clients.kubernetes import connect, connect_as_user
 from hooks.commands import EXIT_FAILURE, print_errors
+from hooks.commands.why_store import with_store
 from hooks.core import manifests, messages
 from hooks.core.conditions import READY, Condition
 from hooks.core.deadline import Deadline
@@ -115,7 +116,7 @@ def _commands(
     if why.ready.status == "True":
         return ()
     steps = kind.next_steps(found, why, controller_namespace)
-    return (*steps, *_trigger_sync(kind, found, why), _page(kind, why))
+    return (*why.commands, *steps, *_trigger_sync(kind, found, why), _page(kind, why))
 
 
 def _trigger_sync(kind: Kind, found: Manifest, why: Diagnosis) -> Iterator[str]:
@@ -231,7 +232,8 @@ def _diagnose(
     except SettingsError:  # not in the controller's pod
         kubernetes = connect_as_user(context).bind(Deadline())
         found = _read(kubernetes, kind, namespace, name)
-        return found, from_outside(kind, found, kubernetes), DEFAULT_NAMESPACE
+        why = with_store(from_outside(kind, found, kubernetes), found, kubernetes, None)
+        return found, why, DEFAULT_NAMESPACE
     deadline = Deadline(settings.request_seconds)
     kubernetes = connect(settings.kubeconfig).bind(deadline)
     found = _read(kubernetes, kind, namespace, name)
@@ -241,7 +243,7 @@ def _diagnose(
     hooks = next(each for _, each in controllers if each.kind is kind)
     services = wiring.services(settings)(deadline)
     why = _or_status(kind, found, lambda: hooks.explain(found, services))
-    return found, why, settings.controller_namespace
+    return found, with_store(why, found, kubernetes, settings), settings.controller_namespace
 
 
 def _document(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str) -> Manifest:

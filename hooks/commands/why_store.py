@@ -1,0 +1,85 @@
+"""What `hooks why` adds about the store of a Secret that is not projected.
+
+The controller may not read OpenBao's roles and policies, so an administrator gets the commands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from shlex import quote
+
+from hooks.account.spec import login_child_name
+from hooks.clients import EXTERNAL_SECRETS, Kubernetes
+from hooks.commands import onboard
+from hooks.core import manifests, messages
+from hooks.core.errors import Remedy, read_or_error
+from hooks.core.manifests import Manifest
+from hooks.diagnosis import Diagnosis
+from hooks.settings import Settings
+from hooks.tenant.spec import child_name
+
+_CLUSTER_STORE = "ClusterSecretStore"
+
+
+def with_store(
+    why: Diagnosis, found: Manifest, kubernetes: Kubernetes, settings: Settings | None
+) -> Diagnosis:
+    """Report a missing store, and add the commands that check a ClusterSecretStore.
+
+    `settings` are those of the controller, or None outside its Pod.
+    """
+    if why.next_step() is not Remedy.INSPECT_STORE:
+        return why
+    namespace = manifests.namespace(found)
+    child = read_or_error(lambda: kubernetes.get(EXTERNAL_SECRETS, _child_name(found), namespace))
+    reference = _section(child, "spec", "secretStoreRef")
+    kind, name = reference.get("kind"), str(reference.get("name") or "")
+    if kind not in ("SecretStore", _CLUSTER_STORE) or not name:
+        return why
+    is_shared = kind == _CLUSTER_STORE
+    resource = replace(EXTERNAL_SECRETS, plural=f"{kind.lower()}s")
+    store = read_or_error(lambda: kubernetes.get(resource, name, "" if is_shared else namespace))
+    if store is None:
+        fix = "see docs/start/openbao.md#secret-stores"
+        missing = {"secretStore": f"{kind} {name} does not exist: {fix}"}
+        why = replace(why, details={**why.details, **missing})
+    if not is_shared:
+        return why
+    commands = (f"kubectl describe clustersecretstore {quote(name)}", *_checks(store, settings))
+    return replace(why, remedy=Remedy.INSPECT_CHILD, commands=commands)
+
+
+def _child_name(found: Manifest) -> str:
+    name, instance = manifests.name(found), manifests.spec_text(found, "instanceRef")
+    return child_name(instance, name) if instance else login_child_name(name)
+
+
+def _checks(store: object, settings: Settings | None) -> Iterator[str]:
+    """Yield the commands for the role of a store or, if it was not read, for the default role."""
+    vault = _section(store, "spec", "provider", "vault")
+    if login := _section(vault, "auth", "kubernetes"):
+        mount, role = login.get("mountPath") or "kubernetes", login.get("role")
+        namespace = vault.get("namespace")
+    elif settings is not None and not isinstance(store, dict):
+        mount, role = onboard.auth_mount(settings), onboard.all_namespaces_role(settings)
+        namespace = settings.openbao_namespace
+    else:
+        return
+    option = f" -namespace={quote(namespace)}" if namespace else ""
+    path = quote(f"auth/{mount}/role/{role}")
+    yield f"bao read{option} {path}"
+    policy = f"bao read{option} -field=token_policies {path} | tr -d '[]'"
+    yield f'bao policy read{option} "$({policy})"'
+    accessor = f"bao read{option} -field=accessor {quote(f'sys/auth/{mount}')}"
+    yield f"{accessor}  # the policy must contain this"
+    if settings is not None:
+        program = messages.PROGRAM.format(settings.controller_namespace)
+        yield f"{program} onboard --all-namespaces  # prints a script that repairs both"
+
+
+def _section(value: object, *keys: str) -> Manifest:
+    """Return a nested mapping; it is empty if the object is missing or was not read."""
+    for key in keys:
+        value = value.get(key) if isinstance(value, dict) else None
+    return value if isinstance(value, dict) else {}

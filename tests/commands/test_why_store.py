@@ -1,0 +1,88 @@
+"""`hooks why` reports a missing store, and how to check the role and policy of a shared one."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from hooks.commands import onboard
+from hooks.core.messages import PROGRAM
+from hooks.settings import Settings
+from hooks.tenant.hooks import TenantHooks
+from metalocal.http_server import Fault
+from tests.support.accounts.environment import Environment
+from tests.support.docs.manual import Manual
+from tests.support.manifests.files import ROOT, load
+
+IN_POD = PROGRAM.format("database-hooks")
+CRDS = ROOT / "tests" / "support" / "cluster" / "external-secrets-crds.yaml"
+MISSING = "openbao does not exist: see docs/start/openbao.md#secret-stores"
+
+
+@pytest.fixture
+def env(postgres, openbao, authority, tmp_path):
+    """An environment of the test's own, which serves ClusterSecretStores."""
+    (crd,) = (each for each in load(CRDS) if each["spec"]["names"]["kind"] == "ClusterSecretStore")
+    with Environment(postgres, openbao, authority, tmp_path) as environment:
+        environment.cluster.create(crd)
+        environment.make_instance()
+        yield environment
+
+
+def unprojected(env, kind):
+    """Create a Tenant whose ExternalSecret is never synced, and return an administrator."""
+    env.config = replace(env.config, store_kind=kind)
+    env.tenants = TenantHooks(env.config, lambda *_: None)
+    env.make_tenant()
+    for _ in range(2):
+        env.sync()
+        env.wait(61)
+    return Manual(env, env.reader.parent)
+
+
+def diagnosis(manual):
+    return json.loads(manual.follow(f"{IN_POD} why pgtenant team-a/orders -o json"))
+
+
+@pytest.mark.exhaustive
+def test_missing_secret_store_is_reported(env):
+    found = diagnosis(unprojected(env, "SecretStore"))
+    assert found["secretStore"] == f"SecretStore {MISSING}"
+    assert found["next"][0] == "kubectl -n team-a get secretstore"
+
+
+def test_missing_cluster_store_is_reported_with_the_role_of_the_settings(env):
+    found = diagnosis(unprojected(env, "ClusterSecretStore"))
+    assert found["secretStore"] == f"ClusterSecretStore {MISSING}"
+    assert found["next"][:2] == [
+        "kubectl describe clustersecretstore openbao",
+        "bao read auth/kubernetes/role/database-hooks_all-namespaces",
+    ]
+    assert not any("onboard team-a" in command for command in found["next"])
+
+
+@pytest.mark.exhaustive
+def test_forbidden_read_is_not_reported_as_a_missing_store(env):
+    env.api.faults.append(Fault(path="/clustersecretstores/", times=99, status=403))
+    found = diagnosis(unprojected(env, "ClusterSecretStore"))
+    assert "secretStore" not in found
+    assert found["next"][0] == "kubectl describe clustersecretstore openbao"
+
+
+@pytest.mark.exhaustive
+def test_commands_show_the_role_and_policy_that_the_store_uses(env):
+    manual = unprojected(env, "ClusterSecretStore")
+    given = {"OPENBAO_AUTH": "kubernetes", "OPENBAO_ROLE": "own", "OPENBAO_AUTH_MOUNT": env.name}
+    given["OPENBAO_JWT_FILE"] = __file__
+    script = onboard.for_all_namespaces(Settings.from_env(manual.settings() | given))
+    (manual.home / ".vault-token").write_text(env.openbao.root_token)
+    manual.follow(f"bao auth enable -path={env.name} kubernetes", script)
+    login = {"mountPath": env.name, "role": "own_all-namespaces"}
+    store = {"apiVersion": "external-secrets.io/v1", "kind": "ClusterSecretStore"}
+    spec = {"provider": {"vault": {"auth": {"kubernetes": login}}}}
+    env.cluster.create({**store, "metadata": {"name": "openbao"}, "spec": spec})
+    found = diagnosis(manual)
+    role, policy, accessor = (manual.follow(each) for each in found["next"][1:4])
+    assert "secretStore" not in found
+    assert f"[own_all-namespaces@{env.name}]" in role
+    assert f"aliases.{accessor.strip()}.metadata" in policy
