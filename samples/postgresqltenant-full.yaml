@@ -1,5 +1,5 @@
 # A PostgreSQLTenant with every field set.
-# The namespace must exist and have a SecretStore: see `hooks onboard team-b`.
+# The namespace must exist and have a store: see docs/start/openbao.md#secret-stores.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLTenant
 metadata:

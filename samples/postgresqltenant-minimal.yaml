@@ -1,6 +1,6 @@
 # A PostgreSQLTenant with only the required fields. Creates the database orders, the role orders and
 # the Secret shared-orders-postgresql. Deleting the Tenant keeps the database.
-# The namespace must exist and have a SecretStore: see `hooks onboard team-a`.
+# The namespace must exist and have a store: see docs/start/openbao.md#secret-stores.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLTenant
 metadata:

@@ -118,7 +118,9 @@ class Settings(BaseModel):
         " or `openbao` in a namespace that has only that store",
     )
     secret_store_kind: Literal["SecretStore", "ClusterSecretStore"] = Field(
-        "SecretStore", description="SecretStore or ClusterSecretStore"
+        "SecretStore",
+        description="SecretStore or ClusterSecretStore; the latter needs External Secrets 0.17.0"
+        " or later",
     )
     secret_refresh_interval: Duration = Field(
         "1h", description="refreshInterval of ExternalSecrets"

@@ -206,7 +206,7 @@ def test_argo_cd_command_adds_customization_for_every_kind(tmp_path: Path) -> No
     meta = {"name": "argocd-cm", "namespace": "argocd"}
     api = cluster({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"url": "a"}})
     (tmp_path / "metacontroller").symlink_to(ROOT / "metacontroller")
-    (configure,) = commands("Argo CD")
+    configure, _ = commands("Argo CD")
     Shell(tmp_path, Kubectl(api, tmp_path)).run_shell(configure)
     data = (api.get(CONFIG_MAP, "argocd", "argocd-cm") or {})["data"]
     customized = {

@@ -19,6 +19,7 @@ from tests.support.manifests.files import (
     unknown_fields,
 )
 
+KUSTOMIZE = "kustomize.config.k8s.io/"
 OURS = {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 OURS |= {"DruidIngestion", "PostgresCluster"}
 
@@ -46,7 +47,7 @@ def test_examples_match_crd_schemas(page: Path) -> None:
 
 @pytest.mark.parametrize("page", pages(), ids=label)
 def test_overlay_directories_exist(page: Path) -> None:
-    overlays = [each for each in examples(page) if each["kind"] == "Kustomization"]
+    overlays = [each for each in examples(page) if each["apiVersion"].startswith(KUSTOMIZE)]
     named = [path for each in overlays for path in each["resources"] + each.get("components", [])]
     inside = [path.removeprefix("../database-hooks/") for path in named]
     assert [path for path in inside if not (ROOT / path / "kustomization.yaml").is_file()] == []

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from hooks.settings import SETTINGS
-from tests.support.docs.pages import ROOT, code, label, pages, spans
+from tests.support.docs.pages import PREREQUISITES, ROOT, code, commands, label, pages, spans
 from tests.support.manifests.files import COMPONENTS, load
 
 NAMES = {setting.name for setting in SETTINGS}
@@ -44,9 +44,8 @@ def test_settings_used_by_components_exist() -> None:
 @pytest.mark.parametrize("page", pages(), ids=label)
 def test_documented_helm_values_exist(page: Path) -> None:
     charts = [yaml.safe_load(path.read_text()) for path in ROOT.glob("charts/*/values.yaml")]
-    given = {
-        path for piece in code(page) for path in re.findall(r"--set(?:-file)? ([\w.]+)=", piece)
-    }
+    pieces = set(code(page)) - set(commands(PREREQUISITES))
+    given = {path for piece in pieces for path in re.findall(r"--set(?:-file)? ([\w.]+)=", piece)}
     assert {path for path in given if not any(has(values, path) for values in charts)} == set()
 
 

@@ -6,6 +6,7 @@ tests/e2e/node runs the guide verbatim.
 
 from __future__ import annotations
 
+import base64
 import re
 import shutil
 import subprocess
@@ -23,7 +24,7 @@ from metalocal.processes import free_port
 from tests.support.cluster import third_party
 from tests.support.cluster.administrator import Administrator, administrator
 from tests.support.cluster.control_plane import ControlPlane
-from tests.support.docs.pages import INSTALL, ROOT, blocks
+from tests.support.docs.pages import INSTALL, PREREQUISITES, ROOT, blocks, fenced, section
 
 NAMESPACE = "database-hooks"
 ADMIN_SECRET = "shared-postgresql-admin"
@@ -65,15 +66,23 @@ class Installation:
 def prepared(
     directory: Path, control_plane: ControlPlane, postgres: PostgresServer, openbao: OpenBaoServer
 ) -> Installation:
-    """Set up everything outside the controller's namespace, including the teams' namespaces."""
+    """Set up everything outside the controller's namespace, with a SecretStore for each team."""
+    installation = supplied(directory, control_plane, postgres, openbao)
+    write_overlay(installation, cluster_store=False)
+    _onboard(installation)
+    for team in TEAMS:
+        set_up_team(installation, team)
+    return installation
+
+
+def supplied(
+    directory: Path, control_plane: ControlPlane, postgres: PostgresServer, openbao: OpenBaoServer
+) -> Installation:
+    """Return a cluster that has only the prerequisites."""
     admin = administrator(directory, control_plane, openbao)
     address = f"127.0.0.1:{free_port()}"
     installation = Installation(directory, control_plane, admin, postgres, openbao, address)
     supply(installation)
-    _write_overlay(installation)
-    _onboard(installation)
-    for team in TEAMS:
-        set_up_team(installation, team)
     return installation
 
 
@@ -127,8 +136,9 @@ def _enable_kubernetes_auth(installation: Installation) -> None:
 
 
 def commands() -> list[str]:
-    """Return the shell commands of the guide, one by one."""
-    text = "".join(block.text for block in blocks(INSTALL, "sh"))
+    """Return the shell commands of the guide, one by one, except those that `supply` replaces."""
+    skipped = fenced(section(INSTALL, PREREQUISITES), "sh")
+    text = "".join(block.text for block in blocks(INSTALL, "sh") if block not in skipped)
     return re.findall(r"(?:.*\\\n)*.+\n", text)
 
 
@@ -143,11 +153,15 @@ def _command(text: str) -> str:
     return found
 
 
-def _write_overlay(installation: Installation) -> None:
+def write_overlay(installation: Installation, *, cluster_store: bool) -> None:
+    """Write the guide's overlay with Druid added, and with or without its ClusterSecretStore."""
     overlay = installation.directory / "overlay"
-    overlay.mkdir()
+    overlay.mkdir(exist_ok=True)
     kustomization = yaml.safe_load(document("kustomization.yaml"))
-    kustomization["components"] = ["../database-hooks/metacontroller/components/druid"]
+    if not cluster_store:
+        kustomization["components"].clear()
+        kustomization["patches"].remove({"path": "store.yaml"})
+    kustomization["components"].append("../database-hooks/metacontroller/components/druid")
     kustomization["patches"] += third_party.patches(
         installation.administrator.checkout, installation.address
     )
@@ -158,6 +172,9 @@ def _write_overlay(installation: Installation) -> None:
     (container,) = settings["spec"]["template"]["spec"]["containers"]
     container["env"].append({"name": "SWEEP_SECONDS", "value": SWEEP_SECONDS})
     (overlay / "settings.yaml").write_text(yaml.safe_dump(settings))
+    bundle = base64.b64encode(installation.openbao.ca_file.read_bytes()).decode()
+    store = document("store.yaml").replace(OPENBAO, installation.openbao.address)
+    (overlay / "store.yaml").write_text(store.replace("BASE64", bundle))
     for name in ("postgresql.crt", "openbao.crt"):
         shutil.copy(installation.administrator.checkout / name, overlay)
 

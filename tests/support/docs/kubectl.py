@@ -75,6 +75,7 @@ class Kubectl:
         parser.add_argument("--from-file", action="append")
         parser.add_argument("-p", "--patch")
         parser.add_argument("--patch-file")
+        parser.add_argument("--field-manager")
         parser.add_argument("verb")
         parser.add_argument("words", nargs="*")
         args = parser.parse_intermixed_args(own)

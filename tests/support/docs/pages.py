@@ -11,14 +11,18 @@ from docgen.markdown import slug
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 DATABASES = DOCS / "guides" / "databases.md"
+GITOPS = DOCS / "operate" / "gitops.md"
 INGESTION = DOCS / "guides" / "druid.md"
 INIT_SQL = DOCS / "guides" / "init-sql.md"
 INSTALL = DOCS / "start" / "install.md"
 METALOCAL = ROOT / "metalocal" / "README.md"
+OPENBAO = DOCS / "start" / "openbao.md"
 OPERATIONS = DOCS / "operate" / "operations.md"
 POSTGRESQL = DOCS / "start" / "postgresql.md"
 SHARED_SERVERS = DOCS / "guides" / "shared-servers.md"
 TROUBLESHOOTING = DOCS / "operate" / "troubleshooting.md"
+PREREQUISITES = "Install Metacontroller and External Secrets"
+"""The section of INSTALL that uses the charts of other projects."""
 
 _FENCE = re.compile(r"^( *)```(\w*)\n(.*?)^\1```$", re.M | re.S)
 _SPAN = re.compile(r"`([^`]+)`")
