@@ -1,4 +1,5 @@
-# The other suites simulate Metacontroller and External Secrets. This runs their released binaries.
+# Runs the released binaries of Metacontroller, External Secrets and Flux. The other suites simulate
+# the first two.
 name: Integration
 on:
   schedule:
@@ -15,6 +16,7 @@ jobs:
     env:
       METACONTROLLER: v4.17.2
       EXTERNAL_SECRETS: v2.9.0
+      FLUX: source-controller:v1.9.1 kustomize-controller:v1.9.4 helm-controller:v1.6.2
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
@@ -36,11 +38,21 @@ jobs:
           image=$(yq .image.repository "$deploy/charts/external-secrets/values.yaml")
           extract "$image:$EXTERNAL_SECRETS" /bin/external-secrets
 
+          for each in $FLUX; do
+            name=${each%:*}
+            git clone --quiet --depth 1 --branch "${each#*:}" "$GITHUB_SERVER_URL/fluxcd/$name" "$name-source"
+            extract "fluxcd/$each" "/usr/local/bin/$name"
+            cat "$name-source"/config/crd/bases/*.yaml >>flux-crds.yaml
+          done
+
           cat >>"$GITHUB_ENV" <<END
           METACONTROLLER_BIN=$PWD/metacontroller
           METACONTROLLER_CRDS=$manifests/metacontroller-crds-v1.yaml
           EXTERNAL_SECRETS_BIN=$PWD/external-secrets
           EXTERNAL_SECRETS_CRDS=$deploy/crds/bundle.yaml
+          FLUX_BIN=$PWD
+          FLUX_CRDS=$PWD/flux-crds.yaml
           END
       - run: make e2e-apiserver
+      - run: make e2e-gitops
       - run: make e2e-rotation

@@ -8,6 +8,8 @@ configured.
 from __future__ import annotations
 
 import base64
+import shlex
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -16,6 +18,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from hooks.core.manifests import Manifest
+from hooks.core.messages import PROGRAM
 from tests.support.cluster import pod, third_party
 from tests.support.cluster.administrator import Administrator
 from tests.support.cluster.installation import NAMESPACE, Installation
@@ -36,6 +39,13 @@ class Operation:
     def administrator(self) -> Administrator:
         """The cluster administrator."""
         return self.installation.administrator
+
+    def follow(self, *blocks: str) -> str:
+        """Run shell blocks of the manual. What they run in the controller's Pod runs locally."""
+        variables = (f"{name}={value}" for name, value in self.pod.environment.items())
+        local = shlex.join(("env", "-i", *variables, sys.executable, "-m", "hooks"))
+        in_pod = PROGRAM.format(NAMESPACE)
+        return self.administrator.run_shell(*(block.replace(in_pod, local) for block in blocks))
 
     def secret(self, namespace: str, name: str) -> dict[str, str]:
         """Return the decoded values of a Secret."""
