@@ -60,9 +60,9 @@ COMMANDS = {
     ),
     "onboard": Command(
         "onboard",
-        "print a shell script that sets up OpenBao for the controller, or a SecretStore for a"
-        " namespace",
-        "hooks onboard team-a | sh",
+        "print a shell script that sets up OpenBao for the controller and all namespaces, or a"
+        " SecretStore for one namespace",
+        "hooks onboard --all-namespaces | sh",
     ),
     "adopt": Command(
         "adopt",
