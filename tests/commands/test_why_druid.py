@@ -104,7 +104,7 @@ def test_why_suggests_adopting_the_task_that_holds_a_batch(env: IngestionEnviron
     shown = diagnose(env)
     assert "-> NotHeld Needed: " in shown
     adopt = f"annotate druidin load --overwrite druid.apache.org/adopt-id={env.task()}"
-    assert f"Next: kubectl -n team-a {adopt}" in shown
+    assert f"Next: kubectl -n team-a {adopt} --field-manager=flux-client-side-apply" in shown
 
 
 def test_json_keeps_the_released_names_of_renamed_gates(env: IngestionEnvironment) -> None:

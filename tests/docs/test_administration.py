@@ -23,13 +23,16 @@ from metalocal.cluster.memory import MemoryCluster
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import Environment
 from tests.support.builders import merged
+from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import (
     DATABASES,
+    DOCS,
     INGESTION,
     INIT_SQL,
     ROOT,
+    SHARED_SERVERS,
     blocks,
     commands,
 )
@@ -112,7 +115,7 @@ def test_rotated_admin_password_takes_effect_on_next_sync(env: Environment, manu
 def test_namespace_restriction_applies_to_new_tenants_only(
     env: Environment, manual: Manual
 ) -> None:
-    some, none = commands("Restrict to namespaces")
+    some, none = metadata_commands("Restrict to namespaces", SHARED_SERVERS)
     reasons = []
     for name, block in ((f"{env.name}b", some), (f"{env.name}c", none)):
         manual.follow(block)
@@ -140,7 +143,8 @@ def test_orphan_deletion_of_tenant_keeps_secret(env: Environment, manual: Manual
 
 
 def test_rotation_commands_start_the_schedule(env: Environment, manual: Manual) -> None:
-    manual.follow(*commands("Turn it on"))
+    page = DOCS / "guides" / "rotation.md"
+    manual.follow(*metadata_commands("Turn it on", page), *commands("Turn it on"))
     assert manifests.condition(env.tenant(), "CredentialRotated")["reason"] == "OnSchedule"
 
 

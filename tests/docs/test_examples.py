@@ -40,7 +40,7 @@ def container(deployment: Manifest) -> Any:
 def test_examples_match_crd_schemas(page: Path) -> None:
     for manifest in examples(page):
         assert {"apiVersion", "kind"} <= manifest.keys()
-        if manifest["kind"] in OURS:
+        if manifest["kind"] in OURS and "spec" in manifest:  # not an excerpt of the metadata
             assert problems(manifest) == []
             assert unknown_fields(manifest, schema(manifest["kind"])) == []
 

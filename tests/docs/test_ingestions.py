@@ -29,6 +29,7 @@ from hooks_demo.shipped import crds
 from metalocal.cluster.kinds import CONFIG_MAP, SECRET
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.builders import merged
+from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.pages import (
     INGESTION,
@@ -88,8 +89,9 @@ def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, sh
     manifest = api.replace(merged(manifest, {"metadata": {"finalizers": [OTHER_FINALIZER]}}))
     status = {"taskId": "what-runs", "currentIngestionSpec.json": "{}"}
     manifest = api.replace_status(manifest | {"status": status})
-    (block,) = commands("Migrate from druid-operator", INGESTION)
-    shell.run_shell(block)
+    title = "Migrate from druid-operator"
+    for block in (*metadata_commands(title, INGESTION), *commands(title, INGESTION)):
+        shell.run_shell(block)
     now = live(api, manifest)
     assert (is_operator_managed(manifest), is_operator_managed(now)) == (True, False)
     assert Owner.of(now).approved == {"what-runs"}
@@ -138,7 +140,7 @@ def test_secret_command_sets_allowed_ingestions_annotation(
 ) -> None:
     meta = {"name": "druid-login", "namespace": "shared"}
     api.create({"apiVersion": "v1", "kind": "Secret", "metadata": meta})
-    (block,) = commands("Secrets", INGESTION)
+    (block,) = metadata_commands("Secrets", INGESTION)
     shell.run_shell(block)
     secret = api.get(SECRET, "shared", "druid-login") or {}
     assert manifests.annotations(secret) == {ALLOWED: "druid,team-b/load"}
@@ -148,7 +150,7 @@ def test_pgo_commands_enable_init_sql(api: MemoryCluster, shell: Shell) -> None:
     manifest = example(api, INIT_SQL)
     bare = {"labels": None, "finalizers": ["postgres-operator.crunchydata.com/finalizer"]}
     manifest = api.replace(merged(manifest, {"metadata": bare}))
-    (block,) = commands("With Crunchy PGO", INIT_SQL)
+    (block,) = metadata_commands("With Crunchy PGO", INIT_SQL)
     shell.run_shell(block)
     now = live(api, manifest)
     assert (parse(manifest).source, parse(now).source) == (

@@ -29,9 +29,11 @@ from tests.support.accounts.adoption import (
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE, TENANTS
 from tests.support.accounts.environment import Environment
 from tests.support.builders import merged
+from tests.support.docs.examples import metadata_commands
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import (
     DATABASES,
+    SHARED_SERVERS,
     TROUBLESHOOTING,
     commands,
     rows,
@@ -355,7 +357,7 @@ PROVISIONING_CASES = [
     Case(
         "does not accept new Tenants from namespace",
         close_the_instance,
-        lambda admin: admin.follow(commands("Restrict to namespaces")[0]),
+        lambda admin: admin.follow(metadata_commands("Restrict to namespaces", SHARED_SERVERS)[0]),
     ),
     Case(
         "cannot change: set it back",

@@ -30,7 +30,9 @@ def not_held(facts: Facts) -> Verdict[Action]:
 def adopt_command(namespace: str, name: str, task_id: str) -> str:
     """Return the command that makes an object adopt a task."""
     annotate = ("kubectl", "-n", namespace, "annotate", "druidin", name, "--overwrite")
-    return shlex.join((*annotate, f"{ADOPT_ID}={task_id}"))
+    # Flux removes an annotation of kubectl's default field manager.
+    manager = "--field-manager=flux-client-side-apply"
+    return shlex.join((*annotate, f"{ADOPT_ID}={task_id}", manager))
 
 
 def succeeded(facts: Facts) -> Verdict[Action]:

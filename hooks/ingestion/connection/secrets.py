@@ -138,8 +138,8 @@ def _read_allowed(
     command = ("kubectl", "-n", namespace, "annotate", "secret", name, f"{ALLOWED}={user}")
     text = (
         f"{path}: Secret {namespace}/{name} does not exist, or does not allow this"
-        " DruidIngestion. To allow it, the Secret's owner runs:"
-        f" {shlex.join(command)}"
+        " DruidIngestion. To allow it, the Secret's owner adds this annotation to its manifest or,"
+        f" if it has none, runs: {shlex.join(command)}"
     )
     raise _UnusableSecret(Fault(SECRET_NOT_ALLOWED, text))
 
