@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -74,6 +75,7 @@ class Provisioner(Generic[F]):
         urgent: yields actions that run even if a gate is unmet or another action fails. It cannot
             rely on the gates, and must verify ownership itself.
         conditions: returns the kind's conditions other than Ready.
+        recheck: returns the most seconds until the next sync of a Ready object.
     """
 
     gates: Sequence[Gate[F, Provision]]
@@ -84,6 +86,7 @@ class Provisioner(Generic[F]):
     on_effect: Callable[[object, str], None]
     urgent: Callable[[F], Iterable[Act[Provision]]] = role.password_change
     conditions: Callable[[F], Sequence[Condition]] = lambda _facts: ()
+    recheck: Callable[[F], float] = lambda _facts: math.inf
 
     @property
     def phases(self) -> list[str]:
@@ -166,7 +169,8 @@ class Provisioner(Generic[F]):
         reported["conditions"] += report.others(others, parent, now)
         if not isinstance(decision.verdict, Met):
             return _response(reported, children, report.recheck(decision, reported, now))
-        return _response(reported, children, _ready_recheck(facts.account, last.verdict))
+        recheck = min(_ready_recheck(facts.account, last.verdict), self.recheck(facts))
+        return _response(reported, children, recheck)
 
     def _project(
         self, request: Request, facts: F, decision: Decision[Provision], services: Services
