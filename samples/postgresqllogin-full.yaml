@@ -1,4 +1,5 @@
-# A PostgreSQLLogin with every field set. It must be in the same namespace as its Tenant.
+# A PostgreSQLLogin with every field but grants, which samples/postgresqllogin-custom.yaml shows.
+# It must be in the same namespace as its Tenant.
 apiVersion: database.ddupan.top/v1alpha1
 kind: PostgreSQLLogin
 metadata:

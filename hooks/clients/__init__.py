@@ -22,7 +22,8 @@ from hooks.clients.kubernetes.values import (
 from hooks.clients.openbao.store import CredentialStore, StoredCredential
 from hooks.clients.postgres.account_roles import AccountRoles, Member
 from hooks.clients.postgres.admin import Admin
-from hooks.clients.postgres.privileges.model import LoginAccess, Privileges
+from hooks.clients.postgres.privileges.access import Access, LoginAccess
+from hooks.clients.postgres.privileges.model import Privileges
 from hooks.clients.postgres.servers import Postgres
 from hooks.clients.postgres.values import (
     Available,
@@ -48,6 +49,7 @@ __all__ = [
     "INSTANCES",
     "LOGINS",
     "TENANTS",
+    "Access",
     "AccountRoles",
     "Admin",
     "Available",

@@ -1,13 +1,14 @@
-"""Compare what a login can do with its access level, and describe the differences."""
+"""Compare what a login can do with its spec, and describe the differences."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from hooks.clients import LoginAccess, Privileges
+from hooks.clients import Privileges
+from hooks.clients.postgres.privileges.access import INCLUDED
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
-from hooks.clients.postgres.privileges.model import INCLUDED, Grant, ObjectGroup, quote
+from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote
 
 _MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
 _MAX_SHOWN = 5
@@ -28,18 +29,18 @@ class Difference:
     runner: str = ""
 
 
-def excess(found: Privileges, access: LoginAccess) -> Iterator[Difference]:
-    """Yield what the role can do beyond `access`, now or on future objects."""
+def excess(found: Privileges) -> Iterator[Difference]:
+    """Yield what the role can do beyond its spec, now or on future objects."""
     for role in found.predefined_roles:
         yield Difference(f"membership in {role}")
     for group in found.groups:
-        included = INCLUDED[access].get(group.kind)
-        if not group.is_visible or (group.scope != "object" and (group.is_owned or not included)):
+        is_ignored = group.scope != "object" and (group.is_owned or group.included is None)
+        if is_ignored or not group.is_visible:
             continue
         if group.is_owned:
             yield Difference(f"ownership of {_objects(group)}")
-        elif included:
-            yield from _excess_grants(found, group, included)
+        elif group.included is not None:
+            yield from _excess_grants(found, group, group.included)
         elif group.grants:
             yield Difference(f"EXECUTE on SECURITY DEFINER {_objects(group)}")
 
@@ -49,7 +50,7 @@ def _excess_grants(
 ) -> Iterator[Difference]:
     by_source: dict[tuple[str | None, str, bool], list[str]] = {}
     for grant in group.grants:
-        is_included = grant.privilege in included
+        is_included = grant.privilege in included or _is_customary(group, grant)
         if grant.is_grantable or not is_included:
             source = grant.grantee, found.revoker(group, grant), is_included
             by_source.setdefault(source, []).append(grant.privilege)
@@ -63,10 +64,17 @@ def _excess_grants(
             yield Difference(f"{description} through {quote(grantee)}")
 
 
-def missing(found: Privileges, access: LoginAccess) -> Iterator[Difference]:
-    """Yield what `access` includes and the role lacks; a statement if the owner cannot grant it."""
+def _is_customary(group: ObjectGroup, grant: Grant) -> bool:
+    """Return whether PUBLIC may only look into a schema, or read another role's extension."""
+    is_extension = group.scope == "object" and not (group.is_expected or group.column)
+    is_read = grant.grantee is None and grant.privilege in INCLUDED["ReadOnly"][group.kind]
+    return is_read and (group.kind == "SCHEMA" or is_extension)
+
+
+def missing(found: Privileges) -> Iterator[Difference]:
+    """Yield what the spec includes and the role lacks; a statement if the owner cannot grant it."""
     for group in found.groups:
-        lacking = INCLUDED[access].get(group.kind, frozenset()) - _usable(group.grants)
+        lacking = (group.included or frozenset()) - _usable(group.grants)
         if lacking and group.is_expected and not group.is_owned:
             description = f"{group.listed(lacking)} on {_objects(group)}"
             grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
@@ -84,11 +92,13 @@ def _runnable(found: Privileges, group: ObjectGroup, difference: Difference) -> 
 
 
 def has_no_access(found: Privileges) -> bool:
-    """Return whether the role can use no table, or if there is none yet, no future table."""
-    tables = [group for group in found.groups if group.kind == "TABLE"]
+    """Return whether the role can use none of its tables, or if there is none, no future one."""
+    tables = [group for group in found.groups if group.kind == "TABLE" and group.included]
     exist = any(group.scope == "object" and group.is_expected for group in tables)
     can_connect = any("CONNECT" in _usable(group.grants) for group in found.groups)
-    return not can_connect or not any(
+    if not can_connect or not any(group.is_expected for group in tables):
+        return not can_connect
+    return not any(
         group.is_visible and (group.is_owned or _usable(group.grants))
         for group in tables
         if (group.scope == "object") == exist

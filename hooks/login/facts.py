@@ -34,7 +34,7 @@ class LoginFacts(Observed):
     Attributes:
         privileges: what the catalog shows; read once the role is verified and can log in.
         inherited: the memberships through which the Tenant's role inherits this one.
-        revision: of the registry row; read only while privileges are missing.
+        revision: of the registry row; read only while missing privileges await a request.
         others: the number of the Tenant's other logins; read only if it can keep this one out.
     """
 
@@ -109,14 +109,17 @@ def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSessio
 def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     if not facts.is_verified or not facts.account.row.opened:
         return facts
-    row, probe = facts.account.row, facts.account.probe
+    row, probe, access = facts.account.row, facts.account.probe, facts.spec.access
 
     def read_as_owner() -> Privileges:
         with as_owner(facts.owner, row.role, session) as owner:
-            return owner.read()
+            return owner.read(access)
 
-    found = probe.privileges if isinstance(probe, SessionInfo) else read_or_error(read_as_owner)
-    if isinstance(found, Privileges) and any(drift.missing(found, facts.spec.access)):
+    found = probe.privileges if isinstance(probe, SessionInfo) else None
+    # A role can slow down its own sessions with settings, which must not prevent a revocation.
+    if found is None or (access.is_authoritative and isinstance(found, EffectError)):
+        found = read_or_error(read_as_owner)
+    if not access.is_authoritative and isinstance(found, Privileges) and any(drift.missing(found)):
         revision = read_or_error(lambda: session.admin().logins.rows.revision(row.uid))
         facts = replace(facts, revision=revision if isinstance(revision, str) else None)
     inherited = read_or_error(lambda: session.admin().memberships.inherited_by_owner(row.role))

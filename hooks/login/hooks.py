@@ -44,6 +44,7 @@ class LoginHooks:
             on_effect=on_effect,
             urgent=privileges.urgent,
             conditions=privileges.conditions,
+            recheck=privileges.recheck,
         )
         self._finalizer = Finalizer(
             gates=DELETION_GATES,
@@ -65,7 +66,7 @@ class LoginHooks:
         parent, spec = request.parent, parse(request.parent, self._config)
         if isinstance(spec, list):
             return self._provisioner.reject(request, spec, services)
-        with connect(LOGIN, self._config, services) as session:
+        with connect(spec.kind, self._config, services) as session:
             gather = partial(facts.gather, spec, parent, session)
             lock = logins_lock(spec.identity.namespace, spec.tenant)
             return self._provisioner.sync(request, session, gather, lock=lock)
@@ -84,7 +85,8 @@ class LoginHooks:
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a login without changing anything."""
         spec, tenant = parse(found, self._config), manifests.spec_text(found, "tenantRef")
-        with connect(LOGIN, self._config, services) as session:
+        kind = LOGIN if isinstance(spec, list) else spec.kind
+        with connect(kind, self._config, services) as session:
             if tenant and manifests.deleting(found):
                 left = facts.gather_deletion(found, tenant, self._config, session)
                 return self._finalizer.explain(left, found, services)

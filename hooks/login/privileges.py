@@ -1,7 +1,8 @@
-"""The checks of a login's privileges against spec.access."""
+"""The checks of a login's privileges against spec.access and spec.grants."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from hooks.account import role
@@ -9,24 +10,39 @@ from hooks.account.facts import Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
 from hooks.clients import Privileges, SessionInfo
 from hooks.clients.postgres.errors import PreloadFailed, lockout_fix, with_fix
-from hooks.clients.postgres.privileges.plan import wide_defaults
+from hooks.clients.postgres.privileges import plan
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Unavailable
 from hooks.login import drift
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import REAPPLY
-from hooks.login.writes import GiveRights, NarrowPrivileges, ReapplyPrivileges, RevokeMembership
+from hooks.login.writes import (
+    GiveRights,
+    GrantListed,
+    NarrowPrivileges,
+    ReapplyPrivileges,
+    RevokeMembership,
+    RevokeUnlisted,
+)
 
 PRIVILEGES_MATCH = "PrivilegesMatch"
-"""Whether the privileges of a PostgreSQLLogin agree with `spec.access`. The message lists up to
-five differences of each kind.
+"""Whether the privileges of a PostgreSQLLogin agree with `spec.access` and `spec.grants`. The
+message lists up to five differences of each kind.
 
 - `AsSpecified` (`True`): they agree.
 - `ExcessPrivileges` (`False`): the role can do more. It may lack privileges too.
-- `MissingPrivileges` (`False`): the role can do less.
+- `MissingPrivileges` (`False`): the role can do less, or a listed object does not exist.
 - `NotVerified` (`Unknown`): the catalog could not be read, for example with no free connection.
 """
+
+ABSENT_RECHECK = 30.0
+"""Seconds between syncs while an object in spec.grants does not exist."""
+
+_REVOKES_ARE_LOST = (
+    "A manual revoke does not survive a restore or a recreated table: to limit the role to some"
+    " schemas or tables, use spec.access Custom"
+)
 
 
 def urgent(facts: LoginFacts) -> Iterator[Act[Provision]]:
@@ -42,17 +58,39 @@ def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
         if each.is_direct and each.is_revocable:
             message = f"revoking role {row.role!r} from role {owner.role!r}"
             yield Act(RevokeMembership(each, owner.role), PROVISIONING_FAILED, message)
-    if row.opened and access == "ReadOnly" != row.access and row.rights_in == owner.database_oid:
+    is_downgrade = access.name == "ReadOnly" != row.access
+    message = f"revoking the privileges of role {row.role!r} that exceed {access}"
+    if row.opened and is_downgrade and row.rights_in == owner.database_oid:
         yield _set_access(facts)
-    elif isinstance(facts.privileges, Privileges) and wide_defaults(facts.privileges, access):
-        message = f"revoking the privileges of role {row.role!r} that exceed {access}"
+    elif access.is_authoritative:
+        default, existing = _pending(facts, plan.revoke_excess())
+        if default or existing:
+            is_change = bool(default) or row.access != access.name
+            revoke = RevokeUnlisted(row, access, owner, default or existing, is_change)
+            yield Act(revoke, PROVISIONING_FAILED, message)
+    elif isinstance(facts.privileges, Privileges) and plan.wide_defaults(facts.privileges):
         yield Act(NarrowPrivileges(row.role, access, owner), PROVISIONING_FAILED, message)
 
 
+def _pending(facts: LoginFacts, planner: plan.Planner) -> tuple[str, str]:
+    """Return the first statement for default privileges and for existing objects, if any."""
+    found = facts.privileges
+    if not isinstance(found, Privileges):
+        return "", ""
+    (_, default), (_, existing) = (
+        next(plan.steps(found, planner, defaults=defaults), ("", "")) for defaults in (True, False)
+    )
+    return default, existing
+
+
 def _set_access(facts: LoginFacts) -> Act[Provision]:
+    return _granting(facts, GiveRights(facts.account.row, facts.spec.access, facts.owner))
+
+
+def _granting(facts: LoginFacts, action: Provision) -> Act[Provision]:
     row = facts.account.row
     message = f"granting role {row.role!r} its privileges in database {row.database!r}"
-    return Act(GiveRights(row, facts.spec.access, facts.owner), PROVISIONING_FAILED, message)
+    return Act(action, PROVISIONING_FAILED, message)
 
 
 def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
@@ -60,8 +98,14 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     row, access = facts.account.row, facts.spec.access
     for revocation in _revocations(facts):
         return revocation
-    if not row.opened or (row.access, row.rights_in) != (access, facts.owner.database_oid):
+    if not row.opened or (row.access, row.rights_in) != (access.name, facts.owner.database_oid):
         return _set_access(facts)
+    if access.is_authoritative:
+        default, existing = _pending(facts, plan.grant_missing())
+        if default:  # open transactions do not see a new default, and must be waited for
+            return _set_access(facts)
+        if existing:
+            return _granting(facts, GrantListed(row.role, access, facts.owner, existing))
     # The token is the row's revision, which the action changes. So a request is handled once, even
     # if the annotation stays or the status is lost.
     if facts.revision and facts.spec.options.reapply_privileges == facts.revision:
@@ -111,13 +155,18 @@ def conditions(facts: LoginFacts) -> list[Condition]:
     if isinstance(found, EffectError):
         message = f"the privileges were not verified: {found}"
         return [Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)]
-    excess, missing = list(drift.excess(found, access)), list(drift.missing(found, access))
-    if not excess and not missing:
+    excess, missing = list(drift.excess(found)), list(drift.missing(found))
+    if not (excess or missing or found.absent):
         message = f"the role has the privileges of {access}"
         return [Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)]
     parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
     parts += [f"lacks {drift.describe(missing)}"] if missing else []
+    if found.absent:
+        absent = drift.describe([drift.Difference(each) for each in found.absent])
+        parts.append(f"is waiting for objects in {access} that do not exist: {absent}")
     message = f"role {found.role!r} {'. It '.join(parts)}"
+    if missing and not access.is_authoritative:
+        message += f". {_REVOKES_ARE_LOST}"
     if facts.revision and any(not each.statement for each in missing):
         login = facts.spec.identity
         message += (
@@ -126,3 +175,9 @@ def conditions(facts: LoginFacts) -> list[Condition]:
         )
     reason = "ExcessPrivileges" if excess else "MissingPrivileges"
     return [Condition(PRIVILEGES_MATCH, "False", reason, message)]
+
+
+def recheck(facts: LoginFacts) -> float:
+    """Return the most seconds until the next sync; a migration may create listed objects soon."""
+    is_waiting = isinstance(facts.privileges, Privileges) and facts.privileges.absent
+    return ABSENT_RECHECK if is_waiting else math.inf

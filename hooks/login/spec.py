@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Annotated
 
@@ -26,11 +26,13 @@ from hooks.account.spec import (
     reference_problems,
     reserved_role_problems,
 )
-from hooks.clients import LOGINS, LoginAccess, Row
+from hooks.clients import LOGINS, Access, LoginAccess, Row
 from hooks.core import messages
 from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.options import option
+from hooks.login import grants
+from hooks.login.grants import Grants
 
 LOGIN = AccountKind(
     LOGINS,
@@ -38,7 +40,6 @@ LOGIN = AccountKind(
     "role",
     "database.ddupan.top/login",
     accounts=lambda admin: admin.logins,
-    probe=lambda postgres, endpoint, stored: postgres.log_in(endpoint, stored, privileges=True),
 )
 
 REAPPLY = "database.ddupan.top/reapply-privileges"
@@ -65,11 +66,18 @@ class LoginSpec:
 
     identity: Identity
     tenant: str
-    access: LoginAccess
+    access: Access
     role: str | None
     secret_name: str
     config: Config
     options: LoginOptions
+
+    @property
+    def kind(self) -> AccountKind:
+        """LOGIN, with a probe that compares the role's privileges with this spec."""
+        return replace(
+            LOGIN, probe=lambda postgres, to, login: postgres.log_in(to, login, access=self.access)
+        )
 
     def account(self, tenant_row: Row) -> AccountSpec:
         """Return the account in the Tenant's database."""
@@ -92,6 +100,7 @@ class LoginSpec:
 class _Login(Model):
     tenant_ref: Annotated[str, Field(min_length=1)]
     access: LoginAccess = "ReadOnly"
+    grants: Grants | None = None
     login_role: str | None = None
     credential: CredentialModel = CredentialModel()
 
@@ -109,14 +118,13 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
         *reference_problems("spec.tenantRef", model.tenant_ref),
         *reference_problems("metadata.name", child),
         *reference_problems("spec.credential.secretName", secret),
+        *grants.problems(model.access, model.grants),
     ]
     if role is not None:
         problems += identifier_problems("spec.loginRole", role)
         problems += reserved_role_problems(role, config)
-    options = LoginOptions.of(parent)
-    return problems or LoginSpec(
-        identity, model.tenant_ref, model.access, role, secret, config, options
-    )
+    access, options = grants.access_of(model.access, model.grants), LoginOptions.of(parent)
+    return problems or LoginSpec(identity, model.tenant_ref, access, role, secret, config, options)
 
 
 def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:

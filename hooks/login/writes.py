@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
-from hooks.clients import LoginAccess, Membership, Row
+from hooks.clients import Access, Membership, Row
 from hooks.core.errors import Blocked
 from hooks.login import drift
 from hooks.login.owner import as_owner
@@ -14,29 +14,31 @@ from hooks.login.owner import as_owner
 
 @dataclass(frozen=True, slots=True)
 class GiveRights:
-    """Set the role's privileges to those of an access level, then enable LOGIN.
+    """Set the role's privileges to those of the spec, then enable LOGIN.
 
     The row has no access level in between, so an interrupted change is redone even if the spec has
     been reverted.
     """
 
     row: Row
-    access: LoginAccess
+    access: Access
     owner: Row
 
     def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
         logins, row, database = session.admin().logins, self.row, self.owner.database_oid
+        access = self.access
         with as_owner(self.owner, row.role, session) as owner:
-            if not row.opened and (problem := drift.open_schema(owner.read())):
+            if not row.opened and (problem := drift.open_schema(owner.read(access))):
                 raise Blocked("PostgreSQL", problem)
-            if row.opened and row.access == self.access and drift.has_grants_inside(owner.read()):
+            is_same = row.opened and row.access == access.name and not access.is_authoritative
+            if is_same and drift.has_grants_inside(owner.read(access)):
                 # A restored dump reflects the owner's revokes, but lacks the database's own ACL.
-                owner.grant_missing(self.access, kind="DATABASE")
+                owner.grant_missing(access, kind="DATABASE")
             else:
                 if row.access is not None:
                     logins.rows.record_access(row.uid, None, database=database)
-                owner.set_access(self.access)
-        logins.rows.record_access(row.uid, self.access, database=database)
+                owner.set_access(access)
+        logins.rows.record_access(row.uid, access.name, database=database)
         if not row.opened:
             logins.roles.open(row.uid, row.role)
 
@@ -46,14 +48,14 @@ class ReapplyPrivileges:
     """Grant the missing privileges. Writing the row marks the request as handled."""
 
     row: Row
-    access: LoginAccess
+    access: Access
     owner: Row
 
     def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
         with as_owner(self.owner, self.row.role, session) as owner:
             owner.grant_missing(self.access)
         rows = session.admin().logins.rows
-        rows.record_access(self.row.uid, self.access, database=self.row.rights_in)
+        rows.record_access(self.row.uid, self.access.name, database=self.row.rights_in)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,12 +63,50 @@ class NarrowPrivileges:
     """Correct default privileges that exceed the access level, and the existing objects."""
 
     role: str
-    access: LoginAccess
+    access: Access
     owner: Row
 
     def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
         with as_owner(self.owner, self.role, session) as owner:
             owner.narrow(self.access)
+
+
+@dataclass(frozen=True, slots=True)
+class RevokeUnlisted:
+    """Revoke what spec.grants does not include.
+
+    Attributes:
+        first: the first statement that is needed, which tells new work from work without effect.
+        is_change: the access level or the default privileges change. The row then has no access
+            level until GiveRights has completed the change.
+    """
+
+    row: Row
+    access: Access
+    owner: Row
+    first: str
+    is_change: bool
+
+    def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
+        row = self.row
+        with as_owner(self.owner, row.role, session) as owner:
+            if self.is_change and row.access is not None:
+                session.admin().logins.rows.record_access(row.uid, None, database=row.rights_in)
+            owner.revoke_excess(self.access)
+
+
+@dataclass(frozen=True, slots=True)
+class GrantListed:
+    """Grant what spec.grants includes on existing objects; `first` is as in RevokeUnlisted."""
+
+    role: str
+    access: Access
+    owner: Row
+    first: str
+
+    def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
+        with as_owner(self.owner, self.role, session) as owner:
+            owner.grant_on_existing(self.access)
 
 
 @dataclass(frozen=True, slots=True)

@@ -144,7 +144,7 @@ def test_evaluation_stops_at_first_unmet_gate(facts: LoginFacts, gate: str, reas
 )
 def test_missing_or_outdated_privileges_are_granted(row: Row, wanted: str) -> None:
     facts = seen(row, spec=spec(access=wanted))
-    assert evaluate(facts).action == GiveRights(row, facts.spec.access or "ReadOnly", ROW)
+    assert evaluate(facts).action == GiveRights(row, facts.spec.access, ROW)
 
 
 def test_previous_login_leftovers_are_removed_only_for_live_login() -> None:

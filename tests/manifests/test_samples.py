@@ -42,6 +42,7 @@ def test_every_postgresql_kind_has_minimal_and_full_sample() -> None:
     assert [path.name for path in FILES] == [
         "postgresqlinstance-full.yaml",
         "postgresqlinstance-minimal.yaml",
+        "postgresqllogin-custom.yaml",
         "postgresqllogin-full.yaml",
         "postgresqllogin-minimal.yaml",
         "postgresqllogin-rotation.yaml",
@@ -68,6 +69,7 @@ def test_sample_is_valid_and_has_no_unknown_field(path: Path) -> None:
 def test_full_sample_sets_every_field(kind: str) -> None:
     (full,) = load(SAMPLES / f"{kind.lower()}-full.yaml")
     every = {path for path, _, _ in properties(schema(kind)) if path.startswith("spec.")}
+    every -= {path for path in every if path.startswith("spec.grants")}  # has its own sample
     assert spec_fields(full) == {path for path in every if not path.endswith("[]")}
 
 
@@ -75,7 +77,9 @@ def test_full_sample_sets_every_field(kind: str) -> None:
 def test_minimal_sample_sets_only_required_fields(kind: str) -> None:
     (minimal,) = load(SAMPLES / f"{kind.lower()}-minimal.yaml")
     required = {path for path, _, needed in properties(schema(kind)) if needed}
-    assert spec_fields(minimal) == {path for path in required if path.startswith("spec.")}
+    assert spec_fields(minimal) == {
+        path for path in required if path.startswith("spec.") and "[]" not in path
+    }
 
 
 def test_every_tenant_refers_to_an_instance_of_the_samples() -> None:

@@ -10,7 +10,7 @@ from dataclasses import asdict
 
 from hooks.clients.postgres.connection import Values
 from hooks.clients.postgres.errors import SYSTEM, translating
-from hooks.clients.postgres.privileges.model import LoginAccess
+from hooks.clients.postgres.privileges.access import LoginAccess
 from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import (
     Row,

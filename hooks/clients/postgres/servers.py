@@ -21,6 +21,7 @@ from hooks.clients.postgres.errors import NOT_AUTHORIZED, SYSTEM, UNKNOWN_SETTIN
 from hooks.clients.postgres.idle import IdleSessions, VerifiedCredentials
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.access import Access
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.clients.postgres.values import (
     Available,
@@ -117,16 +118,16 @@ class Postgres:
         return addresses.has_standby(endpoint, primary, self._deadline, opened)
 
     def log_in(
-        self, endpoint: Endpoint, credentials: Credentials, *, privileges: bool = False
+        self, endpoint: Endpoint, credentials: Credentials, *, access: Access | None = None
     ) -> SessionInfo:
-        """Verify a password by logging in; optionally read the role's privileges too."""
+        """Verify a password by logging in; with `access`, read the role's privileges too."""
         with closing(self._open(endpoint, credentials, require_auth=_SCRAM)) as connection:
             if not connection.pgconn.used_password:
                 raise Refused(SYSTEM, "the server accepts the role without a password")
             info = connection.session_info
-            if not privileges:
+            if access is None:
                 return info
-            found = read_or_error(lambda: catalog.read(connection, info.role))
+            found = read_or_error(lambda: catalog.read(connection, info.role, access))
             return replace(info, privileges=found)
 
     def log_in_as_client(self, endpoint: Endpoint, credentials: Credentials) -> SessionInfo:

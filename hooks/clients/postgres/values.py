@@ -10,7 +10,8 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from ipaddress import ip_address
 from typing import Any, Literal
 
-from hooks.clients.postgres.privileges.model import LoginAccess, Privileges, quote
+from hooks.clients.postgres.privileges.access import LoginAccess
+from hooks.clients.postgres.privileges.model import Privileges, quote
 from hooks.core.errors import EffectError
 
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]

@@ -9,14 +9,16 @@ import uuid
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from functools import partial
 
 import psycopg
 import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 
-from hooks.clients import Admin, Credentials, LoginAccess, Row
+from hooks.clients import Access, Admin, Credentials, Row
 from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.access import Level
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Blocked, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
@@ -35,6 +37,7 @@ from tests.support.postgres.client import (
 pytestmark = pytest.mark.matrix(admin="createrole")
 
 DENIED = "42501"
+READ_ONLY = Access.everywhere("ReadOnly")
 
 
 class Team:
@@ -75,17 +78,17 @@ class Team:
         self.logins.roles.create_role(created.uid, credentials_of(created))
         return created
 
-    def grant(self, login: Row, access: LoginAccess) -> None:
+    def grant(self, login: Row, access: Level) -> None:
         """Grant an access level, and enable LOGIN."""
         with self.owner(login) as owner:
-            owner.set_access(access)
+            owner.set_access(Access.everywhere(access))
         self.logins.roles.open(login.uid, login.role)
 
     def revoke(self, login: Row) -> None:
         with self.owner(login) as owner:
             owner.revoke_all()
 
-    def reader(self, access: LoginAccess = "ReadOnly") -> tuple[Row, psycopg.Connection]:
+    def reader(self, access: Level = "ReadOnly") -> tuple[Row, psycopg.Connection]:
         """Create a login with this access level, and open a session as it."""
         created = self.login()
         self.grant(created, access)
@@ -165,7 +168,7 @@ def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
     migration.execute("CREATE TABLE early (a int)")
     login = team.login()
     with team.owner(login) as owner:
-        giving = threading.Thread(target=lambda: owner.set_access("ReadOnly"))
+        giving = threading.Thread(target=lambda: owner.set_access(READ_ONLY))
         giving.start()
         # Once the default privileges exist, set_access waits only for the migration.
         watch = "SELECT FROM pg_default_acl a, aclexplode(defaclacl) WHERE grantee = {}::regrole"
@@ -381,9 +384,10 @@ def test_catalog_read_is_bounded(team, monkeypatch):
     team.app.execute(";".join(f"CREATE TABLE t{n} ()" for n in range(30)))
     login, _ = team.reader()
     with team.owner(login) as owner:
-        assert max(len(group.names) for group in owner.read().groups) == catalog.SAMPLE_NAMES
+        read = partial(owner.read, READ_ONLY)
+        assert max(len(group.names) for group in read().groups) == catalog.SAMPLE_NAMES
         monkeypatch.setattr(catalog, "MAX_GROUPS", 3)
-        assert "more than 3 distinct access control lists" in str(error_of(owner.read))
+        assert "more than 3 distinct access control lists" in str(error_of(read))
 
 
 def test_role_name_belongs_to_first_registered_login(team: Team) -> None:

@@ -26,6 +26,10 @@ TOO_LONG = (
     "metadata.name must have at most 247 characters"
     " (<name>-login is the name of the ExternalSecret)"
 )
+UNPAIRED = (
+    "spec.grants is required with access Custom, and not allowed otherwise: set both, or neither"
+)
+SYSTEM_SCHEMA = "system schemas are not allowed: remove the entry"
 
 
 @pytest.fixture(scope="module")
@@ -106,5 +110,27 @@ def test_ready_login_rejects_immutable_field_changes(
     assert refusals(shared, changed) == [f"spec.{field}: Invalid value: {IMMUTABLE[field]}"]
 
 
+def test_grants_are_validated_and_applied(shared: Operation) -> None:
+    tenant, grants = create_ready_tenant(shared), [{"schema": "public", "tables": ['É "1"']}]
+    for spec, message in (
+        ({"access": "Custom"}, UNPAIRED),
+        ({"grants": grants}, UNPAIRED),
+        ({"access": "Custom", "grants": [{"schema": "pg_catalog"}]}, SYSTEM_SCHEMA),
+        ({"access": "Custom", "grants": [{"schema": "a\0"}]}, r"should match '^[^\x00]*$'"),
+    ):
+        (refusal,) = refusals(shared, login(tenant, **spec))
+        assert refusal.endswith(message)
+    wanted = login(tenant, access="Custom", grants=grants)
+    shared.administrator.apply(wanted)
+    found = shared.await_ready("pglogin", manifests.name(wanted), "team-a")
+    assert found["status"]["access"] == "Custom"
+    assert manifests.condition(found, "PrivilegesMatch")["message"].endswith('."É ""1"""')
+
+
 def test_crd_has_expected_validation_rules() -> None:
-    assert set(rules("postgresqllogins")) == {*IMMUTABLE.values(), TOO_LONG}
+    assert set(rules("postgresqllogins")) == {
+        *IMMUTABLE.values(),
+        TOO_LONG,
+        UNPAIRED,
+        SYSTEM_SCHEMA,
+    }

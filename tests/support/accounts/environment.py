@@ -44,12 +44,20 @@ BACKING_RESOURCES = {"role", "login", "database", "credential"}
 ALL_RESOURCES = {"PostgreSQLTenant", "ExternalSecret", "Secret", "row managed"} | BACKING_RESOURCES
 """All resources of a Ready Tenant."""
 
+CLOSE_PUBLIC_SCHEMA = (
+    "ALTER SCHEMA public OWNER TO {me}; REVOKE CREATE ON SCHEMA public FROM PUBLIC"
+)
+"""What the documentation requires for logins before PostgreSQL 15."""
+
 
 class Environment(Controller):
     """Each test has one Tenant, named `name`, and its logins."""
 
     is_rotated = False
     """Whether each account that a test creates as Ready has also rotated twice."""
+
+    is_custom = False
+    """Whether each login has access Custom, with its level on schema public."""
 
     def reset(self) -> None:
         """Empty the namespace, reset the Instance's annotations, and choose an unused name."""
@@ -80,6 +88,8 @@ class Environment(Controller):
         self.make_tenant("", **{"deletionPolicy": "Delete", **spec})
         self.settle()
         assert self.reason() == "Ready", self.current_status()
+        if self.is_custom and major_version(self) < 15:  # such tests run on every version
+            self.as_superuser(CLOSE_PUBLIC_SCHEMA, database=self.name)
         return self._rotated(Account(self))
 
     def _rotated(self, account: Account) -> Manifest:
@@ -287,6 +297,20 @@ class Environment(Controller):
 
     # PostgreSQLLogins
 
+    def make_login(self, name: str = "reader", **spec: object) -> Manifest:
+        level = {"access": "ReadOnly"} if self.is_custom else {}
+        return super().make_login(name, **self._as_variant(level | spec))
+
+    def _as_variant(self, spec: Manifest) -> Manifest:
+        if not (self.is_custom and "access" in spec):
+            return spec
+        grants = [{"schema": "public", "access": spec["access"]}]
+        return spec | {"access": "Custom", "grants": grants}
+
+    def reported_access(self, level: str) -> str:
+        """Return status.access of a login that a test has given this level."""
+        return "Custom" if self.is_custom else level
+
     def create_ready_login(self, name: str = "reader", **spec: object) -> Manifest:
         """Create a login and bring it to Ready."""
         self.make_login(name, **spec)
@@ -300,7 +324,8 @@ class Environment(Controller):
         return self.sync(name, kind=LOGINS)
 
     def edit_login(self, name: str, **spec: object) -> None:
-        self.cluster.replace(merged(self.get(LOGINS, name, NAMESPACE), {"spec": spec}))
+        found = self.get(LOGINS, name, NAMESPACE)
+        self.cluster.replace(merged(found, {"spec": self._as_variant(spec)}))
 
     def request_deletion(self, name: str = "reader") -> None:
         self.cluster.delete(LOGINS, NAMESPACE, name)

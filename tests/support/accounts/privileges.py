@@ -7,7 +7,7 @@ import subprocess
 
 from hooks.core import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
-from tests.support.accounts.environment import try_sql
+from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, try_sql
 from tests.support.builders import merged
 
 DENIED = "42501"
@@ -18,6 +18,21 @@ def sync(env):
     found = env.settle_login()
     ready, match = (manifests.condition(found, name) for name in ("Ready", "PrivilegesMatch"))
     return ready["reason"], match.get("reason"), ready["message"]
+
+
+def entry(schema, *tables, access="ReadOnly"):
+    """Return an entry of spec.grants."""
+    return {"schema": schema, "access": access} | ({"tables": list(tables)} if tables else {})
+
+
+def set_access(env, access):
+    """Change the login to an access level or to a list of entries, and reconcile it."""
+    is_level = isinstance(access, str)
+    spec = (
+        {"access": access, "grants": None} if is_level else {"access": "Custom", "grants": access}
+    )
+    env.edit_login("reader", **spec)
+    return sync(env)
 
 
 def attempt(env, *statements):
@@ -75,7 +90,4 @@ def _run(env, program, *arguments, stdin=None):
 def close_public_schema(env):
     """Do what the documentation requires before PostgreSQL 15."""
     if int(env.query_column("SHOW server_version_num")[0]) < 150000:
-        env.as_superuser(
-            "ALTER SCHEMA public OWNER TO {me}; REVOKE CREATE ON SCHEMA public FROM PUBLIC",
-            database=env.name,
-        )
+        env.as_superuser(CLOSE_PUBLIC_SCHEMA, database=env.name)

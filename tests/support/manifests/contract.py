@@ -161,6 +161,12 @@ LOGIN = Contract(
         "spec": required("object"),
         "spec.tenantRef": required("string"),
         "spec.access": optional("string", "ReadOnly"),
+        "spec.grants": optional("array"),
+        "spec.grants[]": optional("object"),
+        "spec.grants[].schema": required("string"),
+        "spec.grants[].tables": optional("array"),
+        "spec.grants[].tables[]": optional("string"),
+        "spec.grants[].access": optional("string", "ReadOnly"),
         "spec.loginRole": optional("string"),
         "spec.credential": optional("object"),
         "spec.credential.secretName": optional("string"),
@@ -178,8 +184,9 @@ LOGIN = Contract(
     },
     enums=CONDITION_STATUS
     | {
-        "spec.access": ["ReadOnly", "ReadWrite"],
-        "status.access": ["ReadOnly", "ReadWrite"],
+        "spec.access": ["ReadOnly", "ReadWrite", "Custom"],
+        "spec.grants[].access": ["ReadOnly", "ReadWrite"],
+        "status.access": ["ReadOnly", "ReadWrite", "Custom"],
         "status.phase": [
             "Pending",
             "Planned",

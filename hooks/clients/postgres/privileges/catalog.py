@@ -1,16 +1,20 @@
 """Read a role's privileges from the catalog of the connected database, in one statement.
 
-Any role can run the query, and it locks no user table. Objects are grouped by ACL, so the size of
-the result does not depend on the number of tables.
+Any role can run the query, and it locks no user table. Objects are grouped by ACL and by the level
+that the login should have on them, so the size of the result does not depend on the number of
+tables.
 """
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterator
 from typing import Any
 
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import SYSTEM, translating
-from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, Privileges
+from hooks.clients.postgres.privileges.access import INCLUDED, Access
+from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, Privileges, quote
 from hooks.core.errors import Blocked
 
 MAX_GROUPS = 2000
@@ -18,36 +22,65 @@ SAMPLE_NAMES = 6
 
 _FIRST_USER_OID = 16384
 
+_LEVELS = tuple(INCLUDED)
+"""The query refers to a level by its index: 0 for none, 1 for ReadOnly and 2 for ReadWrite."""
+
+# `listed` maps the keys of schemas and relations to their levels; see _key.
 _QUERY = """
-    WITH db AS (
+    WITH RECURSIVE db AS (
         SELECT datname, datdba, datacl, quote_ident(%(role)s)::regrole::oid AS login
         FROM pg_database WHERE datname = current_database()
+    ), listed_schemas AS (
+        SELECT oid, key, (%(listed)s::jsonb ->> key)::int AS level
+        FROM pg_namespace, encode(convert_to(nspname::text, 'UTF8'), 'hex') key
+        WHERE %(listed)s::jsonb <> '{{}}' AND %(listed)s::jsonb ? key
     ), relations AS (
-        SELECT relname, relnamespace, relkind, relowner, relacl,
-            relowner = (SELECT datdba FROM db) OR NOT EXISTS (
-                SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e'
+        SELECT oid, relname, relnamespace, relkind, relowner, relacl,
+            CASE WHEN %(listed)s::jsonb ? key THEN key END AS key,
+            greatest(%(everywhere)s::int, level, (%(listed)s::jsonb ->> key)::int) AS level,
+            relowner = (SELECT datdba FROM db) OR (%(listed)s::jsonb ? key) IS TRUE OR NOT EXISTS (
+                SELECT FROM pg_depend
+                WHERE classid = 'pg_class'::regclass::oid AND objid = c.oid AND deptype = 'e'
                 OFFSET 0) AS expected
-        FROM pg_class c
-        WHERE oid >= %(first)s::oid AND relkind = ANY('{{r,p,v,m,f,S}}') AND relpersistence <> 't'
-    ), objects (kind, scope, schema, name, col, owner, acl, lockable, expected) AS (
+        FROM (
+            SELECT c.oid, relname, relnamespace, relkind, relowner, relacl, level,
+                CASE WHEN key IS NOT NULL
+                    THEN key || '.' || encode(convert_to(relname::text, 'UTF8'), 'hex') END AS key
+            FROM pg_class c LEFT JOIN listed_schemas s ON s.oid = relnamespace
+            WHERE c.oid >= %(first)s::oid AND relkind = ANY('{{r,p,v,m,f,S}}')
+                AND relpersistence <> 't' OFFSET 0) c
+    ), {used_by_inserts}, defaults (defaclrole, defaclnamespace, defaclobjtype, defaclacl) AS (
+        SELECT defaclrole, defaclnamespace, defaclobjtype, defaclacl FROM pg_default_acl
+        UNION ALL  -- there is no row while the built-in defaults apply
+        SELECT datdba, s.oid, objtype, NULL FROM db, unnest('{{r,S,n}}'::"char"[]) objtype,
+            (SELECT oid, level FROM listed_schemas UNION ALL SELECT 0::oid, %(everywhere)s::int) s
+        WHERE level > 0 AND (objtype <> 'n' OR s.oid = 0::oid) AND NOT EXISTS (
+            SELECT FROM pg_default_acl
+            WHERE (defaclrole, defaclnamespace, defaclobjtype) = (datdba, s.oid, objtype))
+    ), objects (kind, scope, schema, name, col, owner, acl, lockable, expected, level, used) AS (
         SELECT 'DATABASE', 'object', NULL::oid, quote_ident(datname), '', datdba,
-            coalesce(datacl, acldefault('d', datdba)), false, true
+            coalesce(datacl, acldefault('d', datdba)), false, true, %(highest)s::int, false
         FROM db
         UNION ALL
         SELECT 'SCHEMA', 'object', NULL, quote_ident(nspname), '', nspowner, nspacl, false,
-            pg_has_role((SELECT datdba FROM db), nspowner, 'USAGE')
-                OR oid IN (SELECT relnamespace FROM relations WHERE expected)
-        FROM pg_namespace
+            key IS NOT NULL OR pg_has_role((SELECT datdba FROM db), nspowner, 'USAGE')
+                OR oid IN (SELECT relnamespace FROM relations WHERE expected),
+            greatest(%(everywhere)s::int, (key IS NOT NULL)::int), false
+        FROM pg_namespace LEFT JOIN listed_schemas USING (oid)
         WHERE (oid >= %(first)s::oid OR oid = 2200::oid)  -- initdb's schema public
             AND NOT starts_with(nspname::text, 'pg_t')  -- temporary and TOAST
         UNION ALL
         SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END, 'object', relnamespace,
             relnamespace::regnamespace::text || '.' || quote_ident(relname), '', relowner, relacl,
-            relkind = ANY('{{r,p}}'), expected
+            relkind = ANY('{{r,p}}'), expected, level,
+            relkind = 'S' AND level < 2 AND oid IN (TABLE used_by_inserts)
         FROM relations
         UNION ALL
         SELECT 'TABLE', 'object', relnamespace, attrelid::regclass::text, quote_ident(attname),
-            relowner, attacl, relkind = ANY('{{r,p}}'), false
+            relowner, attacl, relkind = ANY('{{r,p}}'), false,
+            CASE WHEN attrelid IN (SELECT oid FROM relations WHERE level = 2) THEN 2
+                WHEN attrelid IN (SELECT oid FROM relations WHERE level = 1) THEN 1 ELSE 0 END,
+            false
         FROM pg_attribute, LATERAL (SELECT relnamespace, relowner, relkind FROM pg_class
             WHERE oid = attrelid AND relpersistence <> 't' OFFSET 0) c
         WHERE attrelid >= %(first)s::oid AND attacl IS NOT NULL AND NOT attisdropped
@@ -57,23 +90,28 @@ _QUERY = """
                 ELSE 'LARGE OBJECT' END,
             CASE defaclnamespace WHEN 0::oid THEN 'default' ELSE 'schema default' END, NULL,
             defaclnamespace::regnamespace::text, '', defaclrole, defaclacl, false,
-            defaclnamespace = 0::oid AND defaclrole = (SELECT datdba FROM db)
-        FROM pg_default_acl
+            (defaclnamespace = 0::oid OR (level > 0) IS TRUE)
+                AND defaclrole = (SELECT datdba FROM db),
+            greatest(%(everywhere)s::int, level), false
+        FROM defaults LEFT JOIN listed_schemas ON oid = defaclnamespace
         UNION ALL {others}
     ), grouped AS (
-        SELECT kind, scope, col, owner, acl, lockable, expected, array_agg(name) AS names,
+        SELECT kind, scope, col, owner, acl, lockable, expected, level, used,
+            array_agg(name) AS names,
             has_schema_privilege(login, schema, 'USAGE') IS NOT FALSE AS visible,
             has_schema_privilege(datdba, schema, 'USAGE') IS NOT FALSE AS visible_to_owner,
             CASE WHEN NOT has_schema_privilege(datdba, schema, 'USAGE')
                 AND has_schema_privilege(datdba, schema, 'USAGE WITH GRANT OPTION')
                 AND pg_has_role(datdba, owner, 'USAGE') THEN schema END AS closed_schema
-        FROM objects, db GROUP BY 1, 2, 3, 4, 5, 6, 7, 9, 10, 11 LIMIT %(groups)s
+        FROM objects, db GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13 LIMIT %(groups)s
     )
     SELECT pg_get_userbyid(datdba),
         ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members
             WHERE roleid < %(first)s::oid AND pg_has_role(login, roleid, 'MEMBER')),
+        ARRAY(SELECT key FROM listed_schemas
+            UNION ALL SELECT key FROM relations WHERE key IS NOT NULL),
         (SELECT json_agg(g) FROM (
-            SELECT kind, scope, col AS "column", pg_get_userbyid(owner) AS owner,
+            SELECT kind, scope, col AS "column", pg_get_userbyid(owner) AS owner, level, used,
                 lockable AS is_lockable, expected AS is_expected, visible AS is_visible,
                 visible_to_owner AND pg_has_role(datdba, owner, 'USAGE') AS is_managed,
                 pg_has_role(login, owner, 'MEMBER') AS is_owned,
@@ -88,16 +126,38 @@ _QUERY = """
     FROM db
 """
 
+# The sequences in the column defaults of writable relations. An insert into a view uses the
+# defaults of its base relation. Views on several relations are not followed, because few of them
+# are updatable, and pg_relation_is_updatable takes locks.
+_USED_BY_INSERTS = """
+    writable (oid, is_view) AS (
+        SELECT oid, relkind = 'v' FROM relations WHERE level = 2 AND relkind <> 'S'
+        UNION
+        SELECT bases[1], (SELECT relkind = 'v' FROM pg_class WHERE oid = bases[1])
+        FROM writable w, LATERAL (
+            SELECT array_agg(DISTINCT refobjid) AS bases
+            FROM pg_rewrite r JOIN pg_depend ON (classid, objid) = (r.tableoid, r.oid)
+            WHERE ev_class = w.oid AND ev_type = '1' AND refobjid <> w.oid
+                AND refclassid = 'pg_class'::regclass::oid) b
+        WHERE is_view AND cardinality(bases) = 1
+    ), used_by_inserts AS (
+        SELECT refobjid FROM writable w,
+            LATERAL (SELECT tableoid, oid FROM pg_attrdef WHERE adrelid = w.oid OFFSET 0) a,
+            LATERAL (SELECT refobjid FROM pg_depend WHERE (classid, objid) = (a.tableoid, a.oid)
+                AND refclassid = 'pg_class'::regclass::oid AND deptype = 'n' OFFSET 0) d
+    )
+"""
+
 # Other routines run with the caller's privileges, and trigger functions cannot be called.
 _SECURITY_DEFINERS = """
     SELECT 'ROUTINE', 'object', pronamespace, oid::regprocedure::text, '', proowner,
-        coalesce(proacl, acldefault('f', proowner)), false, false
+        coalesce(proacl, acldefault('f', proowner)), false, false, 0, false
     FROM pg_proc WHERE oid >= %(first)s::oid AND prosecdef
         AND prorettype <> 'trigger'::regtype::oid AND prorettype <> 'event_trigger'::regtype::oid
 """
 
 _ALL_OTHER_KINDS = """
-    SELECT kind, 'object', schema, name, '', owner, acl, false, false FROM (
+    SELECT kind, 'object', schema, name, '', owner, acl, false, false, 0, false FROM (
         SELECT 'ROUTINE', pronamespace, oid::regprocedure::text, proowner, proacl FROM pg_proc
         UNION ALL SELECT 'TYPE', typnamespace, oid::regtype::text, typowner, typacl FROM pg_type
         UNION ALL SELECT 'LANGUAGE', NULL, quote_ident(lanname), lanowner, lanacl FROM pg_language
@@ -113,20 +173,27 @@ _ALL_OTHER_KINDS = """
 
 @translating("cannot read the login's privileges")
 def read(
-    connection: Connection, role: str, *, names: int = SAMPLE_NAMES, exhaustive: bool = False
+    connection: Connection,
+    role: str,
+    access: Access,
+    *,
+    names: int = SAMPLE_NAMES,
+    exhaustive: bool = False,
 ) -> Privileges:
     """Read what a role can do in the connected database.
 
     Args:
         connection: of any role.
         role: whose privileges are read.
+        access: what the role should be able to do.
         names: how many object names to return per group.
         exhaustive: include system objects, and the kinds that no access level covers.
     """
-    query = _QUERY.format(others=_ALL_OTHER_KINDS if exhaustive else _SECURITY_DEFINERS)
+    others = _ALL_OTHER_KINDS if exhaustive else _SECURITY_DEFINERS
+    query = _QUERY.format(used_by_inserts=_USED_BY_INSERTS, others=others)
     first = 0 if exhaustive else _FIRST_USER_OID
     values = {"role": role, "names": names, "groups": MAX_GROUPS + 1, "first": str(first)}
-    ((owner, predefined, found),) = connection.rows(query, values)
+    ((owner, predefined, present, found),) = connection.rows(query, values | _levels(access))
     database = connection.session_info.database
     if len(found) > MAX_GROUPS:
         raise Blocked(
@@ -136,14 +203,45 @@ def read(
             " uniform, for example with group roles",
         )
     groups = [_group(each) for each in found]
-    # pg_default_acl has no row while the built-in defaults apply.
-    present = {group.kind for group in groups if group.scope == "default" and group.is_expected}
-    absent = {"SCHEMA", "TABLE", "SEQUENCE"} - present
-    groups += [ObjectGroup(kind, ("-",), owner, scope="default") for kind in absent]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
-    return Privileges(role, database, owner, tuple(groups), tuple(sorted(set(predefined))))
+    roles, absent = sorted(set(predefined)), dict.fromkeys(_absent(access, set(present)))
+    return Privileges(role, database, owner, access, tuple(groups), tuple(roles), tuple(absent))
+
+
+def _key(*names: str) -> str:
+    """Encode a name so that it can be sent even if the database's encoding cannot represent it."""
+    return ".".join(name.encode().hex() for name in names)
+
+
+def _levels(access: Access) -> dict[str, object]:
+    """Return the query's parameters for the entries. Higher levels overwrite lower ones."""
+    everywhere = highest = 0
+    listed: dict[str, int] = {}
+    for entry in sorted(access.entries, key=lambda each: _LEVELS.index(each.level)):
+        highest = _LEVELS.index(entry.level)
+        if entry.schema is None:
+            everywhere = highest
+        elif entry.table is None:
+            listed[_key(entry.schema)] = highest
+        else:
+            listed.setdefault(_key(entry.schema), 0)
+            listed[_key(entry.schema, entry.table)] = highest
+    return {"everywhere": everywhere, "highest": highest, "listed": json.dumps(listed)}
+
+
+def _absent(access: Access, present: set[str]) -> Iterator[str]:
+    for entry in access.entries:
+        if entry.schema is None:
+            continue
+        if _key(entry.schema) not in present:
+            yield f"schema {quote(entry.schema)}"
+        elif entry.table is not None and _key(entry.schema, entry.table) not in present:
+            yield f"table {quote(entry.schema)}.{quote(entry.table)}"
 
 
 def _group(found: dict[str, Any]) -> ObjectGroup:
-    names, grants = found.pop("names"), found.pop("grants")
-    return ObjectGroup(**found, names=tuple(names), grants=tuple(Grant(*each) for each in grants))
+    names, grants = tuple(found.pop("names")), tuple(Grant(*each) for each in found.pop("grants"))
+    included = INCLUDED[_LEVELS[found.pop("level")]].get(found["kind"])
+    if found.pop("used") and included is not None:
+        included |= {"USAGE"}
+    return ObjectGroup(**found, names=names, included=included, grants=grants)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import SYSTEM
 from hooks.clients.postgres.privileges import catalog
+from hooks.clients.postgres.privileges.access import NO_ACCESS
 from hooks.clients.postgres.privileges.model import Privileges, quote
 from hooks.core.errors import Blocked
 
@@ -39,7 +40,7 @@ def remove_from_policies(connection: Connection, role: str) -> None:
 def require_none(connection: Connection, role: str) -> None:
     """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
     for dependency, example in connection.rows(_REMAINING, [role]):
-        found = catalog.read(connection, role, exhaustive=True)
+        found = catalog.read(connection, role, NO_ACCESS, exhaustive=True)
         statements = [*_delegated_revokes(found)[:_MAX_STATEMENTS], f"DROP OWNED BY {quote(role)}"]
         where = f"in database {found.database!r}, such as {example}"
         if dependency == "o":

@@ -1,29 +1,12 @@
-"""The privileges that each access level includes, and those that the catalog shows."""
+"""The privileges that the catalog shows, beside those that the login should have."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
-LoginAccess = Literal["ReadOnly", "ReadWrite"]
-
-_READ = {
-    "DATABASE": frozenset({"CONNECT"}),
-    "SCHEMA": frozenset({"USAGE"}),
-    "TABLE": frozenset({"SELECT"}),
-    "SEQUENCE": frozenset({"SELECT"}),  # for pg_dump
-}
-INCLUDED: Mapping[LoginAccess, Mapping[str, frozenset[str]]] = {
-    "ReadOnly": _READ,
-    "ReadWrite": {
-        "DATABASE": _READ["DATABASE"] | {"TEMPORARY"},
-        "SCHEMA": _READ["SCHEMA"],
-        "TABLE": _READ["TABLE"] | {"INSERT", "UPDATE", "DELETE"},
-        "SEQUENCE": _READ["SEQUENCE"] | {"USAGE", "UPDATE"},
-    },
-}
-"""Privileges by access level and object kind."""
+from hooks.clients.postgres.privileges.access import Access
 
 
 def quote(role: str | None) -> str:
@@ -49,15 +32,17 @@ class Grant:
 
 @dataclass(frozen=True, slots=True)
 class ObjectGroup:
-    """Objects of one kind that have the same owner and ACL.
+    """Objects of one kind that have the same owner and ACL, and should have the same privileges.
 
     Attributes:
         kind: the keyword that GRANT uses, such as TABLE.
         names: the first few, quoted and qualified. For default privileges: their schemas.
+        included: what the login's access allows on them; None for a kind that no level covers.
         scope: whether the ACL is that of existing objects, or a default for future ones.
         column: the quoted column name, if the ACL is a column's.
         is_lockable: LOCK TABLE locks these relations and no others.
-        is_expected: an access level covers them; not so another role's extension objects.
+        is_expected: `included` is also required. Not so on columns, on another role's extension
+            objects, and in default privileges that the controller does not set.
         is_visible: the login has USAGE on their schema.
         is_managed: the database owner can act as their owner.
         is_owned: the login can act as their owner.
@@ -68,6 +53,7 @@ class ObjectGroup:
     kind: str
     names: tuple[str, ...]
     owner: str
+    included: frozenset[str] | None
     grants: tuple[Grant, ...] = ()
     scope: Literal["object", "default", "schema default"] = "object"
     column: str = ""
@@ -108,14 +94,18 @@ class Privileges:
 
     Attributes:
         owner: the role that owns the database.
+        access: what the groups were compared with.
         predefined_roles: those that the role is a member of, directly or not.
+        absent: the objects that `access` names and that do not exist, such as `schema "app"`.
     """
 
     role: str
     database: str
     owner: str
+    access: Access
     groups: tuple[ObjectGroup, ...]
     predefined_roles: tuple[str, ...] = ()
+    absent: tuple[str, ...] = ()
 
     def direct(self, group: ObjectGroup) -> list[Grant]:
         """Return the grants that name the role itself."""

@@ -17,7 +17,8 @@ from hooks.clients.postgres import locks
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.privileges import catalog, dependencies, plan
-from hooks.clients.postgres.privileges.model import LoginAccess, Privileges
+from hooks.clients.postgres.privileges.access import NO_ACCESS, Access
+from hooks.clients.postgres.privileges.model import Privileges
 from hooks.core.errors import Blocked
 
 _ATTEMPTS = 5
@@ -70,30 +71,44 @@ class OwnerSession:
         self._role = role
         self._blockers = blockers
 
-    def read(self) -> Privileges:
-        """Read what the role can do."""
-        return catalog.read(self._connection, self._role)
+    def read(self, access: Access) -> Privileges:
+        """Read what the role can do, compared with `access`."""
+        return catalog.read(self._connection, self._role, access)
 
     @translating("cannot set the login's privileges")
-    def set_access(self, access: LoginAccess) -> None:
-        """Grant what `access` includes and revoke the rest, on existing and future objects."""
+    def set_access(self, access: Access) -> None:
+        """Revoke what exceeds `access` and grant what it lacks, on existing and future objects."""
         with self._exclusively():
-            self._apply([plan.revoke_excess(access), plan.grant_missing(access)])
+            self._apply(access, [plan.revoke_excess(), plan.grant_missing()])
 
     @translating("cannot grant the login's privileges")
-    def grant_missing(self, access: LoginAccess, *, kind: str | None = None) -> None:
+    def grant_missing(self, access: Access, *, kind: str | None = None) -> None:
         """Grant what `access` includes, on objects of one kind or of all. Revokes nothing."""
         with self._exclusively():
-            self._apply([plan.grant_missing(access, kind=kind)])
+            self._apply(access, [plan.grant_missing(kind=kind)])
+
+    @translating("cannot grant the login's privileges")
+    def grant_on_existing(self, access: Access) -> None:
+        """Grant what `access` includes on existing objects, without waiting for new ones."""
+        with self._exclusively():
+            planners = [plan.revoke_excess(), plan.grant_missing()]
+            self._converge(access, planners, defaults=False)
 
     @translating("cannot revoke the login's excess privileges")
-    def narrow(self, access: LoginAccess) -> None:
+    def revoke_excess(self, access: Access) -> None:
+        """Revoke what exceeds `access`, without waiting for new objects. Grants nothing."""
+        with self._exclusively():
+            for defaults in (True, False):
+                self._converge(access, [plan.revoke_excess()], defaults=defaults)
+
+    @translating("cannot revoke the login's excess privileges")
+    def narrow(self, access: Access) -> None:
         """Revoke what the default privileges grant beyond `access`, on existing objects too."""
         with self._exclusively():
-            planners = [plan.revoke_excess(access, only=plan.wide_defaults(self.read(), access))]
+            planners = [plan.revoke_excess(only=plan.wide_defaults(self.read(access)))]
             # Objects first: after an interruption, only the defaults show that work remains.
-            self._apply_to_objects(planners)
-            self._apply(planners)
+            self._apply_to_objects(access, planners)
+            self._apply(access, planners)
 
     @translating("cannot revoke the login's privileges")
     def revoke_all(self) -> None:
@@ -103,7 +118,7 @@ class OwnerSession:
             Blocked: something remains that the owner cannot remove; the message has the fix.
         """
         with self._exclusively():
-            self._apply([plan.revoke_all], exhaustive=True)
+            self._apply(NO_ACCESS, [plan.revoke_all], exhaustive=True)
             dependencies.remove_from_policies(self._connection, self._role)
         dependencies.require_none(self._connection, self._role)
 
@@ -118,37 +133,44 @@ class OwnerSession:
         with locks.ending_blockers(self._connection, self._role, self._blockers):
             yield
 
-    def _apply(self, planners: Sequence[plan.Planner], *, exhaustive: bool = False) -> None:
-        self._converge(planners, defaults=True, exhaustive=False)
-        self._apply_to_objects(planners, exhaustive=exhaustive)
+    def _apply(
+        self, access: Access, planners: Sequence[plan.Planner], *, exhaustive: bool = False
+    ) -> None:
+        self._converge(access, planners, defaults=True)
+        self._apply_to_objects(access, planners, exhaustive=exhaustive)
 
     def _apply_to_objects(
-        self, planners: Sequence[plan.Planner], *, exhaustive: bool = False
+        self, access: Access, planners: Sequence[plan.Planner], *, exhaustive: bool = False
     ) -> None:
         """Change existing objects, then those that open transactions created with old defaults."""
         ((creators,),) = self._connection.rows(_CREATORS)
-        self._converge(planners, defaults=False, exhaustive=exhaustive)
+        self._converge(access, planners, defaults=False, exhaustive=exhaustive)
         if creators:
             self._wait_for(creators)
-            self._converge(planners, defaults=False, exhaustive=exhaustive)
+            self._converge(access, planners, defaults=False, exhaustive=exhaustive)
 
     def _converge(
-        self, planners: Sequence[plan.Planner], *, defaults: bool, exhaustive: bool
+        self,
+        access: Access,
+        planners: Sequence[plan.Planner],
+        *,
+        defaults: bool,
+        exhaustive: bool = False,
     ) -> None:
-        """Read, plan and execute until the plan is empty. Locked tables are waited for last."""
+        """Read, plan and execute until the plan is empty. Locked tables are waited for last.
+
+        A planner starts once those before it are done. Otherwise USAGE on a schema could expose a
+        table in it whose privileges are still to be revoked.
+        """
         previous: list[list[str]] = []
         repeats = 0
         while repeats < _ATTEMPTS:
-            found = catalog.read(self._connection, self._role, names=_BATCH, exhaustive=exhaustive)
-            planned = (
-                [name if group.is_lockable else "", statement]
-                for group in found.groups
-                if (group.scope != "object") == defaults and group.owner != self._role
-                for name in group.names
-                for planner in planners
-                for statement in planner(found, group, name)
+            found = catalog.read(
+                self._connection, self._role, access, names=_BATCH, exhaustive=exhaustive
             )
-            steps = list(islice(planned, _BATCH))
+            plans = (plan.steps(found, planner, defaults=defaults) for planner in planners)
+            batches = ([list(step) for step in islice(each, _BATCH)] for each in plans)
+            steps = next(filter(None, batches), None)
             if not steps:
                 return
             repeats, previous = (repeats + 1 if steps == previous else 0), steps

@@ -1,0 +1,298 @@
+"""A Custom login has the privileges that spec.grants lists, and no others."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import pytest
+
+from hooks.core import manifests
+from hooks.login.privileges import ABSENT_RECHECK
+from tests.support.accounts.controller import LOGINS, NAMESPACE
+from tests.support.accounts.environment import try_sql
+from tests.support.accounts.privileges import (
+    DENIED,
+    attempt,
+    dump,
+    entry,
+    follow,
+    restore,
+    set_access,
+    sync,
+)
+from tests.support.docs.examples import examples
+from tests.support.docs.pages import ROOT
+from tests.support.faults import FaultInjector, Killed
+
+IN_SYNC = ("Ready", "AsSpecified")
+TABLES = """
+    CREATE SCHEMA reporting CREATE TABLE daily (i serial);
+    CREATE TABLE outbox (i serial); CREATE TABLE pay (i serial)
+"""
+GRANTS = [entry("reporting"), entry("public", "outbox", access="ReadWrite")]
+
+
+@pytest.fixture
+def role(env):
+    """The role of a Ready login that reads schema reporting and writes table outbox."""
+    env.as_owner(TABLES)
+    env.create_ready_login(access="Custom", grants=GRANTS)
+    return f"{env.name}_reader"
+
+
+def allowed(env, *statements):
+    """Return the statements that the login may run."""
+    with env.session(env.credentials_of("reader")) as session:
+        outcomes = {each: try_sql(session, each) for each in statements}
+    assert set(outcomes.values()) <= {"yes", DENIED}, outcomes
+    return [each for each in statements if outcomes[each] == "yes"]
+
+
+def message_of(env):
+    found = env.get(LOGINS, "reader", NAMESPACE)
+    return manifests.condition(found, "PrivilegesMatch")["message"].replace(env.name, "NAME")
+
+
+def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
+    _, documented = examples(ROOT / "docs/guides/logins.md")
+    env.as_owner(TABLES)
+    status = env.create_ready_login(**documented["spec"] | {"tenantRef": env.name})["status"]
+    env.as_owner("CREATE TABLE reporting.later (); CREATE TABLE later (); CREATE SCHEMA later")
+    listed = [
+        "TABLE reporting.daily",
+        "TABLE reporting.later",
+        "INSERT INTO outbox DEFAULT VALUES",
+        "DELETE FROM outbox",
+        "CREATE TEMP TABLE mine ()",
+    ]
+    others = [
+        "DELETE FROM reporting.daily",
+        "TABLE pay",
+        "TABLE later",
+        "TRUNCATE outbox",
+        "SELECT setval('outbox_i_seq', 7)",
+        "SELECT nextval('pay_i_seq')",
+    ]
+    assert (status["access"], allowed(env, *listed, *others)) == ("Custom", listed)
+    before = env.login_rows()
+    env.effects.clear()
+    assert sync(env)[:2] == IN_SYNC
+    assert (env.sync_login(), env.effects, env.login_rows()) == (env.sync_login(), [], before)
+
+
+def test_absent_objects_are_named_and_rechecked_sooner(env):
+    env.create_ready_login(access="Custom", grants=[*GRANTS, entry("reporting", "daily")])
+    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    assert message_of(env) == (
+        "role 'NAME_reader' is waiting for objects in spec.grants that do not exist:"
+        ' schema "reporting"; table "public"."outbox"'
+    )
+    assert (env.sync_login().recheck, attempt(env, "SELECT")) == (ABSENT_RECHECK, "yes")
+    env.as_owner(TABLES)
+    assert sync(env)[:2] == IN_SYNC
+    assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == "yes"
+    assert env.sync_login().recheck > ABSENT_RECHECK
+
+
+@pytest.mark.exhaustive
+def test_login_is_ready_while_none_of_its_tables_exists(env):
+    env.as_owner(TABLES)
+    env.create_ready_login(access="Custom", grants=[entry("public", "Outbox")])
+    assert (sync(env)[:2], attempt(env, "TABLE outbox")) == (("Ready", "MissingPrivileges"), DENIED)
+
+
+def test_manual_grants_and_revokes_are_undone(env, role):
+    env.as_owner(f"""
+        REVOKE ALL ON outbox, outbox_i_seq FROM {role}; REVOKE ALL ON SCHEMA reporting FROM {role};
+        ALTER DEFAULT PRIVILEGES IN SCHEMA reporting REVOKE ALL ON TABLES FROM {role};
+        GRANT SELECT (i) ON pay TO {role}; GRANT ALL ON pay_i_seq TO {role};
+        GRANT ALL ON reporting.daily TO {role} WITH GRANT OPTION;
+        GRANT CREATE ON SCHEMA public TO {role}; GRANT CREATE ON DATABASE {{me}} TO {role};
+        ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role};
+        ALTER DEFAULT PRIVILEGES GRANT ALL ON FUNCTIONS TO {role};
+        ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO {role}
+    """)
+    assert sync(env)[:2] == IN_SYNC
+    env.as_owner("CREATE TABLE later (); CREATE TABLE reporting.later ()")
+    listed = ["INSERT INTO outbox DEFAULT VALUES", "TABLE reporting.daily", "TABLE reporting.later"]
+    others = ["SELECT i FROM pay", "TABLE pay_i_seq", "DELETE FROM reporting.daily", "TABLE later"]
+    assert allowed(env, *listed, *others, "CREATE TABLE mine ()", "CREATE SCHEMA mine") == listed
+    assert defaults_of(env) == ["reporting S", "reporting r"]
+
+
+def defaults_of(env):
+    """Return the schema and object type of each row of default privileges."""
+    query = "SELECT concat(defaclnamespace::regnamespace, ' ', defaclobjtype) FROM pg_default_acl"
+    return sorted(env.query_column(query, database=env.name))
+
+
+@pytest.mark.exhaustive
+def test_hidden_table_stays_hidden_after_restore_and_older_dump_is_corrected(env):
+    env.as_owner(TABLES)
+    env.create_ready_login(access="ReadWrite")
+    older = dump(env)
+    assert set_access(env, GRANTS)[:2] == IN_SYNC
+    restore(env, dump(env))
+    assert allowed(env, "TABLE pay", "TABLE outbox") == ["TABLE outbox"]
+    for options in ((), ("--no-acl",)):
+        restore(env, older, *options)
+        assert sync(env)[:2] == IN_SYNC
+        assert allowed(env, "TABLE pay", "TABLE outbox") == ["TABLE outbox"]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+def test_inserts_get_only_the_sequences_that_they_need(env):
+    env.as_owner("""
+        CREATE SCHEMA hidden CREATE SEQUENCE shared CREATE TABLE base (i serial, j int)
+            CREATE TABLE other (i serial) CREATE VIEW inner_view AS SELECT j FROM base;
+        CREATE SCHEMA app; CREATE TABLE app.t (i int DEFAULT nextval('hidden.shared'));
+        CREATE VIEW app.joined AS SELECT i FROM hidden.other JOIN hidden.base USING (i);
+        CREATE VIEW v AS TABLE hidden.inner_view; CREATE SEQUENCE named;
+        CREATE TABLE own (i int GENERATED ALWAYS AS IDENTITY); CREATE TABLE shown (i serial);
+        CREATE TABLE parts (i serial) PARTITION BY LIST (i);
+        CREATE TABLE part PARTITION OF parts DEFAULT
+    """)
+    written = entry("public", "v", "own", "named", "parts", access="ReadWrite")
+    grants = [entry("app", access="ReadWrite"), written, entry("public", "shown", "v")]
+    env.create_ready_login(access="Custom", grants=grants)
+    inserts = [f"INSERT INTO {each} DEFAULT VALUES" for each in ("app.t", "v", "own", "parts")]
+    assert (sync(env)[:2], allowed(env, *inserts, "TABLE part")) == (IN_SYNC, inserts)
+    usable = (
+        "SELECT relname FROM pg_class, aclexplode(relacl) WHERE relkind = 'S'"
+        " AND grantee = %s::regrole GROUP BY 1 ORDER BY 1"
+    )
+    found = env.query_column(usable, f"{env.name}_reader", database=env.name)
+    assert found == ["base_i_seq", "named", "parts_i_seq", "shared"]
+
+
+@pytest.mark.exhaustive
+def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, role):
+    env.as_superuser(
+        "CREATE EXTENSION pg_stat_statements; GRANT SELECT ON pay TO PUBLIC",
+        f"CREATE TABLE theirs (); GRANT SELECT ON theirs TO {role}",
+        "CREATE TABLE reporting.theirs ()",
+        database=env.name,
+    )
+    assert sync(env)[:2] == ("Ready", "ExcessPrivileges")
+    assert message_of(env) == (
+        "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"
+        " SELECT on table public.theirs (as role 'postgres', run REVOKE SELECT ON TABLE"
+        ' public.theirs FROM "NAME_reader" CASCADE). It lacks SELECT on table reporting.theirs'
+        " (as role 'postgres', run GRANT SELECT ON TABLE reporting.theirs TO \"NAME_reader\")"
+    )
+    follow(env, sync(env)[2])
+    env.as_owner("REVOKE SELECT ON pay FROM PUBLIC")
+    assert sync(env)[:2] == IN_SYNC
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("before", ["ReadWrite", [entry("public", "pay")]], ids=["level", "list"])
+def test_revocation_is_urgent_and_grant_waits_while_a_problem_is_reported(env, before):
+    env.as_owner(TABLES)
+    env.create_ready_login()
+    set_access(env, before)
+    env.as_owner("CREATE TABLE fresh ()", f"REVOKE ALL ON fresh FROM {env.name}_reader")
+    env.as_superuser(f"ALTER ROLE {env.name}_reader CREATEROLE")
+    assert set_access(env, [entry("public", "fresh")])[0] == "ProvisioningFailed"
+    assert allowed(env, "TABLE pay", "TABLE fresh") == []
+    env.as_superuser(f"ALTER ROLE {env.name}_reader NOCREATEROLE")
+    assert (set_access(env, before)[:2], attempt(env, "TABLE pay")) == (IN_SYNC, "yes")
+
+
+# Logs what the role can do after each GRANT, REVOKE and ALTER DEFAULT PRIVILEGES.
+_WATCH = """
+    CREATE FUNCTION pg_catalog.watch() RETURNS event_trigger SECURITY DEFINER LANGUAGE plpgsql AS $$
+    BEGIN
+        INSERT INTO information_schema.seen SELECT p || ' ' || relname
+        FROM pg_class, unnest(ARRAY['SELECT', 'INSERT']) p
+        WHERE relkind = 'r' AND relowner = '{0}'::regrole
+            AND has_table_privilege('{0}_reader', oid, p)
+            AND has_schema_privilege('{0}_reader', relnamespace, 'USAGE');
+    END $$;
+    CREATE TABLE information_schema.seen (ability text);
+    CREATE EVENT TRIGGER watch ON ddl_command_end EXECUTE FUNCTION pg_catalog.watch()
+"""
+
+
+@pytest.mark.exhaustive
+def test_change_keeps_the_role_and_never_exceeds_both_specs(env, role):
+    env.as_owner("CREATE SCHEMA vault CREATE TABLE keys () CREATE TABLE labels ()")
+    env.as_superuser(_WATCH.format(env.name), database=env.name)
+    identity = "SELECT (oid, rolpassword)::text FROM pg_authid WHERE rolname = %s", role
+    before = env.query_column(*identity), env.credentials_of("reader")
+    read = {f"SELECT {each}" for each in ("daily", "outbox", "pay", "keys", "labels")}
+    listed = {"SELECT daily", "SELECT outbox", "INSERT outbox"}
+    written = {"SELECT pay", "INSERT pay", "SELECT outbox", "INSERT outbox"}
+    previous = listed
+    # A grant without USAGE on its schema, as a table keeps it when it is moved.
+    env.as_owner(f"GRANT SELECT ON vault.keys TO {role}")
+    for access, expected in (
+        ([entry("vault", "labels")], {"SELECT labels"}),
+        ("ReadOnly", read),
+        ([entry("public", access="ReadWrite")], written),
+        ("ReadOnly", read),
+        (GRANTS, listed),
+    ):
+        env.as_superuser("DELETE FROM information_schema.seen", database=env.name)
+        assert set_access(env, access)[0] == "Ready"
+        seen = set(env.query_column("TABLE information_schema.seen", database=env.name))
+        assert expected <= seen <= expected | previous
+        previous = expected
+    assert (env.query_column(*identity), env.credentials_of("reader")) == before
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("role")
+def test_change_to_a_level_leaves_no_defaults_of_the_list(env):
+    assert set_access(env, "ReadWrite")[:2] == IN_SYNC
+    assert defaults_of(env) == ["- S", "- n", "- r"]
+
+
+@pytest.mark.exhaustive
+def test_interrupted_change_can_be_reverted(env):
+    env.as_owner(TABLES)
+    env.create_ready_login(access="ReadWrite")
+    for number in range(4):
+        env.edit_login("reader", access="Custom", grants=GRANTS)
+        with suppress(Killed):
+            env.sync("reader", wrap=FaultInjector("killed after", at=number).services, kind=LOGINS)
+        assert set_access(env, "ReadWrite")[:2] == IN_SYNC
+        assert attempt(env, "DELETE FROM pay") == "yes"
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("role")
+def test_open_migration_delays_only_a_change_of_default_privileges(env):
+    with env.session(env.login()) as migration:
+        migration.execute("BEGIN; CREATE TABLE early ()")
+        assert set_access(env, [*GRANTS, entry("public", "pay")])[:2] == IN_SYNC
+        env.edit_login("reader", grants=[entry("public")])
+        assert "a transaction that creates tables is open" in env.sync_login().ready["message"]
+        migration.execute("COMMIT")
+    assert (sync(env)[:2], attempt(env, "TABLE early")) == (IN_SYNC, "yes")
+
+
+@pytest.mark.exhaustive
+def test_names_that_the_database_cannot_hold_are_absent(shared_env):
+    env, long = shared_env, "é" * 63
+    env.reset()
+    env.make_tenant()
+    env.annotate(encoding="LATIN1", locale="C")
+    assert env.settled_status()[0] == "Ready"
+    env.as_owner(f'CREATE TABLE "{long}" ()')
+    env.create_ready_login(access="Custom", grants=[entry("public", long, "表"), entry("表")])
+    assert message_of(env).endswith('do not exist: table "public"."表"; schema "表"')
+    with env.session(env.credentials_of("reader")) as session:
+        session.execute(f'TABLE "{long}"')
+
+
+def test_manual_revoke_from_a_level_points_to_custom(env):
+    env.as_owner(TABLES)
+    env.create_ready_login()
+    env.as_owner(f"REVOKE ALL ON pay FROM {env.name}_reader")
+    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    assert (
+        "lacks SELECT on table public.pay. A manual revoke does not survive a restore or a"
+        " recreated table: to limit the role to some schemas or tables, use spec.access Custom."
+    ) in message_of(env)
