@@ -1,14 +1,20 @@
-"""Earlier releases, as a replica or after a rollback, leave a rotating account as it is."""
+"""Earlier releases, as a replica or after a rollback, leave what they do not know as it is."""
 
 import json
 import subprocess
 import sys
 
 import pytest
+import yaml
 
 from hooks.core import manifests
+from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
+from metalocal.schema.validation import ObjectSchema
+from tests.support.accounts.controller import FINALIZERS, LOGINS, NAMESPACE
+from tests.support.accounts.privileges import DENIED, attempt, entry, set_access
 from tests.support.accounts.rotation import INTERVAL, Account
+from tests.support.builders import login
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import ROOT, sql_blocks
 
@@ -19,24 +25,34 @@ def account(env):
     return Account(env)
 
 
-def release(env, commit, directory):
-    """Return a function that syncs the Tenant with a release, and asserts that nothing changed."""
-    export = ["/bin/sh", "-c", 'git archive "$0" hooks | tar -x -C "$1"', commit, directory]
+def hooks_of(env, commit, directory):
+    """Return a function that calls a hook of a release, and returns its response."""
+    export = ["/bin/sh", "-c", 'git archive "$0" hooks crds | tar -x -C "$1"', commit, directory]
     subprocess.run(export, cwd=ROOT, check=True)
 
-    def sync():
-        children = {"ExternalSecret.external-secrets.io/v1": {"child": env.child()}}
-        before = env.snapshot()
+    def call(hook, resource, parent, child, **request):
+        children = {"ExternalSecret.external-secrets.io/v1": {"child": child} if child else {}}
         done = subprocess.run(
-            [sys.executable, "-m", "hooks", "sync", "tenant"],
-            input=json.dumps({"parent": env.tenant(), "children": children}).encode(),
+            [sys.executable, "-m", "hooks", hook, resource],
+            input=json.dumps({"parent": parent, "children": children, **request}).encode(),
             env=Manual(env, env.directory).settings(),
             cwd=directory,
             capture_output=True,
             check=True,
         )
+        return json.loads(done.stdout)
+
+    return call
+
+
+def release(env, commit, directory):
+    """Return a function that syncs the Tenant with a release, and asserts that nothing changed."""
+    call = hooks_of(env, commit, directory)
+
+    def sync():
+        before = env.snapshot()
+        response = call("sync", "tenant", env.tenant(), env.child())
         assert env.snapshot() == before
-        response = json.loads(done.stdout)
         return manifests.condition(response, "Ready")["reason"], response["children"][0]["spec"]
 
     return sync
@@ -87,3 +103,83 @@ def test_turning_off_enables_role_that_0_2_0_retired(env, account):
     account.annotate(rotate_now="leak")
     current = account.annotate(rotate_every=None)
     assert (current.name, account.works(current)) == (env.name, True)
+
+
+GRANTS = [entry("public", "outbox", access="ReadWrite")]
+CUSTOM = {"access": "Custom", "grants": GRANTS}
+
+
+@pytest.fixture
+def sync_with_0_3_0(env, tmp_path):
+    """A function that calls 0.3.0 for the login, and returns Ready's reason and the response."""
+    env.create_ready_tenant()
+    env.as_owner("CREATE TABLE outbox (); CREATE TABLE pay ()")
+    call = hooks_of(env, "da77a4e", tmp_path)
+
+    def sync():
+        parent = env.get(LOGINS, "reader", NAMESPACE)
+        child = env.cluster.get(EXTERNAL_SECRET, NAMESPACE, "reader-login")
+        if manifests.deleting(parent):
+            controller = {"metadata": {"name": FINALIZERS[LOGINS.kind].partition("controller-")[2]}}
+            response = call(
+                "finalize", "login", parent, child, finalizing=True, controller=controller
+            )
+        else:
+            response = call("sync", "login", parent, child)
+        env.cluster.replace_status(parent | {"status": response["status"]})
+        if child and not response["children"]:
+            env.remove(EXTERNAL_SECRET, child)
+        return manifests.condition(response, "Ready")["reason"], response
+
+    return sync
+
+
+def abilities(env):
+    return attempt(env, "DELETE FROM outbox"), attempt(env, "TABLE pay")
+
+
+def test_0_3_0_grants_nothing_to_a_custom_login(env, sync_with_0_3_0):
+    env.make_login(**CUSTOM)
+    reason, response = sync_with_0_3_0()
+    assert (reason, response["children"], env.login_resources()) == ("InvalidSpec", [], set())
+
+
+def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_with_0_3_0, tmp_path):
+    (path,) = tmp_path.glob("crds/postgresqllogins.*")
+    (version,) = yaml.safe_load(path.read_text())["spec"]["versions"]
+    schema = ObjectSchema(version["schema"]["openAPIV3Schema"])
+    problem = schema.problems(login(spec=CUSTOM))[0]
+    assert str(problem).startswith('spec.access: Unsupported value: "Custom"')
+
+    stored = env.create_ready_login(**CUSTOM)
+    schema.prepare(stored)
+    assert stored["spec"] == {"tenantRef": env.name, "access": "Custom"}
+    env.cluster.load(stored)
+    assert (env.login_status("reader")[0], sync_with_0_3_0()[0]) == ("InvalidSpec",) * 2
+    assert abilities(env) == ("yes", DENIED)
+
+
+def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_with_0_3_0):
+    env.create_ready_login(**CUSTOM)
+    reader = Account(env, "reader")
+    credentials, rows = reader.credentials(), env.login_rows()
+    env.annotate("reader", kind=LOGINS, rotate_every="30d", rotate_now="leak")
+    env.edit_login("reader", grants=[entry("public", "pay")])
+    reason, response = sync_with_0_3_0()
+    child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
+    assert (reason, response["children"][0]["spec"]) == ("InvalidSpec", child["spec"])
+    assert (abilities(env), reader.works(credentials)) == (("yes", DENIED), True)
+    assert env.login_rows() == rows
+
+    reader.reconcile()
+    assert (abilities(env), reader.works(credentials)) == ((DENIED, "yes"), False)
+
+
+def test_0_3_0_can_change_a_custom_login_to_a_level_and_delete_one(env, sync_with_0_3_0):
+    env.create_ready_login(**CUSTOM)
+    env.edit_login("reader", access="ReadOnly", grants=None)
+    assert (sync_with_0_3_0()[0], abilities(env)) == ("Ready", (DENIED, "yes"))
+    assert set_access(env, [entry("public")])[0] == "Ready"
+    env.request_deletion()
+    assert any(sync_with_0_3_0()[1].get("finalized") for _ in range(4))
+    assert env.login_resources() == set()
