@@ -1,4 +1,7 @@
-"""An idle sync of a PostgreSQLLogin, which reads its privileges, compared with its Tenant's."""
+"""An idle sync of a PostgreSQLLogin, which reads its privileges, compared with its Tenant's.
+
+A Custom login is compared with a ReadOnly one.
+"""
 
 from __future__ import annotations
 
@@ -13,25 +16,32 @@ from hooks.core.manifests import Manifest
 from metalocal.cluster.kinds import Kind
 
 LOGINS = Kind(API_VERSION, "PostgreSQLLogin", "postgresqllogins", namespaced=True)
+Key = tuple[Kind, str, str]
+"""The kind, namespace and name of an object."""
 FEW_TABLES = 100
 MAX_RATIO = 2.0
 MAX_SECONDS = 0.5
 
+# The most work for the query: each table is looked up by name, and because there is a sequence
+# outside the list, the column defaults of each are read.
+GRANTS = [
+    {"schema": "public", "access": "ReadWrite"},
+    {"schema": "public", "tables": [f"t{number + 1}" for number in range(FEW_TABLES)]},
+]
+
 
 def measure(testbed: Testbed, tenant: Manifest, times: int, many_tables: int) -> list[Result]:
     """Sync a login over HTTP, with few tables in its database and then with many."""
-    login = testbed.sandbox.cluster.create(
-        {
-            "apiVersion": API_VERSION,
-            "kind": LOGINS.kind,
-            "metadata": {"name": "reader", "namespace": manifests.namespace(tenant)},
-            "spec": {"tenantRef": manifests.name(tenant)},
-        }
-    )
+    login = _create_login(testbed, tenant, "reader")
     _create_tables(testbed, tenant, 0, FEW_TABLES)
-    few, of_tenant, written = _idle(testbed, tenant, login, times)
+    few, of_tenant, written = _idle(testbed, times, _call(testbed, login), testbed.call(tenant))
+    custom = _create_login(testbed, tenant, "custom", access="Custom", grants=GRANTS)
+    name = manifests.name(tenant)
+    unlisted = "CREATE SCHEMA unlisted CREATE SEQUENCE s"
+    testbed.sandbox.postgres.sql(f"SET ROLE {name}; {unlisted}", database=name)
     _create_tables(testbed, tenant, FEW_TABLES, many_tables)
-    many, _, also_written = _idle(testbed, tenant, login, times // 10)
+    calls = _call(testbed, login), _call(testbed, custom)
+    many, of_custom, also_written = _idle(testbed, times // 10, *calls)
     written += also_written
     return [
         compare(f"idle sync, {FEW_TABLES} tables: login / Tenant", few, of_tenant, MAX_RATIO),
@@ -41,6 +51,7 @@ def measure(testbed: Testbed, tenant: Manifest, times: int, many_tables: int) ->
             target=f"< {MAX_SECONDS} s",
             met=many.median < MAX_SECONDS,
         ),
+        compare(f"idle sync, {many_tables} tables: Custom / ReadOnly", of_custom, many, MAX_RATIO),
         Result(
             "writes anywhere in a login's idle syncs", str(written), target="0", met=not written
         ),
@@ -58,20 +69,38 @@ def _create_tables(testbed: Testbed, tenant: Manifest, existing: int, total: int
     )
 
 
-def _idle(
-    testbed: Testbed, tenant: Manifest, login: Manifest, times: int
-) -> tuple[Series, Series, int]:
-    """Return the durations of the login's and the Tenant's syncs, and the number of writes."""
-    sandbox, key = testbed.sandbox, (LOGINS, manifests.namespace(login), manifests.name(login))
+def _create_login(testbed: Testbed, tenant: Manifest, name: str, **spec: object) -> Key:
+    """Create a login, and sync it until it is Ready."""
+    sandbox, namespace = testbed.sandbox, manifests.namespace(tenant)
+    sandbox.cluster.create(
+        {
+            "apiVersion": API_VERSION,
+            "kind": LOGINS.kind,
+            "metadata": {"name": name, "namespace": namespace},
+            "spec": {"tenantRef": manifests.name(tenant), **spec},
+        }
+    )
     for _ in range(4):
-        sandbox.runner.sync(*key)
+        sandbox.runner.sync(LOGINS, namespace, name)
         sandbox.projector.reconcile_all()
-    parent = sandbox.cluster.get(*key) or {}
+    return LOGINS, namespace, name
+
+
+def _call(testbed: Testbed, login: Key) -> Call:
+    """Return the sync request of a login that is Ready and has its privileges."""
+    testbed.sandbox.runner.sync(*login)
+    parent = testbed.sandbox.cluster.get(*login) or {}
     assert [each["status"] for each in parent["status"]["conditions"]] == ["True", "True"], parent
-    request = testbed.hook_request(login) | {"parent": parent, "related": {}}
-    calls = Call("/login/sync", encode(request)), testbed.call(tenant)
+    request = testbed.hook_request(parent) | {"parent": parent, "related": {}}
+    return Call("/login/sync", encode(request))
+
+
+def _idle(testbed: Testbed, times: int, *calls: Call) -> tuple[Series, Series, int]:
+    """Return the durations of two calls, and the number of writes of them and of every login."""
+    sandbox = testbed.sandbox
     client, before = Client(sandbox.connection), WriteCounters.of(testbed)
-    of_login, of_tenant = alternate(times, *(partial(client.timed, call) for call in calls))
+    first, second = alternate(times, *(partial(client.timed, call) for call in calls))
     client.close()
-    sandbox.runner.sync(*key)
-    return of_login, of_tenant, WriteCounters.of(testbed).since(before)
+    for login in sandbox.cluster.list(LOGINS):
+        sandbox.runner.sync(LOGINS, manifests.namespace(login), manifests.name(login))
+    return first, second, WriteCounters.of(testbed).since(before)
