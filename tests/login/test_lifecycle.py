@@ -15,7 +15,7 @@ from tests.support.accounts.environment import Environment, try_sql
 from tests.support.accounts.privileges import follow
 from tests.support.builders import merged
 
-pytestmark = pytest.mark.rotated
+pytestmark = [pytest.mark.rotated, pytest.mark.custom]
 
 DENIED = "42501"
 
@@ -24,7 +24,7 @@ def test_login_becomes_ready_and_secret_grants_read_access(env: Environment) -> 
     env.as_owner("CREATE TABLE early (a int)", "INSERT INTO early VALUES (1)")
     created = env.create_ready_login()
     status = created["status"]
-    assert (status["phase"], status["access"]) == ("Ready", "ReadOnly")
+    assert (status["phase"], status["access"]) == ("Ready", env.reported_access("ReadOnly"))
     assert (status["database"], status["loginRole"]) == (env.name, f"{env.name}_reader")
     assert status["credential"]["secretRef"]["name"] == "reader-login"
     assert sorted(env.secret_of("reader")) == sorted(env.secret())
@@ -61,7 +61,7 @@ def test_access_change_applies_to_existing_credentials(env: Environment) -> None
     login = env.credentials_of("reader")
     for access, written in (("ReadWrite", "yes"), ("ReadOnly", DENIED)):
         env.edit_login("reader", access=access)
-        assert env.settle_login()["status"]["access"] == access
+        assert env.settle_login()["status"]["access"] == env.reported_access(access)
         with env.session(login) as session:
             assert try_sql(session, "INSERT INTO rows VALUES (1)") == written
 

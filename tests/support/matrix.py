@@ -7,6 +7,8 @@ in-memory cluster. With it, the fixtures that the test uses determine its server
   of admin role, unless `admin` names one.
 - Druid: each real release in `druid`, or all of them.
 - metalocal's `cluster` and `stage`: a real API server.
+
+The marker `custom` takes the same versions, and runs the test on them with logins of access Custom.
 """
 
 import pytest
@@ -16,14 +18,19 @@ pytest.register_assert_rewrite(*(f"tests.support.{p}" for p in ("accounts", "dru
 POSTGRES = range(13, 19)
 DRUID = ("33.0.0", "27.0.0")
 ADMINS = ("createrole", "superuser")
+_MARKERS = ("matrix", "custom")
 
 
 def pytest_addoption(parser):
     parser.addoption("--matrix", action="store_true", help="run marked tests on each real server")
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "custom(since, before): also runs with Custom logins")
+
+
 def pytest_generate_tests(metafunc):
-    markers = list(metafunc.definition.iter_markers("matrix"))
+    markers = [each for each in metafunc.definition.iter_markers() if each.name in _MARKERS]
     if not (markers and metafunc.config.getoption("matrix")):
         return
     wanted = {key: value for marker in reversed(markers) for key, value in marker.kwargs.items()}

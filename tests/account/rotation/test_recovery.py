@@ -13,6 +13,7 @@ from tests.support.server.process import until
 
 
 @pytest.mark.exhaustive
+@pytest.mark.custom(since=18)
 def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
     env.create_ready_login()
     accounts = Account(env), Account(env, "reader")

@@ -58,6 +58,7 @@ def test_revocation_keeps_disabled_role_disabled(env):
     assert (account.works(leaked), account.works(account.reconcile())) == (False, True)
 
 
+@pytest.mark.custom
 def test_revocation_of_login_keeps_migration_of_tenant(env):
     env.create_ready_login()
     reader = Account(env, "reader")

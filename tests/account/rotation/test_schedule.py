@@ -15,6 +15,7 @@ from tests.support.accounts.rotation import (
 from tests.support.faults import FaultInjector, Killed
 
 
+@pytest.mark.custom
 def test_rotation_lifecycle_of_tenant_and_login(env):
     assert_lifecycle_of_both_kinds(env)
 
@@ -146,6 +147,7 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     assert (account.reconcile().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
+@pytest.mark.custom(since=18)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
     owner, reader = Account(env), Account(env, "reader")
@@ -229,6 +231,7 @@ def test_role_placeholder_names_original_role(env):
     assert env.secret()["ROLES"] == f"{env.name} {env.name}_a"
 
 
+@pytest.mark.custom
 def test_login_is_deleted_despite_grant_to_its_slot(env):
     env.create_ready_login()
     reader = Account(env, "reader")

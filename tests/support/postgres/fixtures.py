@@ -46,21 +46,27 @@ def shared_env(postgres, openbao, authority, tmp_path_factory):
 
 
 @pytest.fixture
-def is_rotated(request):
-    return getattr(request, "param", False)
+def variant(request):
+    """The kind of accounts that the test creates; see the markers `rotated` and `custom`."""
+    return getattr(request, "param", "static")
 
 
 def pytest_generate_tests(metafunc):
-    if metafunc.definition.get_closest_marker("rotated") and "env" in metafunc.fixturenames:
-        rotated = pytest.param(True, marks=pytest.mark.exhaustive, id="rotated")
-        metafunc.parametrize(
-            "is_rotated", [pytest.param(False, id="static"), rotated], indirect=True
-        )
+    if "env" not in metafunc.fixturenames:
+        return
+    marker = metafunc.definition.get_closest_marker
+    if marker("custom") and metafunc.config.getoption("matrix"):
+        custom = pytest.param("custom", marks=pytest.mark.matrix)
+        variants = ["static", custom] if marker("matrix") else [custom]
+        metafunc.parametrize("variant", variants, indirect=True)
+    elif marker("rotated"):
+        rotated = pytest.param("rotated", marks=pytest.mark.exhaustive)
+        metafunc.parametrize("variant", ["static", rotated], indirect=True)
 
 
 @pytest.fixture
-def env(shared_env, is_rotated):
+def env(shared_env, variant):
     """The module's environment, with an unused Tenant name."""
-    shared_env.is_rotated = is_rotated
+    shared_env.is_rotated, shared_env.is_custom = variant == "rotated", variant == "custom"
     shared_env.reset()
     return shared_env
