@@ -146,8 +146,8 @@ spec:
                   description: >-
                     Privileges of the role. ReadOnly (the default) allows reading all current and
                     future tables, views and sequences of the Tenant. ReadWrite also allows INSERT,
-                    UPDATE and DELETE. Custom allows only what grants lists. None allows creating,
-                    altering or truncating tables. Can be changed at any time.
+                    UPDATE and DELETE. Custom allows only what grants lists. The role can never
+                    create, alter or truncate tables. Can be changed at any time.
                   type: string
                   enum: [ReadOnly, ReadWrite, Custom]
                   default: ReadOnly
