@@ -24,7 +24,7 @@ APT_INSTALL := flock /run/database-hooks-apt.lock \
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
-.PHONY: help demo test test-unit test-exhaustive check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-monitoring e2e-node \
+.PHONY: help demo test test-unit test-exhaustive check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-monitoring e2e-node \
 	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e pictures replay recordings clean
 
 help: ## Print this help
@@ -61,14 +61,14 @@ check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
 	@$(BIN)/lint-imports
 	@$(BIN)/python -m docgen --check
 
-docs: $(STAMP) ## Regenerate docs/reference from the CRDs, the manifests and the code
+docs: $(STAMP) ## Regenerate docs/reference and the charts' copies of the manifests
 	@$(BIN)/python -m docgen
 
 format: $(STAMP) ## Format the code
 	@$(BIN)/ruff format --quiet .
 	@$(BIN)/ruff check --quiet --fix .
 
-e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-monitoring e2e-faults e2e-pooler ## Run all end-to-end suites except e2e-rotation
+e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-monitoring e2e-faults e2e-pooler ## Run all end-to-end suites except e2e-gitops and e2e-rotation
 
 e2e-package: $(STAMP) ## Test the installed package, also with the oldest supported dependencies
 	@$(PYTEST) -m e2e tests/e2e/package
@@ -114,6 +114,9 @@ e2e-faults: $(STAMP) ## Run 200 random fault sequences instead of 20, and accide
 	@$(PYTEST) --hypothesis-profile=e2e -k random_event \
 		tests/tenant/test_races.py tests/account/test_random_accidents.py
 	@$(PYTEST) -m e2e tests/e2e/faults
+
+e2e-gitops: $(STAMP) ## Test the GitOps guide and the ClusterSecretStore (needs FLUX_BIN and EXTERNAL_SECRETS_BIN)
+	@$(PYTEST) -m e2e tests/e2e/gitops
 
 e2e-rotation: $(STAMP) ## Rotate credentials under load (needs PgBouncer and EXTERNAL_SECRETS_BIN)
 	@$(PYTEST) -s -m e2e tests/e2e/rotation

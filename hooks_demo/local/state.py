@@ -42,12 +42,13 @@ _IN_DATABASE = f"""
     UNION ALL SELECT format('%s on schema %s to %s', {_PRIVILEGES}, nspname, {_GRANTEE})
     FROM pg_namespace, aclexplode(nspacl) a
     WHERE a.grantee >= {FIRST_USER_OID} AND a.grantee <> nspowner GROUP BY nspname, a.grantee
-    UNION ALL SELECT format('%s on new %s of %s to %s', {_PRIVILEGES},
+    UNION ALL SELECT format('%s on new %s of %s%s to %s', {_PRIVILEGES},
         CASE defaclobjtype WHEN 'r' THEN 'tables' WHEN 'S' THEN 'sequences'
             WHEN 'f' THEN 'functions' WHEN 'n' THEN 'schemas' ELSE 'types' END,
-        pg_get_userbyid(defaclrole), {_GRANTEE})
+        pg_get_userbyid(defaclrole), ' in schema ' || nullif(defaclnamespace, 0)::regnamespace,
+        {_GRANTEE})
     FROM pg_default_acl, aclexplode(defaclacl) a
-    WHERE a.grantee <> defaclrole GROUP BY defaclrole, defaclobjtype, a.grantee
+    WHERE a.grantee <> defaclrole GROUP BY defaclrole, defaclnamespace, defaclobjtype, a.grantee
     UNION ALL SELECT format('%s on %s to %s', {_PRIVILEGES}, c.oid::regclass, {_GRANTEE})
     FROM pg_class c, aclexplode(relacl) a
     WHERE a.grantee >= {FIRST_USER_OID} AND a.grantee <> relowner GROUP BY c.oid, a.grantee

@@ -67,7 +67,7 @@ FAULTS = {
     ),
     "ReadOnly grants INSERT": (
         (
-            "clients/postgres/privileges/model.py",
+            "clients/postgres/privileges/access.py",
             'frozenset({"SELECT"}),\n',
             'frozenset({"SELECT", "INSERT"}),\n',
         ),

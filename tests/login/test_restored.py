@@ -19,7 +19,7 @@ from tests.support.accounts.restore import Restore, run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
 
-pytestmark = pytest.mark.rotated
+pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=18)]
 
 
 def accept(env: Environment, message: str) -> None:
@@ -34,6 +34,7 @@ def accept(env: Environment, message: str) -> None:
     assert not run_adoption(env).required
 
 
+@pytest.mark.custom(since=13)
 def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env: Environment, restore: Restore
 ) -> None:

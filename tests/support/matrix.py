@@ -25,10 +25,6 @@ def pytest_addoption(parser):
     parser.addoption("--matrix", action="store_true", help="run marked tests on each real server")
 
 
-def pytest_configure(config):
-    config.addinivalue_line("markers", "custom(since, before): also runs with Custom logins")
-
-
 def pytest_generate_tests(metafunc):
     markers = [each for each in metafunc.definition.iter_markers() if each.name in _MARKERS]
     if not (markers and metafunc.config.getoption("matrix")):

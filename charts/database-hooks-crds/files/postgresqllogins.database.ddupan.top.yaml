@@ -64,8 +64,9 @@ spec:
           description: |-
             PostgreSQLLogin provisions an additional role for the database of a
             PostgreSQLTenant in the same namespace. The role has read-only or read-write
-            access to all tables and cannot change the schema. Its credential is stored
-            in OpenBao, and an ExternalSecret copies it to a Secret. Example:
+            access to all tables, or to listed schemas and tables, and cannot change
+            the schema. Its credential is stored in OpenBao, and an ExternalSecret
+            copies it to a Secret. Example:
 
               apiVersion: database.ddupan.top/v1alpha1
               kind: PostgreSQLLogin
@@ -85,6 +86,11 @@ spec:
                 metadata.name must have at most 247 characters (<name>-login is the name of the
                 ExternalSecret)
               fieldPath: .spec.tenantRef
+            - rule: has(self.spec.grants) == (has(self.spec.access) && self.spec.access == 'Custom')
+              message: >-
+                spec.grants is required with access Custom, and not allowed otherwise: set both, or
+                neither
+              fieldPath: .spec.grants
             - rule: self.spec.tenantRef == oldSelf.spec.tenantRef
               message: >-
                 spec.tenantRef is immutable: restore the previous value, or create another
@@ -126,7 +132,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: Desired state. Only access is mutable once the credential exists.
+              description: Desired state. Only access and grants are mutable once the credential exists.
               type: object
               required: [tenantRef]
               properties:
@@ -140,11 +146,59 @@ spec:
                   description: >-
                     Privileges of the role. ReadOnly (the default) allows reading all current and
                     future tables, views and sequences of the Tenant. ReadWrite also allows INSERT,
-                    UPDATE and DELETE. Neither allows creating, altering or truncating tables. Can
-                    be changed at any time.
+                    UPDATE and DELETE. Custom allows only what grants lists. The role can never
+                    create, alter or truncate tables. Can be changed at any time.
                   type: string
-                  enum: [ReadOnly, ReadWrite]
+                  enum: [ReadOnly, ReadWrite, Custom]
                   default: ReadOnly
+                grants:
+                  description: >-
+                    The schemas and tables that the role can use. Required with access Custom, and
+                    not allowed otherwise. Entries add up. Each sync grants what is missing and
+                    revokes the role's other privileges. Listed objects need not exist yet, and are
+                    never created.
+                  type: array
+                  minItems: 1
+                  maxItems: 100
+                  items:
+                    description: Access to one schema, or to some of its tables.
+                    type: object
+                    required: [schema]
+                    properties:
+                      schema:
+                        description: >-
+                          Name of the schema: exact, case-sensitive and without quotes. System
+                          schemas are not allowed.
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        pattern: ^[^\x00]*$
+                        x-kubernetes-validations:
+                          - rule: "!self.startsWith('pg_') && self != 'information_schema'"
+                            message: "system schemas are not allowed: remove the entry"
+                      tables:
+                        description: >-
+                          Tables and views in the schema. With ReadWrite, the sequences in their
+                          column defaults are included. If omitted, the entry covers all current and
+                          future tables, views and sequences of the schema.
+                        type: array
+                        minItems: 1
+                        maxItems: 100
+                        items:
+                          description: >-
+                            Name of a table, view or sequence: exact, case-sensitive and without
+                            quotes.
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: ^[^\x00]*$
+                      access:
+                        description: >-
+                          ReadOnly (the default) allows SELECT. ReadWrite also allows INSERT, UPDATE
+                          and DELETE.
+                        type: string
+                        enum: [ReadOnly, ReadWrite]
+                        default: ReadOnly
                 loginRole:
                   description: >-
                     Name of the role. Must be a lowercase PostgreSQL identifier. Defaults to
@@ -217,7 +271,7 @@ spec:
                 access:
                   description: Access level that was last granted to the role.
                   type: string
-                  enum: [ReadOnly, ReadWrite]
+                  enum: [ReadOnly, ReadWrite, Custom]
                 credential:
                   description: Locations of the credential.
                   type: object
@@ -249,7 +303,7 @@ spec:
                     are Reconciling, Ready, InvalidSpec, ImmutableField, DependencyUnavailable,
                     InstanceNotReady, TenantNotReady, Conflict, ProvisioningFailed and
                     CredentialProjectionFailed. PrivilegesMatch reports whether the catalog agrees
-                    with spec.access, and CredentialRotated the state of credential rotation.
+                    with the spec, and CredentialRotated the state of credential rotation.
                     Warning reports problems that leave the object Ready. CredentialProjected
                     reports the state of the Secret while it is not Ready. ClientEndpointVerified is
                     present while the login through a pooler is pending.

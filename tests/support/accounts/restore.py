@@ -14,6 +14,7 @@ from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.environment import Environment
+from tests.support.accounts.privileges import close_public_schema
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
 
@@ -58,7 +59,7 @@ def take_oids(server: PostgresServer, count: int) -> int:
 def restore(env: Environment, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
     """A function that dumps the whole server, restores it into a new one and switches to that."""
     before = env.postgres
-    with PostgresServer.start(tmp_path / "restored", authority) as server:
+    with PostgresServer.start(tmp_path / "restored", authority, programs=before.programs) as server:
 
         def restore() -> None:
             dump = str(tmp_path / "dump.sql")
@@ -74,6 +75,7 @@ def restore(env: Environment, authority: Authority, tmp_path: Path) -> Iterator[
             server.superuser, server.admin = before.superuser, before.admin
             run_client(server, "psql", "--quiet", f"--file={dump}", "postgres")
             point_instance_to(env, server)
+            close_public_schema(env)  # before version 15, a dump does not record its owner
 
         yield restore
         env.reset()

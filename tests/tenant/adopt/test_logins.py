@@ -14,6 +14,8 @@ from tests.support.accounts.environment import try_sql
 from tests.support.accounts.restore import run_adoption
 from tests.support.faults import FaultInjector, Killed
 
+pytestmark = pytest.mark.custom(since=18)
+
 
 @pytest.fixture
 def env(env):
@@ -35,6 +37,7 @@ def follow_advice(env, message):
     return steps
 
 
+@pytest.mark.custom(since=13)
 def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     before, credentials = role_of(env), env.credentials_of("reader")
     rebuild(env, without=["reader"])
@@ -60,6 +63,7 @@ def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
     assert follow_advice(env, env.login_status("reader")[1]) == "retained,restored"
 
 
+@pytest.mark.custom(since=13)
 def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     rebuild(env)
     env.request_deletion()
@@ -115,6 +119,7 @@ def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
     assert (adoption.has_access(env, previous), adoption.has_access(env, current)) == (False, True)
 
 
+@pytest.mark.custom(since=13)
 def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     oid = "SELECT oid FROM pg_roles WHERE rolname = %s", f"{env.name}_reader"
     before, owner = env.query_column(*oid), env.login()
