@@ -11,7 +11,7 @@ from hooks.commands.request_files import InvalidInput
 from hooks.serving.app import Hook
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.local import objects, state
-from hooks_demo.local.environment import Environment
+from hooks_demo.local.environment import LocalEnvironment
 from hooks_demo.local.fixture import (
     INGESTION,
     INSTANCE,
@@ -72,7 +72,7 @@ def run(
         raise InvalidInput(f"the API server would reject this object: {error}") from error
 
 
-def _state(kind: str, environment: Environment) -> dict[str, list[str]] | None:
+def _state(kind: str, environment: LocalEnvironment) -> dict[str, list[str]] | None:
     postgres, openbao = environment.servers.postgres, environment.servers.openbao
     if kind == INGESTION:
         return {"druid": state.of_druid(environment.druid)}
@@ -87,14 +87,14 @@ def _state(kind: str, environment: Environment) -> dict[str, list[str]] | None:
 @contextmanager
 def prepared(
     servers: Servers, hook: Hook, fixture: Fixture, report: Report
-) -> Iterator[tuple[Environment, Manifest]]:
+) -> Iterator[tuple[LocalEnvironment, Manifest]]:
     """Yield an environment in the state that a fixture describes, and the complete request."""
     now = fixture.now
     empty = objects.new_cluster(now)
     fixture = _admit(fixture, empty, report)
     parent = fixture.parent
     if hook == "customize":
-        with Environment(servers, now, []) as environment:
+        with LocalEnvironment(servers, now, []) as environment:
             yield environment, {"controller": fixture.controller, "parent": parent}
         return
     _require_matching_hook(fixture, hook)
@@ -106,7 +106,7 @@ def prepared(
     needed.prepare_servers(servers)
     # An ExternalSecret or Secret from the original cluster would conflict with the new ones.
     inputs = [each for each in needed.related if not (needed.chain and _is_projection(each))]
-    with Environment(servers, now, [*inputs, *needed.secrets]) as environment:
+    with LocalEnvironment(servers, now, [*inputs, *needed.secrets]) as environment:
         for obj in _to_provision(needed, is_parent_provisioned=must_provision):
             _provision(environment, obj, report)
         if must_provision:
@@ -181,7 +181,7 @@ def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:
     return True
 
 
-def _provision(environment: Environment, obj: Manifest, report: Report) -> None:
+def _provision(environment: LocalEnvironment, obj: Manifest, report: Report) -> None:
     """Provision an object. It keeps its own status if it has one."""
     result = provision(environment, obj)
     obj["status"] = (obj if objects.has_status(obj) else result)["status"]

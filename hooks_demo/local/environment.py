@@ -39,7 +39,7 @@ NAMESPACE = "database-hooks"
 """The controller's namespace, which holds the admin Secrets."""
 
 
-class Environment(ExitStack):
+class LocalEnvironment(ExitStack):
     """Everything that the hooks can reach for one fixture; a context manager.
 
     Attributes:

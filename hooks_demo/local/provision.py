@@ -6,7 +6,7 @@ import json
 from copy import deepcopy
 
 from hooks_demo.local import objects
-from hooks_demo.local.environment import Environment
+from hooks_demo.local.environment import LocalEnvironment
 from hooks_demo.local.fixture import INGESTION, INSTANCE, LOGIN, TENANT, lookup
 from metalocal import manifests
 from metalocal.manifests import Manifest
@@ -29,7 +29,7 @@ def was_provisioned(obj: Manifest) -> bool:
     return obj["kind"] == INGESTION and bool(_submitted_run(obj))
 
 
-def provision(environment: Environment, obj: Manifest) -> Manifest:
+def provision(environment: LocalEnvironment, obj: Manifest) -> Manifest:
     """Provision an object under its own UID, and return the reconciled copy."""
     new = deepcopy({key: value for key, value in obj.items() if key != "status"})
     new["metadata"] = {
@@ -50,7 +50,7 @@ def provision(environment: Environment, obj: Manifest) -> Manifest:
     return result
 
 
-def _converge(environment: Environment, obj: Manifest) -> Manifest:
+def _converge(environment: LocalEnvironment, obj: Manifest) -> Manifest:
     current = objects.load(environment.cluster, obj)
     for _ in range(_MAX_SYNCS):
         previous, current = current, environment.reconcile(current)
@@ -65,7 +65,7 @@ def _submitted_run(obj: Manifest) -> Manifest:
     return next((run for run in runs if run.get("state") in _IN_DRUID), {})
 
 
-def _submit(environment: Environment, ingestion: Manifest, run: Manifest) -> Manifest:
+def _submit(environment: LocalEnvironment, ingestion: Manifest, run: Manifest) -> Manifest:
     """Put a run into the simulated Druid, with its recorded ID, spec hash and state."""
     ingestion["spec"]["suspend"] = bool(run.get("suspended"))
     planned = environment.reconcile(objects.load(environment.cluster, ingestion))

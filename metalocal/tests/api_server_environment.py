@@ -23,7 +23,7 @@ from metalocal.metacontroller.state import RunnerCrashed
 from metalocal.metacontroller.webhook import Connection
 from metalocal.processes import Process
 from metalocal.remote.cluster import KubeCluster
-from metalocal.tests.environment import PLAIN, ROOM, Environment
+from metalocal.tests.environment import PLAIN, ROOM, ScenarioEnvironment
 from metalocal.tests.helpers import THING
 from tests.support.server.process import until
 from tests.support.tools.programs import path_from_env
@@ -61,7 +61,7 @@ class MetacontrollerProcess:
         )
 
 
-class ApiServerEnvironment(Environment):
+class ApiServerEnvironment(ScenarioEnvironment):
     """A real API server, with the real Metacontroller or the simulator."""
 
     def __init__(

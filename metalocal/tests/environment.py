@@ -52,7 +52,7 @@ def crds() -> list[Manifest]:
     return [crd(THING), part, room, plain]
 
 
-class Environment(ABC):
+class ScenarioEnvironment(ABC):
     """The environment of one scenario.
 
     Attributes:
@@ -213,7 +213,7 @@ class Environment(ABC):
         return [call for call, _ in itertools.groupby(found)]
 
 
-class InMemoryEnvironment(Environment):
+class InMemoryEnvironment(ScenarioEnvironment):
     """The simulator on an in-memory cluster. The time between timers is skipped."""
 
     on_event: EventHandler = staticmethod(lambda _: None)

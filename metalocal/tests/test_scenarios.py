@@ -17,7 +17,7 @@ from metalocal.cluster.kinds import CONFIG_MAP, SECRET, Kind
 from metalocal.manifests import LAST_APPLIED, Manifest
 from metalocal.metacontroller.runner import ApplyStrategy
 from metalocal.tests.api_server_environment import ApiServerEnvironment, MetacontrollerProcess
-from metalocal.tests.environment import PLAIN, ROOM, Environment, InMemoryEnvironment
+from metalocal.tests.environment import PLAIN, ROOM, InMemoryEnvironment, ScenarioEnvironment
 from metalocal.tests.helpers import PART, THING, HookResponse, config_map, part
 from tests.support.tools.programs import path_from_env
 
@@ -49,7 +49,7 @@ def programs(kubeconfig):
 
 
 @pytest.fixture
-def stage(strategy: ApplyStrategy, real_cluster, programs) -> Iterator[Environment]:
+def stage(strategy: ApplyStrategy, real_cluster, programs) -> Iterator[ScenarioEnvironment]:
     if real_cluster is None:
         created = InMemoryEnvironment(strategy)
     else:
@@ -62,7 +62,7 @@ def stage(strategy: ApplyStrategy, real_cluster, programs) -> Iterator[Environme
 
 
 @both
-def test_parent_is_synced_until_children_are_observed(stage: Environment) -> None:
+def test_parent_is_synced_until_children_are_observed(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"status": {"phase": "Up"}, "children": [part()]})
     parent = stage.parent()
     stage.composite()
@@ -76,7 +76,7 @@ def test_parent_is_synced_until_children_are_observed(stage: Environment) -> Non
     assert stage.errors() == []
 
 
-def test_child_has_last_applied_annotation(stage: Environment) -> None:
+def test_child_has_last_applied_annotation(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"children": [part()]})
     parent = stage.parent()
     stage.composite()
@@ -89,7 +89,7 @@ def test_child_has_last_applied_annotation(stage: Environment) -> None:
 
 @pytest.mark.parametrize("response", [{}, {"children": None}, b"null"])
 def test_empty_response_deletes_children_and_clears_status(
-    stage: Environment, response: HookResponse
+    stage: ScenarioEnvironment, response: HookResponse
 ) -> None:
     stage.set_response("sync", {"status": {"phase": "Up"}, "children": [part()]})
     stage.parent()
@@ -112,7 +112,7 @@ def test_empty_response_deletes_children_and_clears_status(
     ],
 )
 def test_changed_child_follows_update_strategy(
-    stage: Environment, method: str, data: Manifest, same_object: object
+    stage: ScenarioEnvironment, method: str, data: Manifest, same_object: object
 ) -> None:
     stage.set_response("sync", {"children": [config_map(v="1")]})
     stage.parent()
@@ -128,7 +128,7 @@ def test_changed_child_follows_update_strategy(
 
 
 @both
-def test_omitted_field_is_removed_and_unmanaged_field_is_kept(stage: Environment) -> None:
+def test_omitted_field_is_removed_and_unmanaged_field_is_kept(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"children": [part(spec={"ours": 1, "old": 1})]})
     stage.parent()
     stage.composite()
@@ -141,7 +141,7 @@ def test_omitted_field_is_removed_and_unmanaged_field_is_kept(stage: Environment
 
 
 @both
-def test_unmanaged_list_items_are_kept(stage: Environment) -> None:
+def test_unmanaged_list_items_are_kept(stage: ScenarioEnvironment) -> None:
     ours = {"name": "ours", "size": 1}
     old, theirs = {"name": "old", "size": 1}, {"name": "theirs", "size": 1}
     stage.set_response("sync", {"children": [part(spec={"items": [ours, old]})]})
@@ -155,7 +155,7 @@ def test_unmanaged_list_items_are_kept(stage: Environment) -> None:
     assert stage.get(PART, "p")["spec"] == {"items": [ours | {"size": 2}, theirs]}
 
 
-def test_child_quantities_are_canonicalized(stage: Environment) -> None:
+def test_child_quantities_are_canonicalized(stage: ScenarioEnvironment) -> None:
     limits = {"cpu": "1000m", "memory": "1024Mi"}
     container = {"name": "c", "image": "x", "resources": {"limits": limits}}
     labels = {"app": "x"}
@@ -174,7 +174,7 @@ def test_child_quantities_are_canonicalized(stage: Environment) -> None:
     assert created["resources"]["limits"] == {"cpu": "1", "memory": "1Gi"}
 
 
-def test_child_drift_is_corrected(stage: Environment) -> None:
+def test_child_drift_is_corrected(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"children": [part()]})
     stage.parent()
     stage.composite()
@@ -184,7 +184,9 @@ def test_child_drift_is_corrected(stage: Environment) -> None:
     assert stage.get(PART, "p")["spec"] == {"size": 1}
 
 
-def test_unmanaged_object_with_child_name_is_unchanged_without_error(stage: Environment) -> None:
+def test_unmanaged_object_with_child_name_is_unchanged_without_error(
+    stage: ScenarioEnvironment,
+) -> None:
     meta = {"name": "p", "namespace": stage.home}
     foreign = stage.cluster.create(part(metadata=meta, spec={"size": 9}))
     stage.set_response("sync", {"children": [part()]})
@@ -194,7 +196,7 @@ def test_unmanaged_object_with_child_name_is_unchanged_without_error(stage: Envi
     assert (stage.get(PART, "p"), stage.errors()) == (foreign, [])
 
 
-def test_matching_orphan_is_adopted(stage: Environment) -> None:
+def test_matching_orphan_is_adopted(stage: ScenarioEnvironment) -> None:
     parent = stage.parent()
     labels = {"controller-uid": manifests.uid(parent)}
     meta = {"name": "p", "namespace": stage.home, "labels": labels}
@@ -206,7 +208,7 @@ def test_matching_orphan_is_adopted(stage: Environment) -> None:
     assert owner["uid"] == manifests.uid(parent)
 
 
-def test_selector_mismatch_blocks_all_children_and_status(stage: Environment) -> None:
+def test_selector_mismatch_blocks_all_children_and_status(stage: ScenarioEnvironment) -> None:
     wrong = part("wrong", metadata={"name": "wrong", "labels": {"controller-uid": "other"}})
     stage.set_response("sync", {"status": {"phase": "Up"}, "children": [part(), wrong]})
     stage.parent()
@@ -216,7 +218,7 @@ def test_selector_mismatch_blocks_all_children_and_status(stage: Environment) ->
 
 
 def test_invalid_child_does_not_block_other_children_or_status(
-    stage: Environment,
+    stage: ScenarioEnvironment,
 ) -> None:
     children = [part("Bad_Name"), part(), {"apiVersion": "v9", "kind": "No", "metadata": {}}]
     stage.set_response("sync", {"status": {"phase": "Up"}, "children": children})
@@ -234,7 +236,7 @@ def test_invalid_child_does_not_block_other_children_or_status(
     ],
 )
 def test_composite_controller_with_unsupported_parent_kind_is_ignored(
-    stage: Environment, kind: Kind
+    stage: ScenarioEnvironment, kind: Kind
 ) -> None:
     stage.parent(kind)
     stage.composite(parent=kind)
@@ -258,7 +260,7 @@ def test_composite_controller_with_unsupported_parent_kind_is_ignored(
     ],
 )
 def test_invalid_response_changes_nothing_and_records_event(
-    stage: Environment, response: HookResponse
+    stage: ScenarioEnvironment, response: HookResponse
 ) -> None:
     stage.set_response("sync", {"status": {"phase": "Up"}, "children": [part()]})
     stage.parent()
@@ -272,7 +274,7 @@ def test_invalid_response_changes_nothing_and_records_event(
     assert len(stage.errors()) == 1
 
 
-def test_v1_ignores_unknown_response_key(stage: Environment) -> None:
+def test_v1_ignores_unknown_response_key(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"status": {"phase": "Up"}, "extra": 1})
     stage.parent()
     stage.composite(version="v1")
@@ -281,7 +283,7 @@ def test_v1_ignores_unknown_response_key(stage: Environment) -> None:
 
 
 @pytest.mark.parametrize("code", [301, 302, 303])
-def test_redirect_that_switches_to_get_fails_sync(stage: Environment, code: int) -> None:
+def test_redirect_that_switches_to_get_fails_sync(stage: ScenarioEnvironment, code: int) -> None:
     """The redirected request is a GET, which the hook server does not accept."""
     stage.set_response("sync", (code, {"Location": "/moved"}, ""))
     stage.set_response("moved", {"status": {"phase": "Up"}})
@@ -292,7 +294,7 @@ def test_redirect_that_switches_to_get_fails_sync(stage: Environment, code: int)
 
 
 @pytest.mark.parametrize("code", [307, 308])
-def test_method_preserving_redirect_is_followed(stage: Environment, code: int) -> None:
+def test_method_preserving_redirect_is_followed(stage: ScenarioEnvironment, code: int) -> None:
     stage.set_response("sync", (code, {"Location": "/moved"}, ""))
     stage.set_response("moved", {"status": {"phase": "Up"}})
     stage.parent()
@@ -303,7 +305,7 @@ def test_method_preserving_redirect_is_followed(stage: Environment, code: int) -
 
 @pytest.mark.parametrize("as_date", [False, True], ids=["seconds", "date"])
 def test_429_with_retry_after_is_retried_without_error_event(
-    stage: Environment, *, as_date: bool
+    stage: ScenarioEnvironment, *, as_date: bool
 ) -> None:
     def busy_once(_: Manifest) -> HookResponse:
         if len(stage.hooks.requests) > 1:
@@ -319,7 +321,7 @@ def test_429_with_retry_after_is_retried_without_error_event(
     assert (stage.get(THING)["status"]["phase"], stage.errors()) == ("Up", [])
 
 
-def test_null_child_crashes_metacontroller(stage: Environment) -> None:
+def test_null_child_crashes_metacontroller(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"children": [None]})
     stage.parent()
     stage.composite()
@@ -333,7 +335,7 @@ def test_null_child_crashes_metacontroller(stage: Environment) -> None:
 # Deletion
 
 
-def test_children_are_deleted_before_finalizer_is_removed(stage: Environment) -> None:
+def test_children_are_deleted_before_finalizer_is_removed(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"children": [part()]})
     stage.set_response(
         "finalize", lambda request: {"finalized": not request["children"]["Part.example.com/v1"]}
@@ -350,7 +352,7 @@ def test_children_are_deleted_before_finalizer_is_removed(stage: Environment) ->
     assert (stage.names(THING), stage.names(PART)) == ([], [])
 
 
-def test_finalizer_is_added_before_first_sync(stage: Environment) -> None:
+def test_finalizer_is_added_before_first_sync(stage: ScenarioEnvironment) -> None:
     stage.parent()
     stage.composite("sync", "finalize")
     stage.settle()
@@ -358,7 +360,7 @@ def test_finalizer_is_added_before_first_sync(stage: Environment) -> None:
     assert finalizers == [f"metacontroller.io/compositecontroller-stage-{stage.id}"]
 
 
-def test_deselected_parent_is_finalized(stage: Environment) -> None:
+def test_deselected_parent_is_finalized(stage: ScenarioEnvironment) -> None:
     stage.parent()
     stage.composite("sync", "finalize")
     stage.settle()
@@ -373,7 +375,7 @@ def test_deselected_parent_is_finalized(stage: Environment) -> None:
 # Related objects
 
 
-def secrets(stage: Environment) -> None:
+def secrets(stage: ScenarioEnvironment) -> None:
     """Create the Secrets home/x and away/y with a label, and away/x without."""
     for namespace, name, labels in (
         (stage.home, "x", {"l": stage.id}),
@@ -400,7 +402,7 @@ def secrets(stage: Environment) -> None:
     ],
 )
 def test_rules_select_related_objects(
-    stage: Environment, rule: Manifest, selected: list[str]
+    stage: ScenarioEnvironment, rule: Manifest, selected: list[str]
 ) -> None:
     secrets(stage)
     stage.parent()
@@ -409,7 +411,7 @@ def test_rules_select_related_objects(
     assert sorted(name.replace(f"-{stage.id}", "") for name in related) == selected
 
 
-def relate(stage: Environment, rule: Manifest, version: str = "v2") -> None:
+def relate(stage: ScenarioEnvironment, rule: Manifest, version: str = "v2") -> None:
     text = json.dumps({"apiVersion": "v1", "resource": "secrets"} | rule)
     rule = json.loads(text.replace("AWAY", stage.away).replace("ID", stage.id))
     stage.set_response("customize", {"relatedResources": [rule]})
@@ -426,13 +428,15 @@ def relate(stage: Environment, rule: Manifest, version: str = "v2") -> None:
         pytest.param({"resource": "nothings"}, id="an unknown kind"),
     ],
 )
-def test_invalid_related_resource_rule_fails_sync(stage: Environment, rule: Manifest) -> None:
+def test_invalid_related_resource_rule_fails_sync(
+    stage: ScenarioEnvironment, rule: Manifest
+) -> None:
     stage.parent()
     relate(stage, rule)
     assert (stage.hooks.requests_to("sync"), len(stage.errors())) == ([], 1)
 
 
-def test_related_object_triggers_parent_sync(stage: Environment) -> None:
+def test_related_object_triggers_parent_sync(stage: ScenarioEnvironment) -> None:
     stage.parent()
     relate(stage, {"namespace": "AWAY", "names": ["x"]})
     secrets(stage)
@@ -444,7 +448,9 @@ def test_related_object_triggers_parent_sync(stage: Environment) -> None:
 # Version 1
 
 
-def test_v1_request_keys_objects_by_name_within_parent_namespace(stage: Environment) -> None:
+def test_v1_request_keys_objects_by_name_within_parent_namespace(
+    stage: ScenarioEnvironment,
+) -> None:
     secrets(stage)
     stage.set_response("sync", {"children": [part()]})
     stage.parent()
@@ -456,7 +462,7 @@ def test_v1_request_keys_objects_by_name_within_parent_namespace(stage: Environm
     )
 
 
-def test_v1_cross_namespace_rule_fails_sync(stage: Environment) -> None:
+def test_v1_cross_namespace_rule_fails_sync(stage: ScenarioEnvironment) -> None:
     stage.parent()
     relate(stage, {"namespace": "AWAY", "names": ["x"]}, version="v1")
     assert (stage.hooks.requests_to("sync"), len(stage.errors())) == ([], 1)
@@ -464,7 +470,7 @@ def test_v1_cross_namespace_rule_fails_sync(stage: Environment) -> None:
 
 @pytest.mark.parametrize("hook_version", ["v1", "v2"])
 def test_cluster_scoped_parent_can_have_namespaced_children(
-    stage: Environment, hook_version: str
+    stage: ScenarioEnvironment, hook_version: str
 ) -> None:
     child = part(metadata={"name": "p", "namespace": stage.home})
     stage.set_response("sync", {"children": [child]})
@@ -477,7 +483,7 @@ def test_cluster_scoped_parent_can_have_namespaced_children(
 # Decorators
 
 
-def test_decorator_adds_metadata_status_and_attachments(stage: Environment) -> None:
+def test_decorator_adds_metadata_status_and_attachments(stage: ScenarioEnvironment) -> None:
     stage.set_response(
         "sync",
         {
@@ -497,7 +503,7 @@ def test_decorator_adds_metadata_status_and_attachments(stage: Environment) -> N
     assert stage.seen() == [("sync",), ("sync", "home/p")]
 
 
-def test_decorator_writes_status_without_status_subresource(stage: Environment) -> None:
+def test_decorator_writes_status_without_status_subresource(stage: ScenarioEnvironment) -> None:
     stage.set_response(
         "sync", {"labels": {"new": "yes"}, "status": {"phase": "Up"}, "attachments": [part()]}
     )
@@ -509,7 +515,7 @@ def test_decorator_writes_status_without_status_subresource(stage: Environment) 
     assert stage.names(PART) == ["p"]
 
 
-def test_decorator_finalizes_deselected_object(stage: Environment) -> None:
+def test_decorator_finalizes_deselected_object(stage: ScenarioEnvironment) -> None:
     stage.set_response("sync", {"attachments": [part()]})
     stage.set_response("finalize", {"attachments": [], "finalized": True})
     stage.parent()
@@ -522,7 +528,7 @@ def test_decorator_finalizes_deselected_object(stage: Environment) -> None:
     assert stage.names(PART) == []
 
 
-def test_secret_child_with_string_data_is_created(stage: Environment) -> None:
+def test_secret_child_with_string_data_is_created(stage: ScenarioEnvironment) -> None:
     """Its stringData is never read back, so it is written at every sync."""
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}
     stage.set_response("sync", {"children": [secret | {"stringData": {"k": "v"}}]})

@@ -22,7 +22,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.http_server import Fault, Response
 from metalocal.processes import free_port
 from tests.support.accounts.controller import NAMESPACE
-from tests.support.accounts.environment import NOTHING, Environment
+from tests.support.accounts.environment import NOTHING, TenantEnvironment
 from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
@@ -34,7 +34,9 @@ HEALTH = "/v1/sys/health"
 
 
 @contextmanager
-def behind_proxy(env: Environment, fault: Fault, health: Response | None = None) -> Iterator[Wrap]:
+def behind_proxy(
+    env: TenantEnvironment, fault: Fault, health: Response | None = None
+) -> Iterator[Wrap]:
     """Yield a wrapper that routes a request's OpenBao calls through a proxy with this fault."""
     with fault_proxy(env.openbao) as proxy:
         proxy.faults.append(fault)
@@ -46,7 +48,7 @@ def behind_proxy(env: Environment, fault: Fault, health: Response | None = None)
         yield lambda services: replace(services, credentials=behind.bind(services.deadline))
 
 
-def test_nothing_is_created_while_openbao_is_unreadable(env: Environment) -> None:
+def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.openbao.seal()
     env.sync()
@@ -64,7 +66,7 @@ def test_nothing_is_created_while_openbao_is_unreadable(env: Environment) -> Non
 
 
 def test_role_and_database_are_not_created_before_credential_is_stored(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.make_tenant()
     with behind_proxy(env, Fault(status=429, headers={"Retry-After": "7"}, method="POST")) as wrap:
@@ -82,7 +84,7 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
 VAULT = Response.of({"performance_standby": False, "version": "1.14.2"})
 
 
-def test_adopt_recreates_lost_credential_on_vault(env: Environment) -> None:
+def test_adopt_recreates_lost_credential_on_vault(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.services().credentials.destroy(env.path)
     env.settle()
@@ -92,7 +94,7 @@ def test_adopt_recreates_lost_credential_on_vault(env: Environment) -> None:
     assert env.settled_status()[0] == "Ready"
 
 
-def test_status_names_vault_when_backend_is_vault(env: Environment) -> None:
+def test_status_names_vault_when_backend_is_vault(env: TenantEnvironment) -> None:
     env.make_tenant()
     with behind_proxy(env, Fault(status=503, path="/data/"), health=VAULT) as wrap:
         env.sync(wrap=wrap)
@@ -105,14 +107,14 @@ def test_status_names_vault_when_backend_is_vault(env: Environment) -> None:
 # A lagging standby
 
 
-def read_response(env: Environment) -> str:
+def read_response(env: TenantEnvironment) -> str:
     """Return the body of OpenBao's current response to a read of the credential."""
     with env.openbao.client(env.openbao.root_token).session as session:
         url = f"{env.openbao.address}/v1/{MOUNT}/data/{env.path}"
         return session.get(url, headers={"X-Vault-Token": env.openbao.root_token}).text
 
 
-def test_stale_credential_read_changes_nothing(env: Environment) -> None:
+def test_stale_credential_read_changes_nothing(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     old = Fault(status=200, body=read_response(env), path="/data/", times=9)
     env.put(username=env.name, password="a-new-one")
@@ -125,7 +127,7 @@ def test_stale_credential_read_changes_nothing(env: Environment) -> None:
 
 @pytest.mark.parametrize("times", [1, 9])
 def test_stale_read_does_not_revert_password_before_status_update(
-    env: Environment, times: int
+    env: TenantEnvironment, times: int
 ) -> None:
     env.create_ready_tenant()
     old = Fault(status=200, body=read_response(env), path="/data/", times=times)
@@ -149,7 +151,7 @@ def test_lifecycle_through_openbao_standby_reports_no_failure(
         OpenBaoServer.start_standby(
             tmp_path / "standby", authority, active, cluster_port=port, advertised_port=port
         ) as standby,
-        Environment(postgres, standby, authority, tmp_path) as env,
+        TenantEnvironment(postgres, standby, authority, tmp_path) as env,
     ):
         env.make_instance()
         env.make_tenant(deletionPolicy="Delete")
@@ -190,7 +192,7 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
 
 
 def test_restored_credential_is_accepted_after_suggested_command(
-    env: Environment, tmp_path: Path
+    env: TenantEnvironment, tmp_path: Path
 ) -> None:
     env.create_ready_tenant()
     credential = env.credential()

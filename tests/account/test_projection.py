@@ -24,7 +24,7 @@ from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, Kind
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
-from tests.support.accounts.environment import NOTHING, Environment
+from tests.support.accounts.environment import NOTHING, TenantEnvironment
 from tests.support.builders import CONFIG, CREDENTIAL, ENDPOINT, merged, spec, tenant
 from tests.support.faults import FaultInjector
 
@@ -33,7 +33,7 @@ from tests.support.faults import FaultInjector
 KINDS = pytest.mark.parametrize("kind", [SECRET, EXTERNAL_SECRET], ids=lambda kind: kind.kind)
 
 
-def foreign(env: Environment, kind: Kind) -> Manifest:
+def foreign(env: TenantEnvironment, kind: Kind) -> Manifest:
     """Create an unmanaged object with the name that the Tenant needs."""
     manifest: Manifest = {"apiVersion": kind.api_version, "kind": kind.kind}
     manifest["metadata"] = {"name": env.target, "namespace": NAMESPACE}
@@ -43,7 +43,9 @@ def foreign(env: Environment, kind: Kind) -> Manifest:
 
 
 @KINDS
-def test_unmanaged_object_causes_conflict_before_provisioning(env: Environment, kind: Kind) -> None:
+def test_unmanaged_object_causes_conflict_before_provisioning(
+    env: TenantEnvironment, kind: Kind
+) -> None:
     theirs = foreign(env, kind)
     env.make_tenant()
     assert env.sync().children == ()
@@ -56,7 +58,7 @@ def test_unmanaged_object_causes_conflict_before_provisioning(env: Environment, 
 
 @KINDS
 def test_unmanaged_object_created_mid_sync_blocks_external_secret(
-    env: Environment, kind: Kind
+    env: TenantEnvironment, kind: Kind
 ) -> None:
     theirs: list[Manifest] = []
 
@@ -154,7 +156,7 @@ WRITTEN = {
 
 @pytest.mark.parametrize("password", WRITTEN)
 def test_connection_strings_work_with_manually_set_password(
-    env: Environment, authority: Authority, tmp_path: Path, password: str
+    env: TenantEnvironment, authority: Authority, tmp_path: Path, password: str
 ) -> None:
     env.create_ready_tenant()
     env.put(username=env.name, password=password)
@@ -181,7 +183,7 @@ def test_connection_strings_work_with_manually_set_password(
             assert connection.info.user == env.name
 
 
-def test_unprintable_password_is_reported_and_not_applied(env: Environment) -> None:
+def test_unprintable_password_is_reported_and_not_applied(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     before = env.login()
     env.put(username=env.name, password="a-password\n")
@@ -196,7 +198,7 @@ def test_unprintable_password_is_reported_and_not_applied(env: Environment) -> N
         assert env.secret()["password"] == before.password
 
 
-def test_edited_secret_uri_is_not_ready_until_repaired(env: Environment) -> None:
+def test_edited_secret_uri_is_not_ready_until_repaired(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.change_secret(uri="postgresql://localhost")
     env.sync()
@@ -206,7 +208,7 @@ def test_edited_secret_uri_is_not_ready_until_repaired(env: Environment) -> None
 
 
 def test_projection_works_when_mount_name_equals_base_path(
-    env: Environment, tmp_path: Path
+    env: TenantEnvironment, tmp_path: Path
 ) -> None:
     """External Secrets strips the mount's name from a path that begins with it."""
     config = replace(CONFIG, mount="postgresql")
@@ -223,7 +225,7 @@ def test_projection_works_when_mount_name_equals_base_path(
     assert secret["data"]["password"] == b64encode(b"a-password").decode()
 
 
-def test_status_reports_credential_location(env: Environment) -> None:
+def test_status_reports_credential_location(env: TenantEnvironment) -> None:
     assert env.create_ready_tenant()["status"]["credential"] == {
         "secretRef": {"name": env.target},
         "openBaoURL": f"{env.openbao.address}/v1/secret/data/{env.path}",
@@ -234,7 +236,7 @@ def test_status_reports_credential_location(env: Environment) -> None:
 
 
 def test_edited_secret_is_reported_after_one_minute_and_repaired(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     before = env.snapshot()
@@ -253,7 +255,7 @@ def test_edited_secret_is_reported_after_one_minute_and_repaired(
 
 
 def test_password_written_to_openbao_updates_role_and_secret(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     old, new = env.login(), Credentials(env.name, "written-by-hand")
@@ -268,7 +270,7 @@ def test_password_written_to_openbao_updates_role_and_secret(
 
 
 def test_new_external_secrets_defaults_are_kept_and_version_pin_is_removed(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     before = env.child()["spec"]
@@ -283,7 +285,7 @@ def test_new_external_secrets_defaults_are_kept_and_version_pin_is_removed(
 
 
 def test_secret_holds_maximum_size_ca_bundle(
-    env: Environment, authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    env: TenantEnvironment, authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     certificate = authority.ca_file.read_text()
     bundle = certificate * (MAX_CA_KIB * 1024 // len(certificate))
@@ -294,7 +296,7 @@ def test_secret_holds_maximum_size_ca_bundle(
     assert env.secret()["ca.crt"] == bundle
 
 
-def test_endpoint_change_updates_secret(env: Environment, authority: Authority) -> None:
+def test_endpoint_change_updates_secret(env: TenantEnvironment, authority: Authority) -> None:
     env.create_ready_tenant()
     password, held = env.secret()["password"], env.child()
     ips = ["127.0.0.1", "::1"]

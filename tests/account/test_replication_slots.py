@@ -11,7 +11,7 @@ from hooks.core import manifests
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment, set_policy
+from tests.support.accounts.environment import TenantEnvironment, set_policy
 from tests.support.accounts.rotation import Account
 from tests.support.server.process import until
 
@@ -126,7 +126,7 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
     settings = {"wal_init_zero": "off", "max_wal_size": "4GB"}
     with (
         PostgresServer.start(tmp_path / "server", authority, settings=settings) as server,
-        Environment(server, openbao, authority, tmp_path) as env,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         env.create_ready_tenant()

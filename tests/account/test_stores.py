@@ -15,33 +15,33 @@ from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 
 @pytest.fixture
 def env(
     postgres: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
-) -> Iterator[Environment]:
-    with Environment(postgres, openbao, authority, tmp_path) as environment:
+) -> Iterator[TenantEnvironment]:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path) as environment:
         use(environment, "")
         environment.make_instance()
         yield environment
 
 
-def use(env: Environment, store: str) -> None:
+def use(env: TenantEnvironment, store: str) -> None:
     """Run the hooks with this SECRET_STORE_NAME."""
     env.config = replace(env.config, store_name=store)
     env.tenants = TenantHooks(env.config, lambda *_: None)
 
 
-def stored(env: Environment, *names: str) -> None:
+def stored(env: TenantEnvironment, *names: str) -> None:
     for name in names:
         metadata = {"name": name, "namespace": NAMESPACE}
         kind = {"apiVersion": SECRET_STORE.api_version, "kind": SECRET_STORE.kind}
         env.cluster.create({**kind, "metadata": metadata})
 
 
-def named(env: Environment) -> str:
+def named(env: TenantEnvironment) -> str:
     return env.child()["spec"]["secretStoreRef"]["name"]
 
 
@@ -54,7 +54,7 @@ def named(env: Environment) -> str:
     ],
 )
 def test_new_tenant_uses_secret_store_of_its_namespace(
-    env: Environment, existing: tuple[str, ...], expected: str
+    env: TenantEnvironment, existing: tuple[str, ...], expected: str
 ) -> None:
     stored(env, *existing)
     env.create_ready_tenant()
@@ -62,7 +62,7 @@ def test_new_tenant_uses_secret_store_of_its_namespace(
 
 
 def test_tenant_keeps_legacy_store_until_another_is_configured(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     use(env, "openbao")
     env.create_ready_tenant()
@@ -76,7 +76,7 @@ def test_tenant_keeps_legacy_store_until_another_is_configured(
 
 
 def test_manual_edit_of_secret_store_ref_is_reverted(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     edited = env.child()
@@ -86,7 +86,7 @@ def test_manual_edit_of_secret_store_ref_is_reverted(
     assert named(env) == "database-hooks"
 
 
-def test_forbidden_secret_store_lookup_is_reported(env: Environment) -> None:
+def test_forbidden_secret_store_lookup_is_reported(env: TenantEnvironment) -> None:
     env.api.faults.append(Fault(path="/secretstores/", times=99, status=403))
     env.make_tenant()
     env.settle()

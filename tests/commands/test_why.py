@@ -21,7 +21,7 @@ from hooks.tenant.gates import PROVISIONING_GATES
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.manifests.contracts import CONTRACTS
 from tests.support.server.process import restored_logging
@@ -29,42 +29,42 @@ from tests.support.server.process import restored_logging
 HOME = "database-hooks"
 
 
-def explained(env: Environment, found: Manifest, services: Services | None = None) -> str:
+def explained(env: TenantEnvironment, found: Manifest, services: Services | None = None) -> str:
     """Return the output of `hooks why` on one line."""
     hooks = env.tenants if found["kind"] == TENANT.name else env.instances
     seen = hooks.explain(found, services or env.services())
     return " ".join(why.text(hooks.kind, found, seen, HOME).split())
 
 
-def typo(env: Environment) -> str:
+def typo(env: TenantEnvironment) -> str:
     env.make_tenant("typo", instanceRef="shraed")
     return explained(env, env.settle("typo"))
 
 
-def missing_extension(env: Environment) -> str:
+def missing_extension(env: TenantEnvironment) -> str:
     env.make_tenant("missing", extensions=["postgiss"])
     return explained(env, env.settle("missing"))
 
 
-def removed_extension(env: Environment) -> str:
+def removed_extension(env: TenantEnvironment) -> str:
     env.create_ready_tenant(extensions=["citext"])
     env.edit(extensions=[])
     return explained(env, env.settle())
 
 
-def renamed(env: Environment) -> str:
+def renamed(env: TenantEnvironment) -> str:
     env.create_ready_tenant()
     env.as_superuser("ALTER DATABASE {me} RENAME TO {aside}")
     return explained(env, env.settle())
 
 
-def taken(env: Environment) -> str:
+def taken(env: TenantEnvironment) -> str:
     env.create_ready_tenant()
     env.make_tenant(f"{env.name}b", database=env.name)
     return explained(env, env.settle(f"{env.name}b"))
 
 
-def missing_store(env: Environment) -> str:
+def missing_store(env: TenantEnvironment) -> str:
     """Create a Tenant whose Secret is never projected."""
     env.make_tenant()
     for _ in range(2):
@@ -73,7 +73,7 @@ def missing_store(env: Environment) -> str:
     return explained(env, env.tenant())
 
 
-def store_without_permissions(env: Environment) -> str:
+def store_without_permissions(env: TenantEnvironment) -> str:
     token = env.reader.read_text()
     env.reader.write_text("no-token")
     env.make_tenant()
@@ -84,14 +84,14 @@ def store_without_permissions(env: Environment) -> str:
     return explanation
 
 
-def wrong_password(env: Environment) -> str:
+def wrong_password(env: TenantEnvironment) -> str:
     login = Credentials(env.postgres.admin.name, "not-the-password")
     explanation = explained(env, env.make_instance(login=login))
     env.make_instance()
     return explanation
 
 
-def wrong_ca(env: Environment) -> str:
+def wrong_ca(env: TenantEnvironment) -> str:
     services = env.services()
     other = Authority(env.reader.parent / "other")
     servers = PostgresServers(ca_file=other.ca_file)
@@ -99,7 +99,7 @@ def wrong_ca(env: Environment) -> str:
     return explained(env, env.get(INSTANCES, "shared"), strangers)
 
 
-def instance_deleted_first(env: Environment) -> str:
+def instance_deleted_first(env: TenantEnvironment) -> str:
     env.make_instance(name="going")
     env.cluster.delete(INSTANCES, None, "going")
     env.make_tenant("late", instanceRef="going")
@@ -173,7 +173,11 @@ def instance_deleted_first(env: Environment) -> str:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_why_shows_failed_gate_cause_and_next_command(
-    env: Environment, mistake: Callable[[Environment], str], gate: str, expected: str, command: str
+    env: TenantEnvironment,
+    mistake: Callable[[TenantEnvironment], str],
+    gate: str,
+    expected: str,
+    command: str,
 ) -> None:
     shown = mistake(env).replace(env.name, "NAME")
     assert f"-> {gate} Needed: " in shown
@@ -181,21 +185,21 @@ def test_why_shows_failed_gate_cause_and_next_command(
     assert f"Next: {command}" in shown
 
 
-def test_hyphenated_name_suggests_database_and_login_role(env: Environment) -> None:
+def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment) -> None:
     env.make_tenant("monthly-reports")
     shown = explained(env, env.settle("monthly-reports"))
     assert "set database: monthly_reports and loginRole: monthly_reports" in shown
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
 
 
-def test_why_is_read_only(env: Environment) -> None:
+def test_why_is_read_only(env: TenantEnvironment) -> None:
     env.make_tenant("fresh")
     before = list(env.effects), env.tenant("fresh")
     assert "-> Registered" in explained(env, env.tenant("fresh"))
     assert (env.effects, env.tenant("fresh")) == before
 
 
-def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: Environment) -> None:
+def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.settle()
     manual = Manual(env, env.reader.parent)
@@ -206,7 +210,7 @@ def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: Environment) ->
 
 
 def test_why_outside_pod_uses_conditions_and_suggests_exec(
-    env: Environment, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    env: TenantEnvironment, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     env.make_tenant("far", instanceRef="nowhere")
     env.settle("far")

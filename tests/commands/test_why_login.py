@@ -6,15 +6,15 @@ from hooks.commands.why import LOGIN, text
 from hooks.login.deletion import DELETION_GATES
 from hooks.login.gates import PROVISIONING_GATES
 from tests.support.accounts.controller import LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 
-def shown(env: Environment, name: str) -> str:
+def shown(env: TenantEnvironment, name: str) -> str:
     found = env.get(LOGINS, name, NAMESPACE)
     return text(LOGIN, found, env.logins.explain(found, env.services()), "database-hooks")
 
 
-def test_why_shows_all_gates_passed_for_ready_login(env: Environment) -> None:
+def test_why_shows_all_gates_passed_for_ready_login(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.create_ready_login()
     output = shown(env, "reader")
@@ -25,7 +25,7 @@ def test_why_shows_all_gates_passed_for_ready_login(env: Environment) -> None:
 
 
 def test_why_suggests_listing_tenants_when_tenant_is_missing(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     env.make_login("early", tenantRef="missing")
@@ -36,7 +36,7 @@ def test_why_suggests_listing_tenants_when_tenant_is_missing(
     assert "docs/reference/reasons.md#tenantnotready" in output
 
 
-def test_why_shows_remaining_gates_for_deleting_login(env: Environment) -> None:
+def test_why_shows_remaining_gates_for_deleting_login(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.create_ready_login()
     env.request_deletion()

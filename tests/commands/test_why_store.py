@@ -10,7 +10,7 @@ from hooks.core.messages import PROGRAM
 from hooks.settings import Settings
 from hooks.tenant.hooks import TenantHooks
 from metalocal.http_server import Fault
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.manifests.files import ROOT, load
 
@@ -23,7 +23,7 @@ MISSING = "openbao does not exist: see docs/start/openbao.md#secret-stores"
 def env(postgres, openbao, authority, tmp_path):
     """An environment of the test's own, which serves ClusterSecretStores."""
     (crd,) = (each for each in load(CRDS) if each["spec"]["names"]["kind"] == "ClusterSecretStore")
-    with Environment(postgres, openbao, authority, tmp_path) as environment:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path) as environment:
         environment.cluster.create(crd)
         environment.make_instance()
         yield environment

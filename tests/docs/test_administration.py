@@ -21,7 +21,7 @@ from hooks_demo.shipped import crds
 from metalocal.cluster.kinds import CONFIG_MAP, SECRET
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
@@ -43,8 +43,8 @@ from tests.support.server.process import run_why
 @pytest.fixture
 def env(
     postgres: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
-) -> Iterator[Environment]:
-    with Environment(postgres, openbao, authority, tmp_path) as environment:
+) -> Iterator[TenantEnvironment]:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path) as environment:
         environment.make_instance()
         environment.make_tenant()
         environment.settle()
@@ -52,12 +52,12 @@ def env(
 
 
 @pytest.fixture
-def manual(env: Environment, tmp_path: Path) -> Manual:
+def manual(env: TenantEnvironment, tmp_path: Path) -> Manual:
     return Manual(env, tmp_path)
 
 
 def test_diagnostic_commands_show_unready_object_and_reason(
-    env: Environment, manual: Manual
+    env: TenantEnvironment, manual: Manual
 ) -> None:
     env.make_tenant("lost", instanceRef="shraed")
     env.settle("lost")
@@ -70,7 +70,9 @@ def test_diagnostic_commands_show_unready_object_and_reason(
     assert env.name in manual.follow(*commands("The CLI"))
 
 
-def test_hooks_why_shows_blocking_check_for_ingestion(env: Environment, manual: Manual) -> None:
+def test_hooks_why_shows_blocking_check_for_ingestion(
+    env: TenantEnvironment, manual: Manual
+) -> None:
     manifest = yaml.safe_load(blocks(INGESTION, "yaml")[0].text)
     manual.placeholders = {f"{manifest['metadata']['namespace']}/": f"{NAMESPACE}/"}
     env.cluster.create(merged(manifest, {"metadata": {"namespace": NAMESPACE}}))
@@ -78,7 +80,9 @@ def test_hooks_why_shows_blocking_check_for_ingestion(env: Environment, manual: 
     assert "-> RouterFound" in manual.output
 
 
-def test_hooks_why_shows_blocking_check_for_init_sql(env: Environment, manual: Manual) -> None:
+def test_hooks_why_shows_blocking_check_for_init_sql(
+    env: TenantEnvironment, manual: Manual
+) -> None:
     manifest = yaml.safe_load(blocks(INIT_SQL, "yaml")[0].text)
     env.cluster.create(merged(manifest, {"metadata": {"namespace": NAMESPACE}}))
     _, command = commands("When it fails", INIT_SQL)[0].splitlines()
@@ -88,20 +92,24 @@ def test_hooks_why_shows_blocking_check_for_init_sql(env: Environment, manual: M
     assert (words, "-> SQLReadable" in shown) == (["hooks", "why"], True)
 
 
-def test_events_command_shows_sync_error(env: Environment, manual: Manual) -> None:
+def test_events_command_shows_sync_error(env: TenantEnvironment, manual: Manual) -> None:
     env.cluster.record_event(env.tenant(), "SyncError", "unsupported status code: 401")
     (inspect,) = commands("No status, or an old one")
     assert "unsupported status code: 401" in manual.follow(inspect)
 
 
-def test_tls_command_shows_certificate_dns_name_and_ip(env: Environment, manual: Manual) -> None:
+def test_tls_command_shows_certificate_dns_name_and_ip(
+    env: TenantEnvironment, manual: Manual
+) -> None:
     server = env.postgres
     manual.placeholders = {"192.0.2.10:5432": f"{server.hostaddr}:{server.port}"}
     shown = manual.follow(*commands("TLS"))
     assert (f"DNS:{server.host}" in shown, f"IP Address:{server.hostaddr}" in shown) == (True, True)
 
 
-def test_rotated_admin_password_takes_effect_on_next_sync(env: Environment, manual: Manual) -> None:
+def test_rotated_admin_password_takes_effect_on_next_sync(
+    env: TenantEnvironment, manual: Manual
+) -> None:
     secret = env.get(INSTANCES, "shared")["spec"]["adminCredentialRef"]["name"]
     manual.placeholders = {"shared-postgresql-admin": secret}
     (manual.home / "username").write_text(env.postgres.admin.name)
@@ -113,7 +121,7 @@ def test_rotated_admin_password_takes_effect_on_next_sync(env: Environment, manu
 
 
 def test_namespace_restriction_applies_to_new_tenants_only(
-    env: Environment, manual: Manual
+    env: TenantEnvironment, manual: Manual
 ) -> None:
     some, none = metadata_commands("Restrict to namespaces", SHARED_SERVERS)
     reasons = []
@@ -126,7 +134,7 @@ def test_namespace_restriction_applies_to_new_tenants_only(
     assert (reasons, env.ready()["reason"]) == (["Ready", "InvalidSpec"], "Ready")
 
 
-def test_deletion_command_lists_instance_dependents(env: Environment, manual: Manual) -> None:
+def test_deletion_command_lists_instance_dependents(env: TenantEnvironment, manual: Manual) -> None:
     env.make_tenant("elsewhere", instanceRef="other")
     env.make_login("reader")
     env.settle("reader", kind=LOGINS)
@@ -135,20 +143,20 @@ def test_deletion_command_lists_instance_dependents(env: Environment, manual: Ma
     assert [line.split()[0] for line in shown] == [env.name, "reader"]
 
 
-def test_orphan_deletion_of_tenant_keeps_secret(env: Environment, manual: Manual) -> None:
+def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: Manual) -> None:
     manual.follow(*commands("Deletion", DATABASES))
     gone = env.cluster.get(TENANTS, NAMESPACE, env.name)
     left = [len(env.cluster.list(kind, NAMESPACE)) for kind in (EXTERNAL_SECRET, SECRET)]
     assert (gone, left) == (None, [1, 1])
 
 
-def test_rotation_commands_start_the_schedule(env: Environment, manual: Manual) -> None:
+def test_rotation_commands_start_the_schedule(env: TenantEnvironment, manual: Manual) -> None:
     page = DOCS / "guides" / "rotation.md"
     manual.follow(*metadata_commands("Turn it on", page), *commands("Turn it on"))
     assert manifests.condition(env.tenant(), "CredentialRotated")["reason"] == "OnSchedule"
 
 
-def test_backup_command_dumps_registry(env: Environment, manual: Manual) -> None:
+def test_backup_command_dumps_registry(env: TenantEnvironment, manual: Manual) -> None:
     server = env.postgres
     manual.placeholders = {
         "postgresql.example.internal": server.host,

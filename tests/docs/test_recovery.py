@@ -16,7 +16,7 @@ from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.controller import BASE, LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.drill import Drill, adopt_all, rebuild, steps_of
-from tests.support.accounts.environment import Environment, instance_message
+from tests.support.accounts.environment import TenantEnvironment, instance_message
 from tests.support.accounts.restore import run_client
 from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
@@ -82,7 +82,7 @@ def test_lost_vault_is_refilled_from_the_secrets(env, manual):
 def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_path):
     with (
         OpenBaoServer.start(tmp_path / "openbao", authority, clustered=True) as openbao,
-        Environment(postgres, openbao, authority, tmp_path) as env,
+        TenantEnvironment(postgres, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         env.create_ready_tenant()
@@ -152,7 +152,7 @@ def other_server(postgres, openbao, authority, tmp_path):
     """An environment with the Instance `shared`, and the Instance `other` on a second server."""
     with (
         PostgresServer.start(tmp_path / "other", authority) as server,
-        Environment(server, openbao, authority, tmp_path) as env,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
     ):
         instance = env.make_instance(name="other")
         # Both Instances would otherwise share one admin Secret.

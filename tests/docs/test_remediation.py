@@ -16,7 +16,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import CONFIG_MAP
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.drill import adopt_all
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
 
@@ -24,8 +24,8 @@ from tests.support.docs.pages import commands, sql_blocks
 @pytest.fixture
 def env(
     postgres: PostgresServer, openbao: OpenBaoServer, authority: Authority, tmp_path: Path
-) -> Iterator[Environment]:
-    with Environment(postgres, openbao, authority, tmp_path, sweep_seconds=0) as environment:
+) -> Iterator[TenantEnvironment]:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path, sweep_seconds=0) as environment:
         environment.make_instance()
         environment.make_tenant()
         environment.settle()
@@ -33,17 +33,17 @@ def env(
 
 
 @pytest.fixture
-def manual(env: Environment, tmp_path: Path) -> Manual:
+def manual(env: TenantEnvironment, tmp_path: Path) -> Manual:
     """Log an administrator in to OpenBao, as `bao login` does."""
     (tmp_path / ".vault-token").write_text(env.openbao.root_token)
     return Manual(env, tmp_path)
 
 
-def credential(env: Environment, suffix: str = "") -> StoredCredential | None:
+def credential(env: TenantEnvironment, suffix: str = "") -> StoredCredential | None:
     return env.services().credentials.read(f"postgresql/{NAMESPACE}/{env.name}{suffix}")
 
 
-def password(env: Environment, suffix: str = "") -> str:
+def password(env: TenantEnvironment, suffix: str = "") -> str:
     """Return the Tenant's password, or a login's if the path suffix is "/<login>"."""
     found = credential(env, suffix)
     assert found is not None
@@ -51,7 +51,7 @@ def password(env: Environment, suffix: str = "") -> str:
     return found.credentials.password
 
 
-def message(env: Environment, reason: str = "Conflict") -> str:
+def message(env: TenantEnvironment, reason: str = "Conflict") -> str:
     """Settle the Tenant, assert Ready=False with this reason, and return the message."""
     env.settle()
     ready = env.ready()
@@ -59,7 +59,7 @@ def message(env: Environment, reason: str = "Conflict") -> str:
     return str(ready["message"])
 
 
-def remaining_objects(env: Environment) -> list[object]:
+def remaining_objects(env: TenantEnvironment) -> list[object]:
     """Return which of the Tenant's database, role and registry row still exist."""
     query = (
         "SELECT 'database' FROM pg_database WHERE datname = %s"
@@ -77,7 +77,7 @@ def adopt(manual: Manual, *steps: str) -> None:
 
 
 def test_retained_database_is_adopted_then_deleted_with_tenant(
-    env: Environment, manual: Manual
+    env: TenantEnvironment, manual: Manual
 ) -> None:
     before = password(env)
     env.delete()
@@ -91,7 +91,7 @@ def test_retained_database_is_adopted_then_deleted_with_tenant(
     assert (remaining_objects(env), credential(env)) == ([], None)
 
 
-def test_recreated_instance_recovers_its_tenants(env: Environment, manual: Manual) -> None:
+def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     env.create_ready_login()
     env.cluster.delete(INSTANCES, None, "shared")
@@ -102,7 +102,7 @@ def test_recreated_instance_recovers_its_tenants(env: Environment, manual: Manua
     assert password(env) == before
 
 
-def test_restored_database_is_adopted(env: Environment, manual: Manual) -> None:
+def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) -> None:
     name = sql.Identifier(env.name)
     for statement in ("DROP DATABASE {}", "DROP ROLE {}"):
         env.postgres.sql(sql.SQL(statement).format(name))
@@ -112,7 +112,9 @@ def test_restored_database_is_adopted(env: Environment, manual: Manual) -> None:
     adopt(manual, "restored")
 
 
-def test_deleted_or_overwritten_credential_is_restored(env: Environment, manual: Manual) -> None:
+def test_deleted_or_overwritten_credential_is_restored(
+    env: TenantEnvironment, manual: Manual
+) -> None:
     before = password(env)
     inspect, undelete, rollback = commands("Restore a credential")
     for damage, expected, repair in (
@@ -126,7 +128,7 @@ def test_deleted_or_overwritten_credential_is_restored(env: Environment, manual:
         assert (env.ready()["status"], password(env)) == ("True", before)
 
 
-def test_lost_credential_is_recreated(env: Environment, manual: Manual) -> None:
+def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Free a path"))
     env.change_secret(password="another")
@@ -135,14 +137,14 @@ def test_lost_credential_is_recreated(env: Environment, manual: Manual) -> None:
     assert password(env) != before
 
 
-def test_documented_commands_change_tenant_password(env: Environment, manual: Manual) -> None:
+def test_documented_commands_change_tenant_password(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Change a password"))
     env.settle()
     assert (env.ready()["status"], password(env) != before) == ("True", True)
 
 
-def test_openbao_ca_rotation_updates_ca_configmap(env: Environment, manual: Manual) -> None:
+def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual: Manual) -> None:
     meta = {"name": "openbao-ca", "namespace": NAMESPACE}
     old = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"ca.crt": "old"}}
     env.cluster.create(old)
@@ -152,7 +154,7 @@ def test_openbao_ca_rotation_updates_ca_configmap(env: Environment, manual: Manu
     assert data == {"ca.crt": env.openbao.ca_file.read_text()}
 
 
-def test_documented_commands_change_login_password(env: Environment, manual: Manual) -> None:
+def test_documented_commands_change_login_password(env: TenantEnvironment, manual: Manual) -> None:
     env.make_login("reader")
     env.settle("reader", kind=LOGINS)
     before = password(env, "/reader")
@@ -166,7 +168,7 @@ def test_documented_commands_change_login_password(env: Environment, manual: Man
     assert (ready["status"], password(env, "/reader") != before) == ("True", True)
 
 
-def test_credential_ownership_metadata_is_restored(env: Environment, manual: Manual) -> None:
+def test_credential_ownership_metadata_is_restored(env: TenantEnvironment, manual: Manual) -> None:
     before = credential(env)
     manual.follow(
         "bao kv metadata patch -mount=secret -remove-custom-metadata=tenant-uid"

@@ -6,7 +6,7 @@ import pytest
 
 from hooks.core import manifests
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account, assert_lifecycle
 from tests.support.builders import merged
 from tests.support.providers.fixtures import Settle
@@ -30,17 +30,17 @@ SHUT_OUT = {
 
 
 @pytest.fixture(scope="module")
-def azure(settle: Settle) -> Environment:
+def azure(settle: Settle) -> TenantEnvironment:
     return settle(AZURE)
 
 
 @pytest.fixture(scope="module")
-def rds(settle: Settle) -> Environment:
+def rds(settle: Settle) -> TenantEnvironment:
     return settle(RDS)
 
 
 def test_owner_can_create_tables_in_public_schema(
-    azure: Environment,
+    azure: TenantEnvironment,
 ) -> None:
     azure.reset()
     azure.create_ready_tenant()
@@ -48,7 +48,7 @@ def test_owner_can_create_tables_in_public_schema(
 
 
 def test_next_owner_can_create_tables_after_repeated_prepare(
-    azure: Environment,
+    azure: TenantEnvironment,
 ) -> None:
     azure.reset()
     azure.make_tenant(extensions=["pg_stat_statements"])
@@ -60,7 +60,7 @@ def test_next_owner_can_create_tables_after_repeated_prepare(
 
 
 def test_admin_without_public_schema_ownership_reports_required_grant(
-    azure: Environment,
+    azure: TenantEnvironment,
 ) -> None:
     azure.reset()
     azure.as_superuser("REVOKE azure_pg_admin FROM hooks_admin GRANTED BY first_admin")
@@ -90,7 +90,7 @@ def test_admin_without_public_schema_ownership_reports_required_grant(
 def test_extension_needing_provider_role_reports_grant_and_parameter(
     request: pytest.FixtureRequest, provider: str, role: str, listed: str
 ) -> None:
-    env: Environment = request.getfixturevalue(provider)
+    env: TenantEnvironment = request.getfixturevalue(provider)
     env.reset()
     env.make_tenant(extensions=["pg_stat_statements"])
     message = (
@@ -110,7 +110,7 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
 
 
 def test_rds_iam_membership_is_reported_with_revoke_statement(
-    rds: Environment,
+    rds: TenantEnvironment,
 ) -> None:
     rds.reset()
     rds.create_ready_tenant()

@@ -12,7 +12,7 @@ from hooks.core import manifests
 from hooks_demo.servers.postgres import HBA, PostgresServer
 from metalocal.processes import Process
 from tests.support.accounts.connections import exhaust_connections
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.server.process import until
 
 READ_ONLY = "the server accepts no writes (read-only)"
@@ -24,7 +24,7 @@ def env(openbao, authority, tmp_path):
     settings = {"max_connections": "25", "wal_sender_timeout": "0"}
     with (
         PostgresServer.start(tmp_path, authority, settings=settings, hba=hba) as server,
-        Environment(server, openbao, authority, tmp_path) as environment,
+        TenantEnvironment(server, openbao, authority, tmp_path) as environment,
     ):
         environment.make_instance()
         environment.create_ready_tenant()

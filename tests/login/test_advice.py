@@ -7,7 +7,7 @@ import re
 import pytest
 
 from tests.support.accounts.controller import LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.login_advice import (
     CASES,
 )
@@ -15,7 +15,7 @@ from tests.support.accounts.login_advice import (
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("expected", CASES)
-def test_remediation_makes_login_ready(env: Environment, expected: str) -> None:
+def test_remediation_makes_login_ready(env: TenantEnvironment, expected: str) -> None:
     cause, remediation = CASES[expected]
     cause(env)
     reason, message = env.login_status("reader")

@@ -9,7 +9,7 @@ import pytest
 
 from hooks.core import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.faults import Fault, FaultInjector, Killed
 
 PROVISIONING = [
@@ -31,7 +31,7 @@ REMOVING = [
 ]
 
 
-def comparable_state(env: Environment) -> str:
+def comparable_state(env: TenantEnvironment) -> str:
     """Return the login's state, without what differs between runs."""
     found = env.cluster.get(LOGINS, NAMESPACE, "reader") or {}
     privileges = env.query_column(
@@ -46,7 +46,7 @@ def comparable_state(env: Environment) -> str:
     return re.sub(r"t[0-9a-f]{10}", "NAME", repr(seen))
 
 
-def run_lifecycle(env: Environment, fault: Fault | None) -> list[str]:
+def run_lifecycle(env: TenantEnvironment, fault: Fault | None) -> list[str]:
     """Create and delete a login, failing each write once; return its state after both phases."""
     env.reset()
     env.create_ready_tenant()
@@ -75,7 +75,7 @@ def run_lifecycle(env: Environment, fault: Fault | None) -> list[str]:
 
 
 @pytest.fixture(scope="module")
-def undisturbed(shared_env: Environment) -> list[str]:
+def undisturbed(shared_env: TenantEnvironment) -> list[str]:
     ready, gone = run_lifecycle(shared_env, None)
     assert "'Ready'" in ready
     assert gone == repr(([], [], None, set()))
@@ -85,6 +85,6 @@ def undisturbed(shared_env: Environment) -> list[str]:
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("fault", ["killed after", "reply lost", "done twice"])
 def test_lifecycle_converges_with_fault_at_every_write(
-    shared_env: Environment, undisturbed: list[str], fault: Fault
+    shared_env: TenantEnvironment, undisturbed: list[str], fault: Fault
 ) -> None:
     assert run_lifecycle(shared_env, fault) == undisturbed

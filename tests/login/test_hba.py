@@ -8,18 +8,18 @@ import psycopg
 import pytest
 
 from hooks_demo.servers.postgres import HBA, Credentials
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 NOT_ADMITTED, NO_CONNECT = "pg_hba.conf", "permission denied for database"
 
 
 @pytest.fixture
-def guarded(env: Environment) -> Iterator[Environment]:
+def guarded(env: TenantEnvironment) -> Iterator[TenantEnvironment]:
     yield env
     env.set_hba_rules(*HBA)
 
 
-def refused(env: Environment, login: Credentials, database: str) -> str:
+def refused(env: TenantEnvironment, login: Credentials, database: str) -> str:
     """Return the error of a login attempt; empty if it succeeds."""
     try:
         with env.session(login, database):
@@ -28,7 +28,7 @@ def refused(env: Environment, login: Credentials, database: str) -> str:
         return str(error)
 
 
-def test_documented_hba_lines_admit_only_intended_roles(guarded: Environment) -> None:
+def test_documented_hba_lines_admit_only_intended_roles(guarded: TenantEnvironment) -> None:
     env, (admin, tenants, login) = guarded, guarded.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
@@ -46,7 +46,7 @@ def test_documented_hba_lines_admit_only_intended_roles(guarded: Environment) ->
 
 
 def test_catch_all_hba_line_keeps_unmanaged_role_out_of_tenant_database(
-    guarded: Environment,
+    guarded: TenantEnvironment,
 ) -> None:
     env, (admin, *_) = guarded, guarded.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")

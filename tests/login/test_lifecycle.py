@@ -11,7 +11,7 @@ from hooks.tenant.adopt import adopt
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.privileges import follow
 from tests.support.builders import merged
 
@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.rotated, pytest.mark.custom]
 DENIED = "42501"
 
 
-def test_login_becomes_ready_and_secret_grants_read_access(env: Environment) -> None:
+def test_login_becomes_ready_and_secret_grants_read_access(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE early (a int)", "INSERT INTO early VALUES (1)")
     created = env.create_ready_login()
     status = created["status"]
@@ -34,7 +34,7 @@ def test_login_becomes_ready_and_secret_grants_read_access(env: Environment) -> 
         assert try_sql(reader, "INSERT INTO early VALUES (1)") == DENIED
 
 
-def test_idle_sync_writes_nothing_and_repeats_response(env: Environment) -> None:
+def test_idle_sync_writes_nothing_and_repeats_response(env: TenantEnvironment) -> None:
     env.create_ready_login()
     before = env.login_rows()
     env.effects.clear()
@@ -42,7 +42,7 @@ def test_idle_sync_writes_nothing_and_repeats_response(env: Environment) -> None
     assert (len(responses), env.effects, env.login_rows()) == (1, [], before)
 
 
-def test_unvalidated_instance_edit_does_not_change_status(env: Environment) -> None:
+def test_unvalidated_instance_edit_does_not_change_status(env: TenantEnvironment) -> None:
     env.create_ready_login()
     before = env.tenant(), env.get(LOGINS, "reader", NAMESPACE)
     checked = env.get(INSTANCES, "shared")
@@ -55,7 +55,7 @@ def test_unvalidated_instance_edit_does_not_change_status(env: Environment) -> N
     assert env.settle_login() == before[1]
 
 
-def test_access_change_applies_to_existing_credentials(env: Environment) -> None:
+def test_access_change_applies_to_existing_credentials(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
     login = env.credentials_of("reader")
@@ -66,7 +66,7 @@ def test_access_change_applies_to_existing_credentials(env: Environment) -> None
             assert try_sql(session, "INSERT INTO rows VALUES (1)") == written
 
 
-def test_login_waits_for_missing_tenant_then_reports_it(env: Environment) -> None:
+def test_login_waits_for_missing_tenant_then_reports_it(env: TenantEnvironment) -> None:
     env.make_login("early", tenantRef="missing")
     assert env.login_status("early")[0] == "Reconciling"
     env.wait(APPLY_SECONDS)
@@ -79,7 +79,7 @@ def test_login_waits_for_missing_tenant_then_reports_it(env: Environment) -> Non
     assert env.login_rows() == []
 
 
-def test_login_keeps_secret_after_tenant_deletion(env: Environment) -> None:
+def test_login_keeps_secret_after_tenant_deletion(env: TenantEnvironment) -> None:
     env.create_ready_login()
     secret = env.secret_of("reader")
     env.delete()
@@ -91,7 +91,7 @@ def test_login_keeps_secret_after_tenant_deletion(env: Environment) -> None:
 
 @pytest.mark.parametrize("connected", [True, False])
 def test_login_deletion_removes_role_and_keeps_database(
-    env: Environment, *, connected: bool
+    env: TenantEnvironment, *, connected: bool
 ) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
@@ -108,7 +108,7 @@ def test_login_deletion_removes_role_and_keeps_database(
 
 
 @pytest.mark.parametrize("policy", ["Retain", "Delete"])
-def test_login_can_be_deleted_after_its_tenant(env: Environment, policy: str) -> None:
+def test_login_can_be_deleted_after_its_tenant(env: TenantEnvironment, policy: str) -> None:
     env.edit(deletionPolicy=policy)
     env.create_ready_login()
     env.delete()
@@ -118,7 +118,7 @@ def test_login_can_be_deleted_after_its_tenant(env: Environment, policy: str) ->
     assert env.login_resources() == set()
 
 
-def test_recreated_login_finishes_deletion_of_predecessor(env: Environment) -> None:
+def test_recreated_login_finishes_deletion_of_predecessor(env: TenantEnvironment) -> None:
     first = env.create_ready_login()
     env.query_column(
         "UPDATE tenant_registry.login SET state = 'deleting' WHERE database_name = %s", env.name
@@ -134,7 +134,7 @@ def test_recreated_login_finishes_deletion_of_predecessor(env: Environment) -> N
 
 
 def test_adoption_by_another_namespace_locks_out_previous_logins(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.edit(deletionPolicy="Retain")
     env.create_ready_login()
@@ -152,7 +152,7 @@ def test_adoption_by_another_namespace_locks_out_previous_logins(
         pass
 
 
-def test_deleting_one_login_does_not_affect_another(env: Environment) -> None:
+def test_deleting_one_login_does_not_affect_another(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login("reader")
     env.create_ready_login("worker", access="ReadWrite")
@@ -161,7 +161,7 @@ def test_deleting_one_login_does_not_affect_another(env: Environment) -> None:
         assert try_sql(worker, "INSERT INTO rows VALUES (1)") == "yes"
 
 
-def test_existing_login_can_read_recreated_tenant(env: Environment) -> None:
+def test_existing_login_can_read_recreated_tenant(env: TenantEnvironment) -> None:
     env.create_ready_login()
     login = env.credentials_of("reader")
     env.delete()
@@ -173,7 +173,7 @@ def test_existing_login_can_read_recreated_tenant(env: Environment) -> None:
         assert try_sql(reader, "TABLE fresh") == "yes"
 
 
-def test_objects_owned_by_login_are_reported_and_not_dropped(env: Environment) -> None:
+def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironment) -> None:
     env.as_owner("CREATE SCHEMA app")
     env.create_ready_login(access="ReadWrite")
     role = f"{env.name}_reader"
@@ -191,7 +191,7 @@ def test_objects_owned_by_login_are_reported_and_not_dropped(env: Environment) -
     env.as_owner("TABLE app.mine")
 
 
-def test_unmanaged_secret_causes_conflict(env: Environment) -> None:
+def test_unmanaged_secret_causes_conflict(env: TenantEnvironment) -> None:
     secret = {
         "apiVersion": "v1",
         "kind": "Secret",
@@ -206,7 +206,7 @@ def test_unmanaged_secret_causes_conflict(env: Environment) -> None:
 
 
 @pytest.mark.parametrize("role", ["postgres", "billing"])
-def test_existing_role_is_not_taken_over(env: Environment, role: str) -> None:
+def test_existing_role_is_not_taken_over(env: TenantEnvironment, role: str) -> None:
     if role == "billing":
         role = f"{env.name}_other"
         env.as_superuser(f'CREATE ROLE "{role}"')
@@ -216,7 +216,7 @@ def test_existing_role_is_not_taken_over(env: Environment, role: str) -> None:
     assert env.login_resources() == set()
 
 
-def test_its_children_stay_while_nothing_can_be_read(env: Environment) -> None:
+def test_its_children_stay_while_nothing_can_be_read(env: TenantEnvironment) -> None:
     env.create_ready_login()
     (before,) = env.sync_login().children
     env.remove_instance()

@@ -9,7 +9,7 @@ from contextlib import ExitStack, suppress
 import psycopg
 import pytest
 
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 
 SHUT = {
     "NOLOGIN": "ALTER ROLE {me} NOLOGIN",
@@ -19,7 +19,7 @@ SHUT = {
 
 
 @pytest.fixture(params=["ROLE", "DATABASE"])
-def busy(env: Environment, request: pytest.FixtureRequest) -> Iterator[Environment]:
+def busy(env: TenantEnvironment, request: pytest.FixtureRequest) -> Iterator[TenantEnvironment]:
     """A Tenant whose application has reached its connection limit."""
     env.as_owner("CREATE TABLE rows (a int)")
     env.as_superuser(f"ALTER {request.param} {{me}} CONNECTION LIMIT 3")
@@ -30,7 +30,7 @@ def busy(env: Environment, request: pytest.FixtureRequest) -> Iterator[Environme
         yield env
 
 
-def run_advice(env: Environment, message: str) -> None:
+def run_advice(env: TenantEnvironment, message: str) -> None:
     """Run a message's statement verbatim, in the database that the message names."""
     advised = re.search(r"run ((?:ALTER|DROP) .*?)( there)?(?: \(\w{5}\))?$", message)
     assert advised is not None, message
@@ -42,7 +42,7 @@ def run_advice(env: Environment, message: str) -> None:
 
 @pytest.mark.exhaustive
 def test_login_blocked_by_owner_connection_limit_reports_fix(
-    busy: Environment,
+    busy: TenantEnvironment,
 ) -> None:
     busy.make_login()
     run_advice(busy, busy.login_status("reader")[1])
@@ -53,7 +53,7 @@ def test_login_blocked_by_owner_connection_limit_reports_fix(
 
 
 @pytest.mark.parametrize("how", SHUT)
-def test_new_login_reports_fix_when_owner_cannot_log_in(env: Environment, how: str) -> None:
+def test_new_login_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment, how: str) -> None:
     env.as_superuser(SHUT[how])
     env.make_login()
     reason, message = env.login_status("reader")
@@ -66,7 +66,9 @@ def test_new_login_reports_fix_when_owner_cannot_log_in(env: Environment, how: s
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("how", SHUT)
-def test_deleting_login_reports_fix_when_owner_cannot_log_in(env: Environment, how: str) -> None:
+def test_deleting_login_reports_fix_when_owner_cannot_log_in(
+    env: TenantEnvironment, how: str
+) -> None:
     env.create_ready_login()
     env.as_superuser(SHUT[how])
     env.request_deletion()
@@ -78,7 +80,7 @@ def test_deleting_login_reports_fix_when_owner_cannot_log_in(env: Environment, h
     assert env.login_resources() == set()
 
 
-def test_access_change_reports_fix_when_owner_cannot_log_in(env: Environment) -> None:
+def test_access_change_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
     env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 0")

@@ -10,7 +10,7 @@ import pytest
 from hooks.core import manifests
 from metalocal.cluster.kinds import Kind
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.tables import rows
 
 _ADVICE = re.compile(
@@ -32,14 +32,14 @@ CLOSE_SCHEMA = "REVOKE ALL ON SCHEMA public FROM PUBLIC, pg_database_owner"
 PRELOAD = "SET local_preload_libraries = 'nonesuch'"
 
 
-def ready(env: Environment, kind: Kind, name: str) -> tuple[str, str]:
+def ready(env: TenantEnvironment, kind: Kind, name: str) -> tuple[str, str]:
     """Reconcile an object, and return the reason and message of Ready."""
     found = env.settle(name, kind=kind)
     condition = manifests.condition(found, "Ready")
     return (condition["reason"], condition["message"]) if found else ("Deleted", "")
 
 
-def run_advice(env: Environment, message: str) -> None:
+def run_advice(env: TenantEnvironment, message: str) -> None:
     """Run the statements of a message as the role that it addresses."""
     assert _ADVICE.search(message), message
     for advice in _ADVICE.finditer(message):
@@ -52,7 +52,7 @@ def run_advice(env: Environment, message: str) -> None:
             env.as_superuser(advice["sql"], database=env.name)
 
 
-def resolve(env: Environment, kind: Kind, name: str, *, steps: int = 1) -> str:
+def resolve(env: TenantEnvironment, kind: Kind, name: str, *, steps: int = 1) -> str:
     """Follow the advice of a failing object, and return the reason that it ends with."""
     for _ in range(steps):
         reason, message = ready(env, kind, name)
@@ -61,7 +61,7 @@ def resolve(env: Environment, kind: Kind, name: str, *, steps: int = 1) -> str:
     return ready(env, kind, name)[0]
 
 
-def access_of_others(env: Environment) -> set[object]:
+def access_of_others(env: TenantEnvironment) -> set[object]:
     return set(env.query_column(_OTHERS, env.name, database=env.name))
 
 
@@ -82,7 +82,7 @@ def access_of_others(env: Environment) -> set[object]:
     },
 )
 def test_remediation_unblocks_extension_install(
-    env: Environment, statements: str, steps: int
+    env: TenantEnvironment, statements: str, steps: int
 ) -> None:
     before = access_of_others(env)
     env.as_owner(statements)
@@ -91,11 +91,11 @@ def test_remediation_unblocks_extension_install(
     assert (env.extensions(), access_of_others(env) - before) == ({"pg_trgm"}, set())
 
 
-def as_owner(statement: str) -> Callable[[Environment], object]:
+def as_owner(statement: str) -> Callable[[TenantEnvironment], object]:
     return lambda env: env.as_owner(statement)
 
 
-def from_outside(statement: str) -> Callable[[Environment], object]:
+def from_outside(statement: str) -> Callable[[TenantEnvironment], object]:
     """Run a statement that PostgreSQL rejects in the database that it is about."""
     return lambda env: env.as_owner(statement, database="postgres")
 
@@ -109,7 +109,7 @@ LOCKOUTS = {
 
 
 @pytest.mark.parametrize("change", LOCKOUTS)
-def test_remediation_makes_new_login_ready(env: Environment, change: str) -> None:
+def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t ()")
     before = access_of_others(env)
     LOCKOUTS[change](env)
@@ -121,7 +121,7 @@ def test_remediation_makes_new_login_ready(env: Environment, change: str) -> Non
 
 
 @pytest.mark.parametrize("change", LOCKOUTS)
-def test_remediation_completes_downgrade_to_read_only(env: Environment, change: str) -> None:
+def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t (); CREATE TABLE u ()")
     env.create_ready_login(access="ReadWrite")
     LOCKOUTS[change](env)
@@ -132,7 +132,7 @@ def test_remediation_completes_downgrade_to_read_only(env: Environment, change: 
 
 
 @pytest.mark.parametrize("change", ["connections-disallowed", "preload", "schema-closed"])
-def test_remediation_completes_login_deletion(env: Environment, change: str) -> None:
+def test_remediation_completes_login_deletion(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t (); CREATE TABLE u ()")
     env.create_ready_login()
     LOCKOUTS[change](env)
@@ -141,13 +141,13 @@ def test_remediation_completes_login_deletion(env: Environment, change: str) -> 
 
 
 @pytest.mark.parametrize("change", ["connections-disallowed", "preload"])
-def test_remediation_restores_locked_out_login(env: Environment, change: str) -> None:
+def test_remediation_restores_locked_out_login(env: TenantEnvironment, change: str) -> None:
     env.create_ready_login()
     LOCKOUTS[change](env)
     assert resolve(env, LOGINS, "reader") == "Ready"
 
 
-def test_remediation_grants_on_owner_table_in_superuser_schema(env: Environment) -> None:
+def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE t ()")
     env.make_login()
     env.as_superuser(f"{CLOSE_SCHEMA}; ALTER SCHEMA public OWNER TO postgres", database=env.name)
@@ -159,7 +159,9 @@ def test_remediation_grants_on_owner_table_in_superuser_schema(env: Environment)
         )
 
 
-def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(env: Environment) -> None:
+def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(
+    env: TenantEnvironment,
+) -> None:
     env.create_ready_login()
     role = f"{env.name}_reader"
     env.as_owner(
@@ -172,7 +174,7 @@ def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(env: E
     assert ready(env, LOGINS, "reader")[0] == "Deleted"
 
 
-def test_table_lock_of_prepared_transaction_is_reported(env: Environment) -> None:
+def test_table_lock_of_prepared_transaction_is_reported(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE t ()", "BEGIN", "LOCK t", "PREPARE TRANSACTION 'migration'")
     env.make_login()
     env.sync_login()

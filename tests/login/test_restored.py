@@ -14,7 +14,7 @@ from hooks.tenant.adopt import adopt
 from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.restore import Restore, run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
@@ -22,7 +22,7 @@ from tests.support.faults import FaultInjector, Killed
 pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=18)]
 
 
-def accept(env: Environment, message: str) -> None:
+def accept(env: TenantEnvironment, message: str) -> None:
     """Run the adoption that the message names: three times with an interruption, then fully."""
     advised = re.search(r"python -m hooks adopt team-a/(\w+) --apply (\w+)", message)
     assert advised is not None, message
@@ -36,7 +36,7 @@ def accept(env: Environment, message: str) -> None:
 
 @pytest.mark.custom(since=13)
 def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
-    env: Environment, restore: Restore
+    env: TenantEnvironment, restore: Restore
 ) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
@@ -52,7 +52,9 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     assert after == before
 
 
-def test_login_role_missing_after_restore_is_recreated(env: Environment, restore: Restore) -> None:
+def test_login_role_missing_after_restore_is_recreated(
+    env: TenantEnvironment, restore: Restore
+) -> None:
     env.create_ready_login()
     login = env.credentials_of("reader")
     restore()
@@ -66,7 +68,7 @@ def test_login_role_missing_after_restore_is_recreated(env: Environment, restore
 
 
 def test_login_names_adopt_command_after_legacy_tenant_adoption(
-    env: Environment, restore: Restore
+    env: TenantEnvironment, restore: Restore
 ) -> None:
     env.create_ready_login()
     restore()
@@ -84,7 +86,7 @@ def test_login_names_adopt_command_after_legacy_tenant_adoption(
 
 
 def test_deleting_login_keeps_secret_until_ownership_is_verified(
-    env: Environment, restore: Restore
+    env: TenantEnvironment, restore: Restore
 ) -> None:
     env.create_ready_login()
     credentials = env.credentials_of("reader")
@@ -99,7 +101,7 @@ def test_deleting_login_keeps_secret_until_ownership_is_verified(
 
 
 def test_adopt_unblocks_deletion_of_login_without_tenant(
-    env: Environment, restore: Restore
+    env: TenantEnvironment, restore: Restore
 ) -> None:
     env.edit(deletionPolicy="Retain")
     env.create_ready_login()
@@ -112,7 +114,7 @@ def test_adopt_unblocks_deletion_of_login_without_tenant(
     assert env.login_resources() == set()
 
 
-def test_logins_of_another_namespace_are_not_adopted(env: Environment) -> None:
+def test_logins_of_another_namespace_are_not_adopted(env: TenantEnvironment) -> None:
     env.create_ready_login()
     env.as_superuser("UPDATE tenant_registry.login SET role_oid = 1")
     assert run_adoption(env).required == {"restored"}
@@ -121,14 +123,14 @@ def test_logins_of_another_namespace_are_not_adopted(env: Environment) -> None:
 
 
 @pytest.mark.parametrize("installed", [True, False])
-def test_adopt_reports_nonexistent_tenant(env: Environment, *, installed: bool) -> None:
+def test_adopt_reports_nonexistent_tenant(env: TenantEnvironment, *, installed: bool) -> None:
     if not installed:
         env.api.faults.append(Fault(path="/postgresqllogins", times=1, status=404))
     with pytest.raises(Misconfigured, match=r"PostgreSQLTenant team-a/nobody does not exist"):
         adopt(env.services(), env.config, (NAMESPACE, "nobody"), frozenset())
 
 
-def forget(env: Environment) -> None:
+def forget(env: TenantEnvironment) -> None:
     """Remove the login's role and row, as a point-in-time recovery to an earlier time does."""
     roles = ", ".join(Account(env, "reader").roles())
     env.as_superuser(f"DROP OWNED BY {roles}", database=env.name)
@@ -136,7 +138,7 @@ def forget(env: Environment) -> None:
 
 
 def test_login_newer_than_backup_is_recreated_with_same_password(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_login()
     login = env.credentials_of("reader")
@@ -148,7 +150,7 @@ def test_login_newer_than_backup_is_recreated_with_same_password(
         assert try_sql(reader, "SELECT 1") == "yes"
 
 
-def test_login_newer_than_backup_can_be_deleted(env: Environment) -> None:
+def test_login_newer_than_backup_can_be_deleted(env: TenantEnvironment) -> None:
     env.create_ready_login()
     forget(env)
     env.delete_login()
@@ -156,7 +158,7 @@ def test_login_newer_than_backup_can_be_deleted(env: Environment) -> None:
 
 
 def test_login_deletion_reports_conflict_when_tenant_row_is_missing(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_login()
     forget(env)
@@ -165,7 +167,7 @@ def test_login_deletion_reports_conflict_when_tenant_row_is_missing(
     assert env.login_status("reader")[0] == "Conflict"
 
 
-def test_logins_on_recreated_instance_are_adopted_with_tenant(env: Environment) -> None:
+def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnvironment) -> None:
     env.create_ready_login("reader")
     env.create_ready_login("worker")
     env.remove_instance()

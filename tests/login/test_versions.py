@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
@@ -19,7 +19,7 @@ def env(shared_env):
     return shared_env
 
 
-def create_login_following_advice(env: Environment, version: int) -> None:
+def create_login_following_advice(env: TenantEnvironment, version: int) -> None:
     """Create a Ready login; before PostgreSQL 15, follow the advice to close schema public."""
     env.make_login()
     reason, message = env.login_status("reader")
@@ -35,7 +35,7 @@ def create_login_following_advice(env: Environment, version: int) -> None:
     assert reason == "Ready", message
 
 
-def test_login_reads_writes_and_is_deleted(env: Environment, version: int) -> None:
+def test_login_reads_writes_and_is_deleted(env: TenantEnvironment, version: int) -> None:
     env.as_owner("CREATE SCHEMA app", "CREATE TABLE app.early (id serial, a int)")
     create_login_following_advice(env, version)
     login = env.credentials_of("reader")
@@ -56,7 +56,7 @@ def test_login_reads_writes_and_is_deleted(env: Environment, version: int) -> No
     env.as_owner("TABLE later")
 
 
-def test_tenant_is_deleted_while_login_is_connected(env: Environment, version: int) -> None:
+def test_tenant_is_deleted_while_login_is_connected(env: TenantEnvironment, version: int) -> None:
     create_login_following_advice(env, version)
     with env.session(env.credentials_of("reader")) as session:
         session.execute("BEGIN")

@@ -32,7 +32,7 @@ from tests.support.accounts.controller import (
     NAMESPACE,
     TENANTS,
 )
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
 from tests.support.druid import environment as druid
 from tests.support.hook_calls import sync_or_finalize
@@ -48,9 +48,11 @@ def env(
     openbao: OpenBaoServer,
     authority: Authority,
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator[Environment]:
+) -> Iterator[TenantEnvironment]:
     """An environment with a Ready Instance and a Ready Tenant."""
-    with Environment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as environment:
+    with TenantEnvironment(
+        postgres, openbao, authority, tmp_path_factory.mktemp("env")
+    ) as environment:
         environment.make_instance()
         environment.create_ready_tenant()
         yield environment
@@ -67,7 +69,7 @@ def new(kind: Kind, name: str, spec: Manifest) -> Manifest:
 
 
 def run_account(
-    env: Environment, kind: Kind, generator: Generator, first: Manifest, choices: Choices
+    env: TenantEnvironment, kind: Kind, generator: Generator, first: Manifest, choices: Choices
 ) -> None:
     """Create, edit and delete a Tenant or a login."""
     name = manifests.name(env.cluster.create(first))
@@ -92,7 +94,7 @@ def run_account(
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(25))
-def test_crd_accepts_tenant_status(env: Environment, seed: int) -> None:
+def test_crd_accepts_tenant_status(env: TenantEnvironment, seed: int) -> None:
     generator, name = Generator(TENANTS.kind, seed), f"generated{seed}"
     spec = {"instanceRef": "shared", "database": name, "loginRole": name}
     base = new(TENANTS, name, spec if seed % 4 else {"instanceRef": "shared"})
@@ -103,7 +105,7 @@ def test_crd_accepts_tenant_status(env: Environment, seed: int) -> None:
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(25))
-def test_crd_accepts_login_status(env: Environment, seed: int) -> None:
+def test_crd_accepts_login_status(env: TenantEnvironment, seed: int) -> None:
     generator = Generator(LOGINS.kind, seed)
     base = new(LOGINS, f"generated{seed}", {"tenantRef": env.name})
     first = generator.variant(base, {}, annotations_of(LoginOptions))
@@ -111,7 +113,7 @@ def test_crd_accepts_login_status(env: Environment, seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(25))
-def test_crd_accepts_instance_status(env: Environment, seed: int) -> None:
+def test_crd_accepts_instance_status(env: TenantEnvironment, seed: int) -> None:
     generator, spec = Generator(INSTANCES.kind, seed), env.get(INSTANCES, "shared")["spec"]
     # Either the test's own server, or an address that only the CRD accepts and nothing connects to.
     own = {key: spec["endpoint"][key] for key in ("host", "hostaddr", "port")}

@@ -27,7 +27,7 @@ from tests.support.accounts.adoption import (
     swap_database,
 )
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE, TENANTS
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.manual import Manual
@@ -51,7 +51,7 @@ _STATEMENT = re.compile(
 class Administrator(Manual):
     """An administrator who runs the advice in messages; SQL runs as the superuser."""
 
-    env: Environment
+    env: TenantEnvironment
 
     def follow_advice(self) -> None:
         """Follow the advice of up to three consecutive messages."""
@@ -120,7 +120,7 @@ class Case:
     """
 
     message: str
-    cause: Callable[[Environment], object]
+    cause: Callable[[TenantEnvironment], object]
     remediation: Callable[[Administrator], object] = Administrator.follow_advice
 
 
@@ -128,7 +128,7 @@ def case_id(case: object) -> str:
     return case.message if isinstance(case, Case) else ""
 
 
-def sync_until_reported(env: Environment, words: str) -> bool:
+def sync_until_reported(env: TenantEnvironment, words: str) -> bool:
     """Sync until the message contains this text; a blocked DROP DATABASE takes 5 s per sync."""
     for _ in range(8):
         env.sync()
@@ -139,7 +139,7 @@ def sync_until_reported(env: Environment, words: str) -> bool:
 
 
 @pytest.fixture
-def administrator(env: Environment) -> Iterator[Administrator]:
+def administrator(env: TenantEnvironment) -> Iterator[Administrator]:
     (env.directory / ".vault-token").write_text(env.openbao.root_token)
     yield Administrator(env, env.directory)
     env.make_instance()
@@ -148,10 +148,10 @@ def administrator(env: Environment) -> Iterator[Administrator]:
 # Causes and remediations
 
 
-def creates(name: str = "{}", **spec: object) -> Callable[[Environment], None]:
+def creates(name: str = "{}", **spec: object) -> Callable[[TenantEnvironment], None]:
     """Return a step that replaces the Tenant with one that has this spec."""
 
-    def create(env: Environment) -> None:
+    def create(env: TenantEnvironment) -> None:
         env.delete()
         env.settle()
         env.name = name.format(env.name)
@@ -160,10 +160,10 @@ def creates(name: str = "{}", **spec: object) -> Callable[[Environment], None]:
     return create
 
 
-def edits(**spec: object) -> Callable[[Administrator | Environment], None]:
+def edits(**spec: object) -> Callable[[Administrator | TenantEnvironment], None]:
     """Return a step that edits the spec; {} is the Tenant's name as a PostgreSQL identifier."""
 
-    def edit(who: Administrator | Environment) -> None:
+    def edit(who: Administrator | TenantEnvironment) -> None:
         env = who.env if isinstance(who, Administrator) else who
         name = env.name.replace("-", "_")
         filled = {
@@ -175,10 +175,10 @@ def edits(**spec: object) -> Callable[[Administrator | Environment], None]:
     return edit
 
 
-def runs(*statements: str) -> Callable[[Administrator | Environment], None]:
+def runs(*statements: str) -> Callable[[Administrator | TenantEnvironment], None]:
     """Return a step that runs statements as the superuser."""
 
-    def run(who: Administrator | Environment) -> None:
+    def run(who: Administrator | TenantEnvironment) -> None:
         (who.env if isinstance(who, Administrator) else who).as_superuser(*statements)
 
     return run
@@ -189,7 +189,7 @@ def reads(title: str, block: int = 0) -> Callable[[Administrator], object]:
     return lambda administrator: administrator.follow(commands(title)[block])
 
 
-def retain(env: Environment, **spec: object) -> None:
+def retain(env: TenantEnvironment, **spec: object) -> None:
     """Delete the Tenant and keep its database, then create one."""
     env.edit(deletionPolicy="Retain")
     env.delete()
@@ -198,12 +198,12 @@ def retain(env: Environment, **spec: object) -> None:
     env.make_tenant(**spec)
 
 
-def retain_and_drop(env: Environment) -> None:
+def retain_and_drop(env: TenantEnvironment) -> None:
     retain(env)
     env.as_superuser("DROP DATABASE {me}")
 
 
-def move(env: Environment) -> None:
+def move(env: TenantEnvironment) -> None:
     """Replace the Tenant with one of another name, for the same database and role."""
     before = env.name
     env.edit(deletionPolicy="Retain")
@@ -213,21 +213,21 @@ def move(env: Environment) -> None:
     env.make_tenant(database=before, loginRole=before)
 
 
-def close_the_instance(env: Environment) -> None:
+def close_the_instance(env: TenantEnvironment) -> None:
     note = {"database.ddupan.top/allowed-namespaces": "nobody"}
     shared = env.get(INSTANCES, "shared")
     env.cluster.replace(merged(shared, {"metadata": {"annotations": note}}))
     creates()(env)
 
 
-def recreate_without_finalizing(env: Environment) -> None:
+def recreate_without_finalizing(env: TenantEnvironment) -> None:
     """Delete the Tenant without finalizing it, and recreate it."""
     env.remove(TENANTS, env.tenant())
     env.project()
     env.make_tenant()
 
 
-def upgrade_past_an_extension(env: Environment) -> None:
+def upgrade_past_an_extension(env: TenantEnvironment) -> None:
     """Simulate pg_upgrade to 17, which has no adminpack: only the spec and the row name it."""
     env.query_column(
         "UPDATE tenant_registry.tenant SET extensions = '{adminpack}' WHERE name = %s RETURNING 1",
@@ -236,11 +236,11 @@ def upgrade_past_an_extension(env: Environment) -> None:
     env.edit(extensions=["adminpack"])
 
 
-def lock_everybody_out(env: Environment) -> None:
+def lock_everybody_out(env: TenantEnvironment) -> None:
     env.as_owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
 
 
-def change_the_admin(env: Environment) -> None:
+def change_the_admin(env: TenantEnvironment) -> None:
     """Switch to another admin role, which has privileges on the registry."""
     login = Credentials(f"successor_{env.name}", "a-password")
     env.as_superuser(
@@ -260,35 +260,35 @@ def hand_over(admin: Administrator) -> None:
     admin.env.postgres.sql(statement.replace("<admin role>", new).encode())
 
 
-def interrupt_a_drop(env: Environment) -> None:
+def interrupt_a_drop(env: TenantEnvironment) -> None:
     mark = "UPDATE pg_database SET datconnlimit = -2 WHERE datname = %s RETURNING 1"
     assert env.query_column(mark, env.name) == [1]
 
 
-def lose_the_row(env: Environment) -> None:
+def lose_the_row(env: TenantEnvironment) -> None:
     env.query_column("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", env.name)
 
 
-def lose_row_and_status(env: Environment) -> None:
+def lose_row_and_status(env: TenantEnvironment) -> None:
     lose_the_row(env)
     env.lose_status()
 
 
-def occupy_the_path(env: Environment) -> None:
+def occupy_the_path(env: TenantEnvironment) -> None:
     creates()(env)
     env.put(username="theirs", password="theirs")
 
 
-def mark_as_anothers(env: Environment, mark: str = "tenant-uid") -> None:
+def mark_as_anothers(env: TenantEnvironment, mark: str = "tenant-uid") -> None:
     credential = env.credential()
     assert credential is not None
     env.set_ownership(**{**credential.owner, mark: "somebody-else"})
 
 
-def occupy(kind: Kind) -> Callable[[Environment], None]:
+def occupy(kind: Kind) -> Callable[[TenantEnvironment], None]:
     """Return a step that creates an unmanaged object with the name that the Tenant needs."""
 
-    def create(env: Environment) -> None:
+    def create(env: TenantEnvironment) -> None:
         creates()(env)
         env.cluster.create(
             {
@@ -306,7 +306,7 @@ def removes(kind: Kind) -> Callable[[Administrator], None]:
     return lambda admin: admin.env.cluster.delete(kind, NAMESPACE, admin.env.target)
 
 
-def give_secret_another_owner(env: Environment) -> None:
+def give_secret_another_owner(env: TenantEnvironment) -> None:
     """Give the Secret another controller."""
     other = env.get(INSTANCES, "shared")
     named = {"name": "shared", "uid": manifests.uid(other), "controller": True}
@@ -466,7 +466,7 @@ PROVISIONING_CASES = [
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("case", PROVISIONING_CASES, ids=case_id)
 def test_remediation_makes_tenant_ready(
-    env: Environment, administrator: Administrator, case: Case
+    env: TenantEnvironment, administrator: Administrator, case: Case
 ) -> None:
     env.create_ready_tenant()
     case.cause(env)
@@ -486,7 +486,9 @@ HBA_ERRORS = {"reject": "28000", "trust": "does not ask for a SCRAM password"}
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(("method", "expected"), HBA_ERRORS.items())
-def test_documented_hba_lines_admit_tenant(env: Environment, method: str, expected: str) -> None:
+def test_documented_hba_lines_admit_tenant(
+    env: TenantEnvironment, method: str, expected: str
+) -> None:
     env.create_ready_tenant()
     admin, *others = env.documented_hba_rules()[0]
     try:
@@ -500,7 +502,7 @@ def test_documented_hba_lines_admit_tenant(env: Environment, method: str, expect
         env.set_hba_rules(*HBA)
 
 
-def connect(env: Environment, sessions: ExitStack) -> None:
+def connect(env: TenantEnvironment, sessions: ExitStack) -> None:
     """Open connections as an application until the server refuses one."""
     with suppress(psycopg.OperationalError):
         while True:
@@ -508,7 +510,7 @@ def connect(env: Environment, sessions: ExitStack) -> None:
 
 
 def test_remediation_for_full_server_restores_controller_access(
-    env: Environment, administrator: Administrator
+    env: TenantEnvironment, administrator: Administrator
 ) -> None:
     env.create_ready_tenant()
     try:
@@ -538,24 +540,24 @@ def test_remediation_for_full_server_restores_controller_access(
 # Deletion
 
 
-def superuser_session(env: Environment) -> psycopg.Connection:
+def superuser_session(env: TenantEnvironment) -> psycopg.Connection:
     """Open a superuser session in the Tenant's database."""
     parameters = env.postgres.parameters(env.postgres.superuser, database=env.name)
     return psycopg.connect(make_conninfo(**parameters))
 
 
-def prepare(env: Environment) -> None:
+def prepare(env: TenantEnvironment) -> None:
     with env.session(env.login()) as session:
         for statement in ("BEGIN", "CREATE TABLE held ()", "PREPARE TRANSACTION 'held'"):
             session.execute(statement.encode())
 
 
-def subscribe(env: Environment) -> None:
+def subscribe(env: TenantEnvironment) -> None:
     options = "CONNECTION 'host=nowhere.invalid' PUBLICATION news WITH (connect = false)"
     env.as_superuser(f"CREATE SUBSCRIPTION feed {options}", database=env.name)
 
 
-def read_a_slot(env: Environment) -> None:
+def read_a_slot(env: TenantEnvironment) -> None:
     """Subscribe another database to a publication of the Tenant's database."""
     env.as_superuser("CREATE PUBLICATION news", database=env.name)
     slot = "SELECT pg_create_logical_replication_slot(%s, 'pgoutput')"
@@ -582,18 +584,18 @@ def stop_reading(admin: Administrator) -> None:
     admin.env.as_superuser("DROP SUBSCRIPTION reader")
 
 
-def make_again(env: Environment) -> None:
+def make_again(env: TenantEnvironment) -> None:
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me}")
 
 
-def swap_and_adopt(env: Environment) -> None:
+def swap_and_adopt(env: TenantEnvironment) -> None:
     """Adopt the copy; the role still owns the previous database."""
     swap_database(env)
     adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset({"restored"}))
     env.settle()
 
 
-def give_away(env: Environment) -> None:
+def give_away(env: TenantEnvironment) -> None:
     """Give the database to the superuser, with a table that the Tenant still owns."""
     env.as_owner("CREATE TABLE kept ()")
     env.as_superuser("ALTER DATABASE {me} OWNER TO postgres")
@@ -623,7 +625,7 @@ def create_the_instance(admin: Administrator) -> None:
     admin.follow_advice()
 
 
-def keep_the_external_secret(env: Environment) -> None:
+def keep_the_external_secret(env: TenantEnvironment) -> None:
     kept = {"metadata": {"finalizers": ["example.com/kept"]}}
     env.cluster.replace(merged(env.child(), kept))
 
@@ -675,12 +677,12 @@ DELETION_CASES = [
     Case("is not the one that was created", make_again, runs("DROP DATABASE {me}")),
     Case(
         "does not exist, so nothing can be dropped",
-        Environment.remove_instance,
+        TenantEnvironment.remove_instance,
         edits(deletionPolicy="Retain"),
     ),
     Case(
         "does not exist, so nothing can be dropped",
-        Environment.remove_instance,
+        TenantEnvironment.remove_instance,
         create_the_instance,
     ),
     Case("belongs to a previous PostgreSQLInstance", recreate_instance),
@@ -702,7 +704,7 @@ DELETION_CASES = [
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("case", DELETION_CASES, ids=case_id)
 def test_remediation_completes_deletion(
-    env: Environment, administrator: Administrator, case: Case
+    env: TenantEnvironment, administrator: Administrator, case: Case
 ) -> None:
     env.create_ready_tenant()
     left = case.cause(env)
@@ -716,7 +718,7 @@ def test_remediation_completes_deletion(
 
 
 def test_reassigned_database_survives_deletion_with_its_tables(
-    env: Environment, administrator: Administrator
+    env: TenantEnvironment, administrator: Administrator
 ) -> None:
     env.create_ready_tenant()
     give_away(env)

@@ -18,7 +18,7 @@ from tests.support.accounts.environment import (
     ALL_RESOURCES,
     BACKING_RESOURCES,
     NOTHING,
-    Environment,
+    TenantEnvironment,
 )
 from tests.support.faults import FaultInjector
 from tests.support.hook_calls import before_each_response
@@ -30,7 +30,7 @@ EXTENSIONS = ["hstore", "pg_trgm"]
 # Concurrent requests
 
 
-def at_once(env: Environment) -> set[str]:
+def at_once(env: TenantEnvironment) -> set[str]:
     """Send three concurrent requests for the same parent; return the reasons in the responses."""
     parent, start = env.tenant(), Barrier(3)
 
@@ -43,7 +43,7 @@ def at_once(env: Environment) -> set[str]:
         return set(pool.map(one, range(3)))
 
 
-def test_concurrent_syncs_provision_tenant_once(env: Environment) -> None:
+def test_concurrent_syncs_provision_tenant_once(env: TenantEnvironment) -> None:
     env.make_tenant(extensions=["pg_trgm"])
     assert at_once(env) == {"Reconciling"}
     env.settle()
@@ -55,7 +55,7 @@ def test_concurrent_syncs_provision_tenant_once(env: Environment) -> None:
     assert env.extensions() == set(EXTENSIONS)
 
 
-def test_concurrent_finalize_requests_delete_tenant(env: Environment) -> None:
+def test_concurrent_finalize_requests_delete_tenant(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.delete()
     env.sync()
@@ -70,7 +70,7 @@ def test_concurrent_finalize_requests_delete_tenant(env: Environment) -> None:
 
 
 @contextmanager
-def locked(env: Environment) -> Iterator[None]:
+def locked(env: TenantEnvironment) -> Iterator[None]:
     """Hold the Tenant's lock, as a concurrent request does."""
     uid = manifests.uid(env.tenant())
     with env.session(env.postgres.superuser, "postgres") as other:
@@ -78,7 +78,7 @@ def locked(env: Environment) -> Iterator[None]:
         yield
 
 
-def test_request_returns_previous_state_when_lock_is_held(env: Environment) -> None:
+def test_request_returns_previous_state_when_lock_is_held(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     (listed,) = env.sync().children
     env.edit(extensions=EXTENSIONS)
@@ -95,7 +95,7 @@ def test_request_returns_previous_state_when_lock_is_held(env: Environment) -> N
         env.sync()
 
 
-def test_sync_without_writes_needs_no_lock(env: Environment) -> None:
+def test_sync_without_writes_needs_no_lock(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     free = env.call(env.tenant())
     with locked(env):
@@ -105,7 +105,7 @@ def test_sync_without_writes_needs_no_lock(env: Environment) -> None:
 # Delayed requests
 
 
-def test_stale_sync_recreates_nothing_during_deletion(env: Environment) -> None:
+def test_stale_sync_recreates_nothing_during_deletion(env: TenantEnvironment) -> None:
     parent = env.create_ready_tenant()
     env.delete()
     brought: list[set[str]] = []
@@ -122,7 +122,7 @@ def test_stale_sync_recreates_nothing_during_deletion(env: Environment) -> None:
     assert (env.call(parent).children, env.resources(), env.snapshot()) == ((), set(), NOTHING)
 
 
-def test_stale_sync_does_not_revive_retained_tenant(env: Environment) -> None:
+def test_stale_sync_does_not_revive_retained_tenant(env: TenantEnvironment) -> None:
     parent = env.create_ready_tenant(deletionPolicy="Retain")
     env.delete()
     env.settle()
@@ -131,7 +131,7 @@ def test_stale_sync_does_not_revive_retained_tenant(env: Environment) -> None:
     assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
 
 
-def test_stale_sync_creates_nothing_for_recreated_tenant(env: Environment) -> None:
+def test_stale_sync_creates_nothing_for_recreated_tenant(env: TenantEnvironment) -> None:
     parent = env.make_tenant()
     env.delete()
     env.settle()
@@ -142,7 +142,7 @@ def test_stale_sync_creates_nothing_for_recreated_tenant(env: Environment) -> No
 
 
 def test_tenant_deleted_during_first_sync_creates_nothing(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     def delete(path: str) -> None:
         if path.endswith("/postgresqlinstances/shared"):  # read after the Tenant itself
@@ -158,7 +158,7 @@ def test_tenant_deleted_during_first_sync_creates_nothing(
 
 
 @contextmanager
-def database_ddl_blocked(env: Environment) -> Iterator[None]:
+def database_ddl_blocked(env: TenantEnvironment) -> Iterator[None]:
     """Block CREATE DATABASE and DROP DATABASE, and wait for them to finish afterwards."""
     with env.session(env.postgres.superuser, "postgres") as blocker:
         blocker.execute("BEGIN")
@@ -168,13 +168,13 @@ def database_ddl_blocked(env: Environment) -> Iterator[None]:
         until(lambda: not is_ddl_running(env))
 
 
-def is_ddl_running(env: Environment) -> bool:
+def is_ddl_running(env: TenantEnvironment) -> bool:
     """Return whether any session is creating or dropping a database."""
     query = "SELECT 1 FROM pg_stat_activity WHERE state = 'active' AND query ~ '^(CREATE|DROP) DAT'"
     return bool(env.query_column(query))
 
 
-def process(env: Environment) -> subprocess.Popen[str]:
+def process(env: TenantEnvironment) -> subprocess.Popen[str]:
     """Start a sync in a subprocess."""
     token, ca_file = str(env.directory / "token"), str(env.openbao.ca_file)
     environment = {
@@ -203,7 +203,7 @@ def process(env: Environment) -> subprocess.Popen[str]:
     return run
 
 
-def test_provisioning_resumes_after_kill_during_create_database(env: Environment) -> None:
+def test_provisioning_resumes_after_kill_during_create_database(env: TenantEnvironment) -> None:
     env.make_tenant()
     with database_ddl_blocked(env):
         run = process(env)
@@ -221,7 +221,7 @@ def test_provisioning_resumes_after_kill_during_create_database(env: Environment
     assert (env.reason(), env.resources(), credential.version) == ("Ready", ALL_RESOURCES, 1)
 
 
-def near_deadline(env: Environment, write: str) -> Callable[[Services], Services]:
+def near_deadline(env: TenantEnvironment, write: str) -> Callable[[Services], Services]:
     """Return a wrapper that leaves a request one second when this write begins."""
     spent = [0.0]
     services = env.services(clock=lambda: time.monotonic() + spent[0])
@@ -233,7 +233,7 @@ def near_deadline(env: Environment, write: str) -> Callable[[Services], Services
     return lambda _services: FaultInjector(before=spend).services(services)
 
 
-def test_deletion_resumes_after_drop_database_timeout(env: Environment) -> None:
+def test_deletion_resumes_after_drop_database_timeout(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.delete()
     for _ in range(2):

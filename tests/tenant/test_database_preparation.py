@@ -8,12 +8,12 @@ import pytest
 
 from hooks.clients.postgres.databases import Databases
 from hooks_demo.servers.postgres import Credentials
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import PG_TRGM
 from tests.support.faults import FaultInjector
 
 
-def works(env: Environment) -> bool:
+def works(env: TenantEnvironment) -> bool:
     """Log in with the values of the Secret, as an application does."""
     secret = env.secret()
     login = Credentials(secret["username"], secret["password"])
@@ -21,7 +21,7 @@ def works(env: Environment) -> bool:
 
 
 def test_prepare_is_skipped_when_previous_database_needed_none(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     env.reset()
@@ -32,7 +32,7 @@ def test_prepare_is_skipped_when_previous_database_needed_none(
 
 
 def test_extension_with_dependencies_is_installed_before_owner_login(
-    env: Environment, monkeypatch: pytest.MonkeyPatch
+    env: TenantEnvironment, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     env.create_ready_tenant()
     env.reset()
@@ -46,7 +46,7 @@ def test_extension_with_dependencies_is_installed_before_owner_login(
 
 
 def test_secret_works_after_password_change_during_provisioning(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     env.reset()
@@ -58,7 +58,7 @@ def test_secret_works_after_password_change_during_provisioning(
 
 
 def test_prepare_is_skipped_for_database_opened_by_earlier_release(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant(extensions=["pg_trgm"])
     before = env.comparable_state()

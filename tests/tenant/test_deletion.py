@@ -10,7 +10,7 @@ from hooks.core import manifests
 from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
-from tests.support.accounts.environment import ALL_RESOURCES, BACKING_RESOURCES, Environment
+from tests.support.accounts.environment import ALL_RESOURCES, BACKING_RESOURCES, TenantEnvironment
 from tests.support.faults import FaultInjector
 from tests.support.tables import rows
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.rotated
 # The order
 
 
-def test_first_finalize_only_records_deleting_phase(env: Environment) -> None:
+def test_first_finalize_only_records_deleting_phase(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     before, (listed,) = env.snapshot(), env.sync().children
     env.delete()
@@ -28,7 +28,7 @@ def test_first_finalize_only_records_deleting_phase(env: Environment) -> None:
     assert (env.tenant()["status"]["phase"], env.snapshot()) == ("Deleting", before)
 
 
-def test_each_deletion_step_completes_before_next(env: Environment) -> None:
+def test_each_deletion_step_completes_before_next(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.delete()
     seen: list[tuple[str, set[str]]] = []
@@ -49,7 +49,7 @@ def test_each_deletion_step_completes_before_next(env: Environment) -> None:
     assert env.resources() == set()
 
 
-def test_finalizer_stays_until_deletion_is_confirmed(env: Environment) -> None:
+def test_finalizer_stays_until_deletion_is_confirmed(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.delete()
     for _ in range(2):
@@ -73,7 +73,7 @@ def test_finalizer_stays_until_deletion_is_confirmed(env: Environment) -> None:
     },
 )
 def test_delete_policy_is_final_once_recorded(
-    env: Environment, calls: int, lost: str, left: set[str]
+    env: TenantEnvironment, calls: int, lost: str, left: set[str]
 ) -> None:
     env.create_ready_tenant()
     env.delete()
@@ -86,7 +86,7 @@ def test_delete_policy_is_final_once_recorded(
     assert env.resources() == left
 
 
-def test_retain_policy_is_final_once_row_is_unmanaged(env: Environment) -> None:
+def test_retain_policy_is_final_once_row_is_unmanaged(env: TenantEnvironment) -> None:
     env.create_ready_tenant(deletionPolicy="Retain")
     env.delete()
     assert env.call(env.tenant()).finalized is True
@@ -96,7 +96,7 @@ def test_retain_policy_is_final_once_row_is_unmanaged(env: Environment) -> None:
     assert (env.resources(), env.snapshot()) == ({"row unmanaged"} | BACKING_RESOURCES, before)
 
 
-def test_deleting_phase_restored_from_backup_deletes_nothing(env: Environment) -> None:
+def test_deleting_phase_restored_from_backup_deletes_nothing(env: TenantEnvironment) -> None:
     env.create_ready_tenant(deletionPolicy="Retain")
     env.lose_status(phase="Deleting")
     env.settle()
@@ -107,7 +107,7 @@ def test_deleting_phase_restored_from_backup_deletes_nothing(env: Environment) -
 
 
 def test_retain_finalizes_despite_held_lock_and_sweep_marks_row(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     uid = manifests.uid(env.create_ready_tenant(deletionPolicy="Retain"))
     env.delete()
@@ -128,7 +128,7 @@ def test_retain_finalizes_despite_held_lock_and_sweep_marks_row(
 
 
 def test_nothing_is_deleted_while_api_server_is_unavailable(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     env.delete()
@@ -140,7 +140,7 @@ def test_nothing_is_deleted_while_api_server_is_unavailable(
     assert (env.snapshot(), env.resources()) == (before, seen)
 
 
-def test_deletion_without_instance_waits_until_policy_is_retain(env: Environment) -> None:
+def test_deletion_without_instance_waits_until_policy_is_retain(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     before = env.snapshot()
     env.remove_instance()
@@ -152,7 +152,7 @@ def test_deletion_without_instance_waits_until_policy_is_retain(env: Environment
     assert (waiting, gone, env.snapshot()) == ((False, "InstanceNotReady"), True, before)
 
 
-def test_deleting_instance_still_serves_its_tenants(env: Environment) -> None:
+def test_deleting_instance_still_serves_its_tenants(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.cluster.delete(INSTANCES, None, "shared")
     env.sync()
@@ -178,7 +178,9 @@ def test_deleting_instance_still_serves_its_tenants(env: Environment) -> None:
         ),
     },
 )
-def test_manual_changes_do_not_block_deletion(env: Environment, deeds: tuple[str, ...]) -> None:
+def test_manual_changes_do_not_block_deletion(
+    env: TenantEnvironment, deeds: tuple[str, ...]
+) -> None:
     env.create_ready_tenant()
     env.as_superuser(*deeds)
     env.cluster.delete(SECRET, NAMESPACE, env.target)
@@ -188,7 +190,9 @@ def test_manual_changes_do_not_block_deletion(env: Environment, deeds: tuple[str
 
 
 @pytest.mark.exhaustive
-def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(env: Environment) -> None:
+def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
+    env: TenantEnvironment,
+) -> None:
     env.create_ready_tenant()
     with env.session(env.login()) as session:
         session.execute("BEGIN")
@@ -209,7 +213,7 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(env: E
     assert env.resources() == set()
 
 
-def test_nothing_is_deleted_while_credential_has_another_owner(env: Environment) -> None:
+def test_nothing_is_deleted_while_credential_has_another_owner(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.set_ownership(**{"tenant-uid": "somebody-else"})
     before, child = env.snapshot(), env.child()
@@ -219,7 +223,7 @@ def test_nothing_is_deleted_while_credential_has_another_owner(env: Environment)
 
 
 def test_owner_sessions_and_transactions_do_not_block_deletion(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     with env.session(env.login()) as session:

@@ -10,11 +10,11 @@ from functools import partial
 import pytest
 
 from metalocal.http_server import Fault
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 
 @pytest.fixture(scope="module")
-def resting(shared_env: Environment) -> Environment:
+def resting(shared_env: TenantEnvironment) -> TenantEnvironment:
     """An environment with one Ready Tenant, which each test leaves unchanged."""
     shared_env.reset()
     shared_env.create_ready_tenant()
@@ -25,35 +25,35 @@ def resting(shared_env: Environment) -> Environment:
 
 
 @contextmanager
-def invalid_spec(env: Environment) -> Iterator[None]:
+def invalid_spec(env: TenantEnvironment) -> Iterator[None]:
     env.force_spec(extensions=["-- none --"])
     yield
     env.force_spec(extensions=[])
 
 
 @contextmanager
-def openbao_sealed(env: Environment) -> Iterator[None]:
+def openbao_sealed(env: TenantEnvironment) -> Iterator[None]:
     env.openbao.seal()
     yield
     env.openbao.unseal()
 
 
 @contextmanager
-def openbao_sealed_and_the_secret_wrong(env: Environment) -> Iterator[None]:
+def openbao_sealed_and_the_secret_wrong(env: TenantEnvironment) -> Iterator[None]:
     env.change_secret(password="anything")
     with openbao_sealed(env):
         yield
 
 
 @contextmanager
-def postgresql_down(env: Environment) -> Iterator[None]:
+def postgresql_down(env: TenantEnvironment) -> Iterator[None]:
     env.postgres.kill()
     yield
     env.postgres.restart()
 
 
 @contextmanager
-def credential_of_somebody_else(env: Environment) -> Iterator[None]:
+def credential_of_somebody_else(env: TenantEnvironment) -> Iterator[None]:
     credential = env.credential()
     assert credential is not None
     env.set_ownership(**{**credential.owner, "tenant-uid": "somebody-else"})
@@ -62,14 +62,14 @@ def credential_of_somebody_else(env: Environment) -> Iterator[None]:
 
 
 @contextmanager
-def api_server_failing(env: Environment) -> Iterator[None]:
+def api_server_failing(env: TenantEnvironment) -> Iterator[None]:
     env.api.faults.append(Fault(path=f"/secrets/{env.target}", times=999, status=500))
     yield
     env.api.faults.clear()
 
 
 @contextmanager
-def all_connections_in_use(env: Environment, of: str) -> Iterator[None]:
+def all_connections_in_use(env: TenantEnvironment, of: str) -> Iterator[None]:
     env.as_superuser(f"ALTER {of} {{me}} CONNECTION LIMIT 2")
     with env.session(env.login()), env.session(env.login()):
         yield
@@ -77,7 +77,7 @@ def all_connections_in_use(env: Environment, of: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("of", ["role", "database"])
-def test_extension_blocked_by_connection_limit_reports_fix(env: Environment, of: str) -> None:
+def test_extension_blocked_by_connection_limit_reports_fix(env: TenantEnvironment, of: str) -> None:
     env.create_ready_tenant()
     with all_connections_in_use(env, of):
         env.edit(extensions=["pg_trgm"])
@@ -102,8 +102,8 @@ def test_extension_blocked_by_connection_limit_reports_fix(env: Environment, of:
     ],
 )
 def test_external_secret_is_unchanged_during_failures(
-    resting: Environment,
-    trouble: Callable[[Environment], AbstractContextManager[None]],
+    resting: TenantEnvironment,
+    trouble: Callable[[TenantEnvironment], AbstractContextManager[None]],
     reason: str,
 ) -> None:
     (listed,), child = resting.sync().children, resting.child()
@@ -164,7 +164,7 @@ def test_external_secret_is_unchanged_during_failures(
     ],
 )
 def test_manual_change_is_reported_and_not_reverted(
-    resting: Environment, change: str, undo: str, expected: tuple[str, str]
+    resting: TenantEnvironment, change: str, undo: str, expected: tuple[str, str]
 ) -> None:
     resting.as_superuser(change)
     before = resting.snapshot()
@@ -173,7 +173,7 @@ def test_manual_change_is_reported_and_not_reverted(
     assert resting.settled_status()[0] == "Ready"
 
 
-def test_revoked_admin_membership_is_restored(resting: Environment) -> None:
+def test_revoked_admin_membership_is_restored(resting: TenantEnvironment) -> None:
     admin = resting.postgres.admin.name
     member = "SELECT pg_has_role(%s, %s, 'SET')"
     resting.as_superuser(f"REVOKE {{me}} FROM {admin} GRANTED BY {admin}")

@@ -9,7 +9,7 @@ import pytest
 
 from hooks.clients import recent
 from hooks.core.manifests import deleting
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.faults import Fault, FaultInjector, Killed
 
 PROVISIONING = [
@@ -25,11 +25,13 @@ BY_OWNER = ["open", "create_extension", "record_extensions"]
 REMOVING = ["mark", "forbid_login", "drop_database", "drop_role", "destroy", "delete_row"]
 
 
-def is_settled(env: Environment) -> bool:
+def is_settled(env: TenantEnvironment) -> bool:
     return env.is_deleted() or (not deleting(env.tenant()) and env.ready().get("status") == "True")
 
 
-def run_lifecycle(env: Environment, preparing: list[str], fault: Fault | None = None) -> list[str]:
+def run_lifecycle(
+    env: TenantEnvironment, preparing: list[str], fault: Fault | None = None
+) -> list[str]:
     """Create and delete a Tenant, failing each write once; return its state after both phases."""
     env.reset()
     env.make_tenant(extensions=["pg_trgm", "hstore"], deletionPolicy="Delete")
@@ -55,7 +57,7 @@ def run_lifecycle(env: Environment, preparing: list[str], fault: Fault | None = 
     scope="module",
     params=[pytest.param(BY_ADMIN, id="first database"), pytest.param(BY_OWNER, id="later one")],
 )
-def preparing(shared_env: Environment, request: pytest.FixtureRequest) -> Iterator[list[str]]:
+def preparing(shared_env: TenantEnvironment, request: pytest.FixtureRequest) -> Iterator[list[str]]:
     """The writes that prepare a database, with the cache that skips preparation off or on."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(recent, "TTL_SECONDS", 0 if request.param == BY_ADMIN else 3600)
@@ -65,7 +67,7 @@ def preparing(shared_env: Environment, request: pytest.FixtureRequest) -> Iterat
 
 
 @pytest.fixture(scope="module")
-def undisturbed(shared_env: Environment, preparing: list[str]) -> list[str]:
+def undisturbed(shared_env: TenantEnvironment, preparing: list[str]) -> list[str]:
     ready, gone = run_lifecycle(shared_env, preparing)
     assert "'Ready'" in ready
     assert gone == repr((([], [], []), [], None, (None, [], 0)))
@@ -75,12 +77,12 @@ def undisturbed(shared_env: Environment, preparing: list[str]) -> list[str]:
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("fault", ["killed after", "reply lost", "done twice"])
 def test_lifecycle_converges_with_fault_at_every_write(
-    shared_env: Environment, preparing: list[str], undisturbed: list[str], fault: Fault
+    shared_env: TenantEnvironment, preparing: list[str], undisturbed: list[str], fault: Fault
 ) -> None:
     assert run_lifecycle(shared_env, preparing, fault) == undisturbed
 
 
-def test_tenant_deleted_before_role_creation_releases_its_names(env: Environment) -> None:
+def test_tenant_deleted_before_role_creation_releases_its_names(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.sync(wrap=FaultInjector("refused", PROVISIONING.index("create_role")).services)
     env.delete()

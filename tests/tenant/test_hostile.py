@@ -12,16 +12,18 @@ import pytest
 from hooks.core import manifests
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.tables import rows
 
 
 @pytest.fixture
 def superuser_env(
-    shared_env: Environment, authority: Authority, tmp_path: Path
-) -> Iterator[Environment]:
+    shared_env: TenantEnvironment, authority: Authority, tmp_path: Path
+) -> Iterator[TenantEnvironment]:
     """An environment whose admin role is a superuser."""
-    with Environment(shared_env.postgres, shared_env.openbao, authority, tmp_path) as environment:
+    with TenantEnvironment(
+        shared_env.postgres, shared_env.openbao, authority, tmp_path
+    ) as environment:
         environment.make_instance(login=shared_env.postgres.superuser)
         yield environment
 
@@ -49,7 +51,7 @@ SETTINGS = (
 )
 
 
-def test_owner_settings_do_not_affect_extension_install(superuser_env: Environment) -> None:
+def test_owner_settings_do_not_affect_extension_install(superuser_env: TenantEnvironment) -> None:
     superuser_env.create_ready_tenant(extensions=["earthdistance"])
     superuser_env.as_superuser("GRANT SET ON PARAMETER session_replication_role TO {me}")
     steer = [f"ALTER {what} {{me}} SET {one}" for one in SETTINGS for what in ("ROLE", "DATABASE")]
@@ -59,7 +61,7 @@ def test_owner_settings_do_not_affect_extension_install(superuser_env: Environme
     assert superuser_env.extensions() == {"cube", "earthdistance", "pg_trgm"}
 
 
-def test_setting_that_locks_out_owner_is_reported(env: Environment) -> None:
+def test_setting_that_locks_out_owner_is_reported(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.as_owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
     assert env.settled_status() == (
@@ -117,7 +119,7 @@ TRAPS = (
 )
 
 
-def test_admin_never_runs_owner_code(superuser_env: Environment) -> None:
+def test_admin_never_runs_owner_code(superuser_env: TenantEnvironment) -> None:
     by_admin = ["earthdistance", "dblink"]
     superuser_env.create_ready_tenant(extensions=by_admin)
     superuser_env.as_owner(*TRAPS)
@@ -135,7 +137,7 @@ def test_admin_never_runs_owner_code(superuser_env: Environment) -> None:
     assert superuser_env.query_column(caught, database=superuser_env.name) == []
 
 
-def test_object_conflicting_with_extension_is_reported(env: Environment) -> None:
+def test_object_conflicting_with_extension_is_reported(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.as_owner("CREATE TYPE public.gtrgm AS ENUM ('x')")
     env.edit(extensions=["pg_trgm"])
@@ -153,7 +155,7 @@ def test_object_conflicting_with_extension_is_reported(env: Environment) -> None
     assert env.settled_status()[0] == "Ready"
 
 
-def test_untrusted_extension_waits_for_superuser_install(env: Environment) -> None:
+def test_untrusted_extension_waits_for_superuser_install(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.edit(extensions=["dblink"])
     assert env.settled_status() == (
@@ -174,7 +176,7 @@ def test_untrusted_extension_waits_for_superuser_install(env: Environment) -> No
 LOCK = "SELECT pg_advisory_lock(hashtextextended(%s, 0))"
 
 
-def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: Environment) -> None:
+def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     with env.session(env.login()) as session:
         session.execute("BEGIN")
@@ -193,7 +195,7 @@ def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: Environ
     assert env.settled_status()[0] == "Ready"
 
 
-def test_owner_session_holding_controller_lock_is_terminated(env: Environment) -> None:
+def test_owner_session_holding_controller_lock_is_terminated(env: TenantEnvironment) -> None:
     uid = manifests.uid(env.create_ready_tenant())
     for change in (lambda: env.edit(extensions=["hstore"]), env.delete):
         with env.session(env.login(), "postgres") as session:
@@ -215,7 +217,7 @@ def md5(login: Credentials) -> str:
 
 @rows("chosen", {"another": lambda _login: "'of-the-owners-choice'", "the same as MD5": md5})
 def test_password_changed_by_owner_is_reset(
-    env: Environment, chosen: Callable[[Credentials], str]
+    env: TenantEnvironment, chosen: Callable[[Credentials], str]
 ) -> None:
     env.create_ready_tenant()
     login = env.login()
@@ -229,7 +231,7 @@ def test_password_changed_by_owner_is_reset(
 
 
 def test_owner_advisory_lock_does_not_block_password_reset(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     chosen = Credentials(env.name, "of-the-owners-choice")
@@ -240,7 +242,7 @@ def test_owner_advisory_lock_does_not_block_password_reset(
         assert env.reason() == "Ready"
 
 
-def test_database_grant_to_public_is_revoked(env: Environment) -> None:
+def test_database_grant_to_public_is_revoked(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     public = "SELECT has_database_privilege('public', %s, 'CONNECT')"
     env.as_owner("GRANT ALL ON DATABASE {me} TO PUBLIC")

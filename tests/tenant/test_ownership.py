@@ -12,7 +12,7 @@ from hooks.core import manifests
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.certificates import Authority
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
 from tests.support.hook_calls import before_each_response
@@ -20,7 +20,7 @@ from tests.support.hook_calls import before_each_response
 pytestmark = pytest.mark.rotated
 
 
-def assert_takes_over_nothing(env: Environment) -> None:
+def assert_takes_over_nothing(env: TenantEnvironment) -> None:
     """Create and delete a Tenant with policy Delete, and assert that the servers are unchanged."""
     before = env.snapshot()
     env.make_tenant(deletionPolicy="Delete")
@@ -35,7 +35,7 @@ def assert_takes_over_nothing(env: Environment) -> None:
 
 
 def test_recreated_tenant_does_not_take_over_retained_database(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant(deletionPolicy="Retain")
     env.delete()
@@ -44,10 +44,10 @@ def test_recreated_tenant_does_not_take_over_retained_database(
 
 
 def test_same_name_tenant_in_another_cluster_takes_over_nothing(
-    env: Environment, authority: Authority, tmp_path: Path
+    env: TenantEnvironment, authority: Authority, tmp_path: Path
 ) -> None:
     env.create_ready_tenant()
-    with Environment(env.postgres, env.openbao, authority, tmp_path) as another:
+    with TenantEnvironment(env.postgres, env.openbao, authority, tmp_path) as another:
         another.name = env.name
         another.make_instance()
         assert_takes_over_nothing(another)
@@ -58,18 +58,22 @@ def test_same_name_tenant_in_another_cluster_takes_over_nothing(
 
 
 @pytest.mark.parametrize("kind", ["role", "database"])
-def test_existing_unmanaged_role_or_database_is_untouched(env: Environment, kind: str) -> None:
+def test_existing_unmanaged_role_or_database_is_untouched(
+    env: TenantEnvironment, kind: str
+) -> None:
     env.as_superuser(f"CREATE {kind} {{me}}", f"COMMENT ON {kind} {{me}} IS 'by database-hooks'")
     assert_takes_over_nothing(env)
 
 
-def test_unmanaged_credential_is_untouched(env: Environment) -> None:
+def test_unmanaged_credential_is_untouched(env: TenantEnvironment) -> None:
     env.put(username="theirs", password="theirs")
     assert_takes_over_nothing(env)
 
 
 @pytest.mark.parametrize("kind", ["role", "database"])
-def test_concurrently_created_role_or_database_is_untouched(env: Environment, kind: str) -> None:
+def test_concurrently_created_role_or_database_is_untouched(
+    env: TenantEnvironment, kind: str
+) -> None:
     env.make_tenant(deletionPolicy="Delete")
     taken: list[str] = []
 
@@ -87,7 +91,7 @@ def test_concurrently_created_role_or_database_is_untouched(env: Environment, ki
 
 
 def test_deleting_conflicting_tenant_keeps_owners_database(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     before, second = env.snapshot(), f"b{env.name}"
@@ -103,7 +107,7 @@ def test_deleting_conflicting_tenant_keeps_owners_database(
 
 
 @pytest.fixture
-def empty(env: Environment) -> Iterator[str]:
+def empty(env: TenantEnvironment) -> Iterator[str]:
     """A database that the admin role owns, without a registry."""
     name = f"{env.name}_admin"
     owned = sql.SQL("CREATE DATABASE {} OWNER {}")
@@ -112,7 +116,7 @@ def empty(env: Environment) -> Iterator[str]:
     env.postgres.sql(sql.SQL("DROP DATABASE {} WITH (FORCE)").format(sql.Identifier(name)))
 
 
-def move(env: Environment, instance: str, database: str) -> None:
+def move(env: TenantEnvironment, instance: str, database: str) -> None:
     """Point an Instance to another database, and so to another registry."""
     moved = {"spec": {"endpoint": {"database": database}}}
     env.cluster.replace(merged(env.get(INSTANCES, instance), moved))
@@ -122,7 +126,7 @@ def move(env: Environment, instance: str, database: str) -> None:
 
 @pytest.mark.parametrize("lost", ["nothing", "status"])
 def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
-    env: Environment, empty: str, lost: str
+    env: TenantEnvironment, empty: str, lost: str
 ) -> None:
     env.create_ready_tenant()
     before, child = env.snapshot(), env.child()
@@ -137,7 +141,7 @@ def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
     assert (env.settled_status()[0], env.snapshot(), env.child()) == ("Ready", before, child)
 
 
-def test_sync_aborts_when_endpoint_changes_mid_request(env: Environment, empty: str) -> None:
+def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, empty: str) -> None:
     looks: list[str] = []
 
     def move_at_the_second_look(path: str) -> None:
@@ -163,7 +167,9 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: Environment, empty: 
     assert snapshot == before
 
 
-def test_instance_ref_change_is_rejected_after_status_loss(env: Environment, empty: str) -> None:
+def test_instance_ref_change_is_rejected_after_status_loss(
+    env: TenantEnvironment, empty: str
+) -> None:
     env.create_ready_tenant()
     before, child = env.snapshot(), env.child()
     env.make_instance(name="second")
@@ -177,7 +183,7 @@ def test_instance_ref_change_is_rejected_after_status_loss(env: Environment, emp
     assert (env.settled_status()[0], env.snapshot(), env.child()) == ("Ready", before, child)
 
 
-def test_recreated_instance_does_not_inherit_tenants(env: Environment) -> None:
+def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     before, child = env.snapshot(), env.child()
     env.remove_instance()
@@ -204,7 +210,7 @@ DROPPED = (
 )
 
 
-def test_dropped_database_is_not_recreated(env: Environment) -> None:
+def test_dropped_database_is_not_recreated(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.as_owner("DROP DATABASE {me}", database="postgres")
     env.lose_status()
@@ -215,7 +221,7 @@ def test_dropped_database_is_not_recreated(env: Environment) -> None:
 
 
 def test_manually_recreated_database_is_conflict_and_not_dropped(
-    env: Environment,
+    env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me} OWNER {me}")
@@ -236,7 +242,7 @@ def test_manually_recreated_database_is_conflict_and_not_dropped(
     "claims", [{}, {"phase": "Planned", "databaseOID": 1, "database": "another"}]
 )
 def test_lost_or_stale_status_is_rebuilt_from_observed_state(
-    env: Environment, claims: dict[str, object]
+    env: TenantEnvironment, claims: dict[str, object]
 ) -> None:
     status, before = env.create_ready_tenant()["status"], env.snapshot()
     env.lose_status(**claims)

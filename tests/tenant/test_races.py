@@ -12,14 +12,14 @@ from hypothesis import strategies as st
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks_demo.servers.postgres import Credentials
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.faults import FAULTS, Fault, FaultInjector, Killed
 
 
 class Lifecycle:
     """One Tenant's lifecycle, with a method for each event or fault that can occur."""
 
-    def __init__(self, env: Environment) -> None:
+    def __init__(self, env: TenantEnvironment) -> None:
         env.reset()
         self.env = env
         self.first = env.make_tenant()
@@ -117,7 +117,7 @@ STEPS: list[tuple[str, Any]] = [
 
 
 @pytest.fixture(scope="module")
-def undisturbed(shared_env: Environment) -> list[str]:
+def undisturbed(shared_env: TenantEnvironment) -> list[str]:
     """Return the states of a lifecycle without faults: when Ready, and after the deletion."""
     height, gone = Lifecycle(shared_env).ends()
     assert "'Ready'" in height
@@ -128,7 +128,7 @@ def undisturbed(shared_env: Environment) -> list[str]:
 @settings(deadline=None, derandomize=True, database=None)
 @given(steps=st.lists(st.sampled_from(STEPS), max_size=10))
 def test_random_event_sequence_converges_to_same_state(
-    shared_env: Environment, undisturbed: list[str], steps: list[tuple[str, Any]]
+    shared_env: TenantEnvironment, undisturbed: list[str], steps: list[tuple[str, Any]]
 ) -> None:
     life = Lifecycle(shared_env)
     try:
@@ -158,7 +158,7 @@ ROTATION_STEPS: list[tuple[str, Any]] = [
 @settings(deadline=None, derandomize=True, database=None)
 @given(steps=st.lists(st.sampled_from(ROTATION_STEPS), min_size=6, max_size=14))
 def test_secret_stays_valid_under_random_events_during_rotation(
-    shared_env: Environment, undisturbed: list[str], steps: list[tuple[str, Any]]
+    shared_env: TenantEnvironment, undisturbed: list[str], steps: list[tuple[str, Any]]
 ) -> None:
     life = Lifecycle(shared_env)
     shared_env.settle()

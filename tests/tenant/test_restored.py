@@ -15,9 +15,9 @@ from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
-Upgrade = Callable[[Environment], None]
+Upgrade = Callable[[TenantEnvironment], None]
 
 
 def restored(old: PostgresServer, directory: Path, authority: Authority) -> PostgresServer:
@@ -45,7 +45,7 @@ def upgrade(authority: Authority, tmp_path: Path) -> Iterator[Upgrade]:
     """A function that moves an environment to a new server."""
     with ExitStack() as stack:
 
-        def move(env: Environment) -> None:
+        def move(env: TenantEnvironment) -> None:
             directory = tmp_path / f"after-{env.postgres.port}"
             new = restored(env.postgres, directory, authority)
             env.postgres = stack.enter_context(new)
@@ -54,7 +54,7 @@ def upgrade(authority: Authority, tmp_path: Path) -> Iterator[Upgrade]:
         yield move
 
 
-def adopted(env: Environment, *names: str) -> set[str]:
+def adopted(env: TenantEnvironment, *names: str) -> set[str]:
     """Adopt these restored Tenants in turn, and return their reasons."""
     for name in names:
         env.settle(name)
@@ -70,7 +70,7 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
 ) -> None:
     with (
         PostgresServer.start(tmp_path / "first", authority) as first,
-        Environment(first, openbao, authority, tmp_path) as env,
+        TenantEnvironment(first, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         for name in ("b", "c"):

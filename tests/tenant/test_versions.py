@@ -7,18 +7,18 @@ import pytest
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
 
 @pytest.fixture(autouse=True)
-def _default_admin_role(env: Environment) -> None:
+def _default_admin_role(env: TenantEnvironment) -> None:
     """An earlier test may have given the shared Instance another admin role."""
     env.make_instance()
 
 
-def names(env: Environment) -> list[object]:
+def names(env: TenantEnvironment) -> list[object]:
     """Return what the server has under the Tenant's name."""
     rows = env.postgres.sql(
         "SELECT 'database' FROM pg_database WHERE datname = %s"
@@ -35,7 +35,7 @@ def readiness(manifest: Manifest) -> tuple[str, str]:
     return ready["status"], ready["reason"]
 
 
-def repairs(env: Environment) -> list[str]:
+def repairs(env: TenantEnvironment) -> list[str]:
     """Sync, and return the writes by name."""
     env.effects.clear()
     env.sync()
@@ -43,7 +43,7 @@ def repairs(env: Environment) -> list[str]:
 
 
 @pytest.mark.parametrize("kind", ["superuser", "admin"])
-def test_tenant_is_provisioned_repaired_and_deleted(env: Environment, kind: str) -> None:
+def test_tenant_is_provisioned_repaired_and_deleted(env: TenantEnvironment, kind: str) -> None:
     env.make_instance(login=getattr(env.postgres, kind))
     env.make_tenant(extensions=["hstore", "uuid-ossp"], deletionPolicy="Delete")
     assert readiness(env.settle()) == ("True", "Ready")
@@ -61,7 +61,7 @@ def test_tenant_is_provisioned_repaired_and_deleted(env: Environment, kind: str)
 
 
 @pytest.mark.matrix(since=16)
-def test_membership_without_inherit_is_repaired_since_16(env: Environment) -> None:
+def test_membership_without_inherit_is_repaired_since_16(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.settle()
     env.postgres.sql(
@@ -71,7 +71,7 @@ def test_membership_without_inherit_is_repaired_since_16(env: Environment) -> No
     assert readiness(env.tenant()) == ("True", "Ready")
 
 
-def test_noinherit_admin_is_rejected_before_16(env: Environment, version: int) -> None:
+def test_noinherit_admin_is_rejected_before_16(env: TenantEnvironment, version: int) -> None:
     env.postgres.sql(f"ALTER ROLE {env.postgres.admin.name} NOINHERIT")
     try:
         env.sync_instance()

@@ -6,7 +6,7 @@ import pytest
 
 from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.support.accounts.connections import exhaust_connections
-from tests.support.accounts.environment import Environment, instance_message, set_policy
+from tests.support.accounts.environment import TenantEnvironment, instance_message, set_policy
 from tests.support.docs.pages import sql_blocks
 
 
@@ -15,7 +15,7 @@ def shared_env(openbao, authority, tmp_path_factory):
     directory = tmp_path_factory.mktemp("full")
     with (
         PostgresServer.start(directory, authority, settings={"max_connections": "20"}) as server,
-        Environment(server, openbao, authority, directory) as environment,
+        TenantEnvironment(server, openbao, authority, directory) as environment,
     ):
         environment.make_instance()
         yield environment

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from hooks_demo.servers.postgres import Credentials, PostgresServer
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.server.process import until
 
@@ -77,7 +77,7 @@ def test_pg_cron_job_keeps_running(openbao, authority, tmp_path):
     programs = libraries[-1].parents[1] / "bin"
     with (
         PostgresServer.start(tmp_path, authority, settings=settings, programs=programs) as server,
-        Environment(server, openbao, authority, tmp_path) as env,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         env.create_ready_tenant()

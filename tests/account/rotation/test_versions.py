@@ -4,7 +4,7 @@ import pytest
 
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
-from tests.support.accounts.environment import Environment, try_sql
+from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.rotation import Account, assert_lifecycle_of_both_kinds, blocked
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
@@ -31,7 +31,7 @@ def test_rotation_is_blocked_on_server_with_discard_all_bug(openbao, authority, 
     old = programs("postgresql=17.0")
     with (
         PostgresServer.start(tmp_path / "postgres", authority, programs=old) as server,
-        Environment(server, openbao, authority, tmp_path) as env,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         env.reset()

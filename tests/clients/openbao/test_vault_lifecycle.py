@@ -9,7 +9,7 @@ import pytest
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import VaultServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import assert_lifecycle_of_both_kinds
 
 
@@ -17,7 +17,7 @@ from tests.support.accounts.rotation import assert_lifecycle_of_both_kinds
 def test_tenant_and_login_lifecycle_on_vault(
     postgres: PostgresServer, vault: VaultServer, authority: Authority, tmp_path: Path
 ) -> None:
-    with Environment(postgres, vault, authority, tmp_path) as env:
+    with TenantEnvironment(postgres, vault, authority, tmp_path) as env:
         env.make_instance()
         env.reset()
         env.create_ready_tenant()

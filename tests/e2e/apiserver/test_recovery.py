@@ -11,7 +11,7 @@ from hooks.core import manifests
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import GROUP, LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.drill import Drill, adopt_all, as_velero_restores, steps_of
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.cluster.installation import ADMIN_SECRET, set_up_team
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
@@ -68,7 +68,7 @@ class Clusters:
 @pytest.fixture
 def clusters(operation, authority, tmp_path):
     installed = operation.installation
-    with Environment(installed.postgres, installed.openbao, authority, tmp_path) as blue:
+    with TenantEnvironment(installed.postgres, installed.openbao, authority, tmp_path) as blue:
         clusters = Clusters(blue, operation)
         with clusters.drill.undisturbed():
             yield clusters

@@ -21,7 +21,7 @@ from tests.support.accounts.adoption import adopt
 from tests.support.accounts.connections import busy, dead_address
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE
 from tests.support.accounts.drill import rebuild
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import fenced, section
 from tests.support.postgres.pooler_recipe import PAGE, Pooler, prepare_server
@@ -33,7 +33,7 @@ def pooled_environment(openbao, authority, directory, max_connections):
     settings = {"max_connections": str(max_connections)}
     with (
         PostgresServer.start(directory / "server", authority, settings=settings) as server,
-        Environment(server, openbao, authority, directory) as environment,
+        TenantEnvironment(server, openbao, authority, directory) as environment,
     ):
         environment._servers.keep_connect = keep_connect = prepare_server(server)  # noqa: SLF001
         environment.config = replace(environment.config, connect_roles=keep_connect)
@@ -346,7 +346,7 @@ def restore_without_status(env):
     [
         delete_external_secret,
         delete_and_fail_to_recreate,
-        Environment.orphan_secret,
+        TenantEnvironment.orphan_secret,
         restore_without_status,
     ],
 )

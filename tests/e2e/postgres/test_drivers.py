@@ -15,7 +15,7 @@ from hooks_demo.servers.postgres import PACKAGE
 from hooks_demo.servers.programs import programs
 from tests.support.accounts import secret_templates
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import DOCS, commands, rows, section
 
@@ -45,7 +45,7 @@ CONNECT = {
 
 @pytest.fixture(scope="module")
 def env(postgres, openbao, authority, tmp_path_factory):
-    with Environment(
+    with TenantEnvironment(
         postgres, openbao, authority, tmp_path_factory.mktemp("drivers")
     ) as environment:
         environment.make_instance()

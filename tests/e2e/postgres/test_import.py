@@ -16,7 +16,7 @@ from tests.support.accounts.adoption import (
     create_unmanaged,
     verifier,
 )
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.pgbouncer import PgBouncer
 
@@ -72,7 +72,7 @@ def reconnecting(database, clients):
 def test_interrupted_import_causes_no_failed_logins(
     postgres, version, openbao, authority, tmp_path
 ):
-    with Environment(postgres, openbao, authority, tmp_path) as env:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path) as env:
         env.make_instance()
         owner = create_unmanaged(env, granted=version >= 16)
         analyst, stored = create_role(env, f"{env.name}_analyst"), verifier(env)

@@ -7,7 +7,7 @@ import pytest
 
 from hooks.core import manifests
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.dns import Names
 from tests.support.providers.fixtures import Settle
 from tests.support.providers.servers import AZURE, CLOUD_SQL, RDS, ManagedServer, Provider
@@ -22,11 +22,11 @@ def provider(request: pytest.FixtureRequest) -> Provider:
 
 
 @pytest.fixture(scope="module")
-def env(settle: Settle, provider: Provider) -> Environment:
+def env(settle: Settle, provider: Provider) -> TenantEnvironment:
     return settle(provider)
 
 
-def use(env: Environment, names: Names) -> None:
+def use(env: TenantEnvironment, names: Names) -> None:
     """Be an application: have the Secret, look the name up, and make a table."""
     secret = env.secret()
     with psycopg.connect(
@@ -35,13 +35,13 @@ def use(env: Environment, names: Names) -> None:
         session.execute("CREATE TABLE IF NOT EXISTS public.things ()")
 
 
-def left(env: Environment) -> list[object]:
+def left(env: TenantEnvironment) -> list[object]:
     """Return what the server has under the Tenant's name."""
     rows = "SELECT rolname FROM pg_roles WHERE rolname = %s UNION ALL SELECT datname FROM"
     return env.query_column(f"{rows} pg_database WHERE datname = %s", env.name, env.name)
 
 
-def test_tenant_is_provisioned_used_and_deleted(env: Environment, names: Names) -> None:
+def test_tenant_is_provisioned_used_and_deleted(env: TenantEnvironment, names: Names) -> None:
     env.reset()
     env.create_ready_tenant(extensions=["hstore", "pg_trgm"])
     use(env, names)
@@ -51,7 +51,7 @@ def test_tenant_is_provisioned_used_and_deleted(env: Environment, names: Names) 
 
 
 def test_tenants_become_ready_after_dns_failover(
-    env: Environment, names: Names, provider: Provider
+    env: TenantEnvironment, names: Names, provider: Provider
 ) -> None:
     if not provider.moves:
         pytest.skip("this provider keeps the server's address after a failover")

@@ -9,7 +9,7 @@ import subprocess
 
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.privileges import attempt, follow, sync
 from tests.support.postgres.fixtures import RELEASES
 
@@ -60,7 +60,7 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
     old = programs(f"postgresql={RELEASES[15]}")
     with (
         UpgradableServer.start(tmp_path, authority, programs=old) as server,
-        Environment(server, openbao, authority, tmp_path) as env,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
     ):
         env.make_instance()
         names = create_tenants(env, server)

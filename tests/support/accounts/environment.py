@@ -50,7 +50,7 @@ CLOSE_PUBLIC_SCHEMA = (
 """What the documentation requires for logins before PostgreSQL 15."""
 
 
-class Environment(Controller):
+class TenantEnvironment(Controller):
     """Each test has one Tenant, named `name`, and its logins."""
 
     is_rotated = False

@@ -23,7 +23,7 @@ from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import INSTANCE_FINALIZER, instance, merged
 from tests.support.hook_calls import sync_or_finalize
 
@@ -57,7 +57,9 @@ class InstanceEnvironment:
         self.server = server
         self.schema = f"registry_{uuid.uuid4().hex[:12]}"
         self.hidden: set[str] = set()
-        self.shared_env = Environment(server, openbao, authority, directory, schema=self.schema)
+        self.shared_env = TenantEnvironment(
+            server, openbao, authority, directory, schema=self.schema
+        )
         self.cluster, self.effects, self.api = (
             self.shared_env.cluster,
             self.shared_env.effects,

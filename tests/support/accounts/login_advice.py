@@ -7,10 +7,10 @@ from collections.abc import Callable
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.controller import LOGINS
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 
-def open_schema(env: Environment) -> None:
+def open_schema(env: TenantEnvironment) -> None:
     for statement in (
         "ALTER SCHEMA public OWNER TO postgres",
         "GRANT CREATE ON SCHEMA public TO PUBLIC",
@@ -19,58 +19,58 @@ def open_schema(env: Environment) -> None:
     env.make_login()
 
 
-def close_schema(env: Environment) -> None:
+def close_schema(env: TenantEnvironment) -> None:
     _, message = env.login_status("reader")
     advice = message.partition("have a superuser run ")[2].partition(" there")[0]
     env.as_superuser(*advice.split("; "), database=env.name)
 
 
-def lose_owners_password(env: Environment) -> None:
+def lose_owners_password(env: TenantEnvironment) -> None:
     env.kv.delete_latest_version_of_secret(env.path, mount_point=MOUNT)
     env.make_login()
 
 
-def restore_owners_password(env: Environment) -> None:
+def restore_owners_password(env: TenantEnvironment) -> None:
     env.kv.undelete_secret_versions(env.path, versions=[1], mount_point=MOUNT)
 
 
-def drop_role(env: Environment) -> None:
+def drop_role(env: TenantEnvironment) -> None:
     env.create_ready_login()
     env.as_superuser(f'DROP OWNED BY "{env.name}_reader"', database=env.name)
     env.as_superuser(f'REVOKE ALL ON DATABASE {{me}} FROM "{env.name}_reader"')
     env.as_superuser(f'DROP ROLE "{env.name}_reader"')
 
 
-def create_again(env: Environment) -> None:
+def create_again(env: TenantEnvironment) -> None:
     env.delete_login()
     env.make_login()
 
 
-def another_instance(env: Environment) -> None:
+def another_instance(env: TenantEnvironment) -> None:
     env.create_ready_login()
     env.as_superuser("UPDATE tenant_registry.login SET instance_name = 'elsewhere'")
 
 
-def same_role(env: Environment) -> None:
+def same_role(env: TenantEnvironment) -> None:
     env.create_ready_login("worker")
     env.make_login(loginRole=f"{env.name}_worker")
 
 
-def other_role(env: Environment) -> None:
+def other_role(env: TenantEnvironment) -> None:
     env.edit_login("reader", loginRole=f"{env.name}_another")
 
 
-def recreate_without_finalizing(env: Environment) -> None:
+def recreate_without_finalizing(env: TenantEnvironment) -> None:
     env.remove(LOGINS, env.create_ready_login())
     env.make_login()
 
 
-def adopt_role(env: Environment) -> None:
+def adopt_role(env: TenantEnvironment) -> None:
     steps = env.login_status("reader")[1].partition(" --apply ")[2]
     assert adopt(env, "--apply", steps)[0] == 0
 
 
-Step = Callable[[Environment], None]
+Step = Callable[[TenantEnvironment], None]
 CASES: dict[str, tuple[Step, Step]] = {
     "PUBLIC can create objects in schema": (open_schema, close_schema),
     "the password of the Tenant's own role is not at": (

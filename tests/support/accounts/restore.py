@@ -13,7 +13,7 @@ from hooks.tenant.adopt import Plan, StepName, adopt
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.privileges import close_public_schema
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
@@ -22,13 +22,13 @@ Restore = Callable[[], None]
 
 
 def run_adoption(
-    env: Environment, *accepted: StepName, injector: FaultInjector | None = None
+    env: TenantEnvironment, *accepted: StepName, injector: FaultInjector | None = None
 ) -> Plan:
     services = (injector or FaultInjector()).services(env.services())
     return adopt(services, env.config, (NAMESPACE, env.name), frozenset(accepted))
 
 
-def point_instance_to(env: Environment, server: PostgresServer) -> None:
+def point_instance_to(env: TenantEnvironment, server: PostgresServer) -> None:
     """Point the Instance to this server."""
     env.postgres = server
     found = env.get(INSTANCES, "shared")
@@ -56,7 +56,7 @@ def take_oids(server: PostgresServer, count: int) -> int:
 
 
 @pytest.fixture
-def restore(env: Environment, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
+def restore(env: TenantEnvironment, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
     """A function that dumps the whole server, restores it into a new one and switches to that."""
     before = env.postgres
     with PostgresServer.start(tmp_path / "restored", authority, programs=before.programs) as server:

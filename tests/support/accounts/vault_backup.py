@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from hvac.exceptions import VaultError
 
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.server.process import until
 
 _MARKER = "written-after-the-backup"
@@ -16,7 +16,7 @@ def restorable_environment(postgres, authority, directory):
     """Yield an environment with an Instance, and an OpenBao of its own that can be restored."""
     with (
         OpenBaoServer.start(directory / "openbao", authority, clustered=True) as openbao,
-        Environment(postgres, openbao, authority, directory) as env,
+        TenantEnvironment(postgres, openbao, authority, directory) as env,
     ):
         (directory / ".vault-token").write_text(openbao.root_token)
         env.make_instance()

@@ -20,7 +20,7 @@ from psycopg.conninfo import make_conninfo
 from hooks.__main__ import main
 from hooks.core import manifests
 from tests.support.accounts.controller import INSTANCES, LOGINS, TENANTS
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.shell import Shell
 from tests.support.server.process import restored_logging
@@ -35,7 +35,7 @@ class Manual:
         output: the output lines of the last `python -m hooks` command.
     """
 
-    env: Environment
+    env: TenantEnvironment
     home: Path
     placeholders: dict[str, str] = field(default_factory=dict)
     output: list[str] = field(default_factory=list)

@@ -4,7 +4,7 @@ import pytest
 
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 
 RELEASES = {13: "13.23", 14: "14.23", 15: "15.18", 16: "16.14", 17: "17.10", 18: "18.6"}
 
@@ -39,7 +39,7 @@ def postgres(version, authority, tmp_path_factory):
 @pytest.fixture(scope="module")
 def shared_env(postgres, openbao, authority, tmp_path_factory):
     """An environment with a Ready Instance."""
-    with Environment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as env:
+    with TenantEnvironment(postgres, openbao, authority, tmp_path_factory.mktemp("env")) as env:
         env.make_instance()
         yield env
         env.revoke_predefined_roles()

@@ -9,12 +9,12 @@ import pytest
 
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.dns import Names
 from tests.support.providers.servers import Provider, managed
 from tests.support.providers.setup import endpoint, run_documented_sql
 
-Settle = Callable[[Provider], Environment]
+Settle = Callable[[Provider], TenantEnvironment]
 
 
 @pytest.fixture(scope="module")
@@ -36,12 +36,14 @@ def settle(
     """A factory for environments with a provider's server."""
     with ExitStack() as stack:
 
-        def create(provider: Provider) -> Environment:
+        def create(provider: Provider) -> TenantEnvironment:
             directory = tmp_path_factory.mktemp(provider.group)
             server = stack.enter_context(managed(provider, directory, authority))
             names[provider.host] = (server.hostaddr,)
             login = run_documented_sql(server, provider, directory)
-            environment = stack.enter_context(Environment(server, openbao, authority, directory))
+            environment = stack.enter_context(
+                TenantEnvironment(server, openbao, authority, directory)
+            )
             environment.make_instance(login=login, **endpoint(server, provider))
             return environment
 

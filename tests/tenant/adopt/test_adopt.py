@@ -20,7 +20,7 @@ from tests.support.accounts.adoption import (
     swap_database,
 )
 from tests.support.accounts.controller import NAMESPACE
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.restore import run_adoption
 from tests.support.builders import CREDENTIAL, DATABASE, FRESH, OBSERVED_INSTANCE, OWNER, ROLE, ROW
 from tests.support.faults import FaultInjector, Killed
@@ -160,13 +160,13 @@ def test_database_of_another_tenant_gets_no_repair_advice():
 
 
 @pytest.fixture
-def ready(env: Environment) -> Environment:
+def ready(env: TenantEnvironment) -> TenantEnvironment:
     """An environment with a Ready Tenant."""
     env.create_ready_tenant(deletionPolicy="Retain", extensions=["pg_trgm"])
     return env
 
 
-def retain(env: Environment) -> None:
+def retain(env: TenantEnvironment) -> None:
     """Delete the Tenant with policy Retain, and create it again."""
     env.delete()
     env.settle()
@@ -174,27 +174,27 @@ def retain(env: Environment) -> None:
     env.make_tenant(extensions=["pg_trgm"])
 
 
-def empty_the_vault(env: Environment) -> None:
+def empty_the_vault(env: TenantEnvironment) -> None:
     env.services().credentials.destroy(env.path)
 
 
-def lose_the_credential(env: Environment) -> None:
+def lose_the_credential(env: TenantEnvironment) -> None:
     empty_the_vault(env)
     env.change_secret(password="another")
 
 
-def drop_the_database(env: Environment) -> None:
+def drop_the_database(env: TenantEnvironment) -> None:
     """Drop the database as its owner can, from another one."""
     env.as_owner("DROP DATABASE {me}", database="postgres")
 
 
-def lose_the_server(env: Environment) -> None:
+def lose_the_server(env: TenantEnvironment) -> None:
     """Remove the database, the role and the row, as if the server were replaced by an empty one."""
     env.as_superuser("DROP DATABASE {me}", "DROP ROLE {me}")
     env.query_column("DELETE FROM tenant_registry.tenant WHERE name = %s RETURNING 1", env.name)
 
 
-CASES: dict[str, tuple[StepName, Callable[[Environment], None]]] = {
+CASES: dict[str, tuple[StepName, Callable[[TenantEnvironment], None]]] = {
     "retained": ("retained", retain),
     "restored": ("restored", recreate_database_and_role),
     "swapped": ("restored", swap_database),
@@ -208,7 +208,7 @@ CASES: dict[str, tuple[StepName, Callable[[Environment], None]]] = {
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("case", CASES)
-def test_conflict_names_adopt_command_that_resolves_it(ready: Environment, case: str) -> None:
+def test_conflict_names_adopt_command_that_resolves_it(ready: TenantEnvironment, case: str) -> None:
     step_name, cause = CASES[case]
     password = ready.login()
     cause(ready)
@@ -227,7 +227,7 @@ def test_conflict_names_adopt_command_that_resolves_it(ready: Environment, case:
     assert run_adoption(ready).steps == ()
 
 
-def test_restored_step_reports_renamed_previous_database(ready: Environment) -> None:
+def test_restored_step_reports_renamed_previous_database(ready: TenantEnvironment) -> None:
     swap_database(ready)
     (step,) = run_adoption(ready).steps
     assert step.description.replace(ready.name, "NAME") == (
@@ -235,7 +235,7 @@ def test_restored_step_reports_renamed_previous_database(ready: Environment) -> 
     )
 
 
-def test_differently_named_tenant_adopts_retained_database(ready: Environment) -> None:
+def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironment) -> None:
     ready.as_owner("CREATE TABLE kept ()")
     ready.delete()
     ready.settle()
@@ -254,7 +254,7 @@ def test_differently_named_tenant_adopts_retained_database(ready: Environment) -
 
 
 @pytest.mark.parametrize("case", ["retained", "refill", "credential", "database-dropped"])
-def test_interrupted_adoption_can_be_rerun(ready: Environment, case: str) -> None:
+def test_interrupted_adoption_can_be_rerun(ready: TenantEnvironment, case: str) -> None:
     CASES[case][1](ready)
     for _ in range(3):
         with suppress(Killed):

@@ -15,7 +15,7 @@ from tests.support.accounts.adoption import (
     verifier,
 )
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import Environment
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
 from tests.support.tables import rows
@@ -36,7 +36,7 @@ def shared_env(openbao, authority, tmp_path_factory):
     hba = ("host postgres all 127.0.0.1/32 scram-sha-256", *HBA)
     with (
         PostgresServer.start(directory / "server", authority, hba=hba) as server,
-        Environment(server, openbao, authority, directory) as env,
+        TenantEnvironment(server, openbao, authority, directory) as env,
     ):
         env.as_superuser("CREATE ROLE hashed; CREATE ROLE trusted; CREATE ROLE rejected")
         env.make_instance()
