@@ -9,7 +9,7 @@ from tests.e2e.druid import specs
 from tests.support.druid.real.environment import RealIngestionEnvironment
 from tests.support.druid.real.releases import STREAMING
 from tests.support.druid.real.server import DruidServer
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 pytestmark = pytest.mark.matrix(druid=[STREAMING.version])
 

@@ -7,7 +7,7 @@ import pytest
 from tests.e2e.druid import specs
 from tests.support.druid.contract import ADMIN
 from tests.support.druid.real.releases import SQL
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 
 @pytest.mark.matrix

@@ -15,7 +15,7 @@ from tests.support.druid.real.environment import RealIngestionEnvironment
 from tests.support.druid.real.kafka import KafkaBroker
 from tests.support.druid.real.releases import STREAMING
 from tests.support.druid.real.server import DruidServer
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 pytestmark = pytest.mark.matrix(druid=[STREAMING.version])
 SUPERVISORS = "/druid/indexer/v1/supervisor"

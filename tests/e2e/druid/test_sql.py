@@ -12,7 +12,7 @@ from tests.support.druid.real.environment import RealIngestionEnvironment
 from tests.support.druid.real.releases import SQL
 from tests.support.druid.real.server import DruidServer
 from tests.support.druid.real.users import INGESTS
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 pytestmark = pytest.mark.matrix(druid=[SQL.version])
 

@@ -28,12 +28,14 @@ from tests.support.server.stubs import TOKEN, bearer, call
 ROOT = Path(__file__).parents[3]
 
 
-def until(condition: Callable[[], bool], *, seconds: float = 120.0) -> None:
-    """Poll until a condition holds, or fail after `seconds`."""
-    end, pause = time.monotonic() + seconds, threading.Event()
+def until(condition: Callable[[], object], *, seconds: float = 120.0) -> None:
+    """Poll until a condition holds, or raise TimeoutError; a long wait polls less often."""
+    start, pause = time.monotonic(), threading.Event()
     while not condition():
-        assert time.monotonic() < end, f"the condition did not hold within {seconds:g} s"
-        pause.wait(0.01)
+        waited = time.monotonic() - start
+        if waited > seconds:
+            raise TimeoutError(f"the condition did not hold within {seconds:g} s")
+        pause.wait(min(0.01 + waited / 50, 0.2))
 
 
 def records(log: Path, containing: str = "") -> list[dict[str, Any]]:

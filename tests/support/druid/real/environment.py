@@ -10,8 +10,8 @@ from datetime import UTC, datetime
 from hooks.core.contract import Response
 from hooks.core.manifests import Manifest
 from tests.support.druid.environment import IngestionEnvironment
-from tests.support.druid.real.waiting import until
 from tests.support.manifests.generator import Generator
+from tests.support.server.process import until
 
 
 class RealIngestionEnvironment(IngestionEnvironment):

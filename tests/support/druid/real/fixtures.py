@@ -14,7 +14,7 @@ from tests.support.druid.contract import ADMIN, USERS, ContractServer
 from tests.support.druid.real import users
 from tests.support.druid.real.releases import RELEASES
 from tests.support.druid.real.server import DruidServer
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 _PERMISSIONS = {"reader": users.READS, "writer": users.WRITES, "external": users.READS_EXTERNAL}
 

@@ -18,7 +18,7 @@ from metalocal.processes import Process, ServerFailed, free_port
 from tests.support.druid.real import configuration, jvm
 from tests.support.druid.real.configuration import ADMIN, INTERNAL, Site
 from tests.support.druid.real.releases import COORDINATOR, SERVICES, Release
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 _START_TIMEOUT = 180.0
 _OVERLORD = "/druid/indexer/v1"
@@ -197,7 +197,7 @@ class DruidServer:
 
     def _wait_until_ready(self) -> None:
         try:
-            until(self._ready, within=_START_TIMEOUT)
+            until(self._ready, seconds=_START_TIMEOUT)
         except TimeoutError as error:
             message = f"Druid {self.release.version} is not ready; see {self._directory}/*.log"
             raise ServerFailed(message) from error

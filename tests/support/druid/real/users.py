@@ -7,7 +7,7 @@ import secrets
 from hooks.clients.druid.values import BasicAuth
 from tests.support.druid.real.configuration import ADMIN
 from tests.support.druid.real.server import DruidServer
-from tests.support.druid.real.waiting import until
+from tests.support.server.process import until
 
 _SECURITY = "/proxy/coordinator/druid-ext/basic-security"
 _AUTHENTICATION = f"{_SECURITY}/authentication/db/passwords"
