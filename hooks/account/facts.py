@@ -283,7 +283,7 @@ class Observed:
         return self.observation
 
     @property
-    def row(self) -> Row | None:
+    def row_if_read(self) -> Row | None:
         """The registry row, if there is one and it was read."""
         return self.account.server.row if isinstance(self.observation, AccountFacts) else None
 

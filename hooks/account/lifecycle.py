@@ -151,7 +151,7 @@ class Provisioner(Generic[F]):
             decision = evaluate(self.gates, facts)
         others: dict[str, Condition | None] = {each.type: each for each in self.conditions(facts)}
         fields = self.fields(facts)
-        if facts.row and facts.row.opened and not result.busy:
+        if (row := facts.row_if_read) and row.opened and not result.busy:
             others[ROTATED] = rotation_status.condition(facts.account, last.verdict)
             fields |= rotation_status.fields(facts.account, parent)
         else:
@@ -179,7 +179,8 @@ class Provisioner(Generic[F]):
             child = projection.desired(facts.account)
             kept = (child,) if child else self._keep(request, facts.account, services).children
             return Projection(kept, projection.restoring(facts.account))
-        is_owned = facts.row is not None and facts.row.opened and self.owns_database(facts)
+        row = facts.row_if_read
+        is_owned = row is not None and row.opened and self.owns_database(facts)
         maintained = is_owned and projection.maintain(facts.account, request.parent, services.now)
         return maintained or self._keep(request, facts.observation, services)
 
@@ -197,9 +198,9 @@ class Provisioner(Generic[F]):
         """Diagnose an object without changing anything."""
         decision = evaluate(self.gates, facts).reworded(services.credentials.named)
         result = diagnosis.of_decision(self.gates, decision, found, services.now)
-        if facts.row is None:
+        if facts.row_if_read is None:
             return result
-        details = rotation_status.summary(facts.row.rotation, found, services.now)
+        details = rotation_status.summary(facts.row_if_read.rotation, found, services.now)
         return replace(result, details={**result.details, **details})
 
     def _decide(self, facts: F) -> Decision[Provision]:

@@ -27,14 +27,14 @@ class Candidates:
 def urgent_actions(facts: Observed, own: Iterable[Act[Provision]]) -> Iterator[Act[Provision]]:
     """Yield the actions that run even if a gate is unmet or another action fails."""
     yield from own
-    if facts.row is not None:
+    if facts.row_if_read is not None:
         yield from credential.acceptance(facts.account)
         yield from limits.corrections(facts.account)
         yield from rotation.repairs(facts.account)
 
 
 def _revocation(found: Candidates) -> Decision[Provision] | None:
-    verdict = revocation.pending(found.facts.account) if found.facts.row else None
+    verdict = revocation.pending(found.facts.account) if found.facts.row_if_read else None
     return replace(found.gates, verdict=verdict) if verdict else None
 
 

@@ -55,13 +55,13 @@ class LoginFacts(Observed):
     @property
     def is_verified(self) -> bool:
         """Whether the role and the database are the recorded ones, of the same namespace."""
-        if self.row is None or not self.account.has_verified_role:
+        if self.row_if_read is None or not self.account.has_verified_role:
             return False
         database, owner = self.account.server.database, self.owner
         return (
             database is not None
             and (database.oid, database.owner_oid) == (owner.database_oid, owner.role_oid)
-            and owner.namespace == self.row.namespace
+            and owner.namespace == self.row_if_read.namespace
             and owner.state != "deleting"
         )
 
@@ -81,7 +81,7 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     previous = Previous.of(parent)
     found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
     facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
-    if facts.row is None and instance.options.max_logins:
+    if facts.row_if_read is None and instance.options.max_logins:
         facts = replace(facts, others=read_or_error(lambda: _count_others(spec, row, session)))
     return _with_privileges(facts, session)
 

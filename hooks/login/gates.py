@@ -47,9 +47,10 @@ def instance_ready(facts: LoginFacts) -> Verdict[Provision]:
 def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     """The Tenant has its database, and the owner can log in to it."""
     tenant = f"PostgreSQLTenant {facts.spec.tenant}"
-    if facts.row and facts.tenant_row and facts.row.database != facts.owner.database:
+    row = facts.row_if_read
+    if row and facts.tenant_row and row.database != facts.owner.database:
         return RECREATE.conflict(
-            f"the role was created for database {facts.row.database!r}, but {tenant} now has"
+            f"the role was created for database {row.database!r}, but {tenant} now has"
             f" database {facts.owner.database!r}:"
         )
     if facts.tenant_row is None or not facts.owner.opened or facts.owner.state != "managed":
@@ -91,7 +92,7 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
 def within_quota(facts: LoginFacts) -> Verdict[Provision]:
     """The Instance allows the Tenant another PostgreSQLLogin, or this one is not new."""
     account, instance = facts.account, facts.account.instance
-    if facts.row is not None or facts.spec.identity.owns(account.credential):
+    if facts.row_if_read is not None or facts.spec.identity.owns(account.credential):
         return Met()
     if isinstance(facts.others, EffectError):
         return Wait.on(facts.others, reason=INSTANCE_NOT_READY)

@@ -11,7 +11,7 @@ from hooks.login.facts import LoginFacts
 
 def fields(facts: LoginFacts) -> Manifest:
     """Return the names from the row, or from the spec once they are known and valid."""
-    row, spec, tenant_row = facts.row, facts.spec, facts.tenant_row
+    row, spec, tenant_row = facts.row_if_read, facts.spec, facts.tenant_row
     if row is None:
         if not isinstance(tenant_row, Row):
             return {}

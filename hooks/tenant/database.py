@@ -42,8 +42,8 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
 
 def invalid_options(facts: TenantFacts) -> Stuck | None:
     """Report an invalid encoding, locale or list of schemas until the database is created."""
-    options = facts.spec.options
-    if facts.account.server.database or (facts.row and facts.row.database_oid):
+    options, row = facts.spec.options, facts.row_if_read
+    if facts.account.server.database or (row and row.database_oid):
         return None
     if options.has_invalid_locale:
         subject = "an encoding or locale annotation"

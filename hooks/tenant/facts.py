@@ -36,7 +36,8 @@ class TenantFacts(Observed):
     @property
     def installed(self) -> frozenset[str]:
         """The recorded extensions, limited to those found in the database if it was probed."""
-        recorded, probe = self.row.extensions if self.row else frozenset(), self.account.probe
+        row, probe = self.row_if_read, self.account.probe
+        recorded = row.extensions if row else frozenset()
         if probe is None or isinstance(probe, LimitReached):
             return recorded
         return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
@@ -63,7 +64,7 @@ def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
     if isinstance(facts.observation, EffectError):
         return facts
     # The test login is skipped until the Secret exists. Run it now if the contents depend on it.
-    row, spec = facts.row, facts.spec
+    row, spec = facts.row_if_read, facts.spec
     is_needed = row and (row.extensions != spec.extensions or spec.options.schemas)
     if facts.account.secret is None and is_needed:
         facts = replace(facts, observation=account.with_probe(facts.account, session))

@@ -15,7 +15,7 @@ def previous(parent: Manifest) -> Previous:
 
 def fields(facts: TenantFacts) -> Manifest:
     """Return the names from the row. Without one, a provisioned Tenant keeps its previous names."""
-    row, spec = facts.row, facts.spec.account
+    row, spec = facts.row_if_read, facts.spec.account
     if row is None:
         return {} if facts.previous.has_data else names(spec, spec.config)
     oid = {} if row.database_oid is None else {"databaseOID": row.database_oid}
