@@ -246,13 +246,13 @@ def row_deleted(facts: DeletionFacts) -> Verdict[Removal]:
 REASONS = FAILURES | {INSTANCE_NOT_READY}
 
 DISABLE: tuple[Gate[DeletionFacts, Removal], ...] = (
-    Gate("ExternalSecretGone", external_secret_deleted, reasons=REASONS),
-    Gate("LoginsForbidden", role_disabled, reasons=REASONS),
+    Gate("ExternalSecretDeleted", external_secret_deleted, reasons=REASONS),
+    Gate("RoleDisabled", role_disabled, reasons=REASONS),
 )
 REMOVE: tuple[Gate[DeletionFacts, Removal], ...] = (
-    Gate("RoleGone", role_dropped, reasons=REASONS),
-    Gate("CredentialGone", credential_deleted, reasons=REASONS),
-    Gate("RowGone", row_deleted, reasons=REASONS),
+    Gate("RoleDropped", role_dropped, reasons=REASONS),
+    Gate("CredentialDeleted", credential_deleted, reasons=REASONS),
+    Gate("RowDeleted", row_deleted, reasons=REASONS),
 )
 
 

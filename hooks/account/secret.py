@@ -112,7 +112,7 @@ def projected(facts: AccountFacts) -> Verdict[Provision]:
     if isinstance(secret, EffectError):
         return Wait.on(secret, reason=DEPENDENCY_UNAVAILABLE)
     if facts.has_unverified_version:  # it is not projected, so the login is what fails
-        return can_log_in(facts)
+        return login_works(facts)
     fault = _sync_fault(facts, external) or _secret_fault(facts, external, secret)
     if fault is None:
         return Met()
@@ -177,7 +177,7 @@ def _is_in_grace_period(facts: AccountFacts, external: Manifest) -> bool:
     return recent or previous.get("status") == "True"
 
 
-def can_log_in(facts: AccountFacts) -> Verdict[Provision]:
+def login_works(facts: AccountFacts) -> Verdict[Provision]:
     """The values in the Secret log in to the database as the role."""
     probe = facts.probe
     if isinstance(probe, LimitReached):
@@ -216,5 +216,5 @@ PROJECTION_GATES: tuple[Gate[AccountFacts, Provision], ...] = (
 )
 GATES = (
     *PROJECTION_GATES,
-    Gate("LoginWorks", can_log_in, "Ready", frozenset({PROVISIONING_FAILED})),
+    Gate("LoginWorks", login_works, "Ready", frozenset({PROVISIONING_FAILED})),
 )

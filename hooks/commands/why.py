@@ -41,6 +41,17 @@ JSON_GATE_NAMES = {
     "NoOtherController": "NotTaken",
     "InSync": "AsAsked",
     "PoliciesInSync": "PoliciesTaken",
+    "CredentialDeleted": "CredentialGone",
+    "DatabaseDropped": "DatabaseGone",
+    "PredecessorRemoved": "EarlierRemoved",
+    "ExternalSecretDeleted": "ExternalSecretGone",
+    "RoleDisabled": "LoginsForbidden",
+    "PrivilegesGranted": "RightsGiven",
+    "PrivilegesSufficient": "RightsSufficient",
+    "PrivilegesRevoked": "RightsTaken",
+    "RoleDropped": "RoleGone",
+    "RoleVerified": "RoleIsOwn",
+    "RowDeleted": "RowGone",
 }
 """The gates that were renamed after a release. Scripts may match the names in `-o json`."""
 

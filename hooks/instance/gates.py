@@ -229,7 +229,7 @@ GATES: tuple[Gate[Facts, Action], ...] = (
     Gate("AdminSecretReadable", admin_secret_readable, "Validating", _UNREACHABLE),
     Gate("ServerAuthenticated", server_authenticated, "Validating", _UNREACHABLE),
     Gate("LoggedIn", logged_in, "Validating", _UNUSABLE),
-    Gate("RightsSufficient", privileges_sufficient, "InitializingRegistry", _NO_PRIVILEGES),
+    Gate("PrivilegesSufficient", privileges_sufficient, "InitializingRegistry", _NO_PRIVILEGES),
     Gate("RegistryCurrent", registry_current, "InitializingRegistry", _NO_REGISTRY),
     Gate(MIGRATED, registry_migrated, "Ready"),
     Gate("Swept", swept, "Ready"),

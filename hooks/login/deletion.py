@@ -100,10 +100,10 @@ def _removable(facts: LoginDeletion) -> DeletionFacts:
 
 DELETION_GATES: tuple[Gate[LoginDeletion, Removal], ...] = (
     Gate(KNOWN, deletion_state_observed, reasons=REASONS),
-    Gate("RoleIsOwn", role_verified, reasons=REASONS),
+    Gate("RoleVerified", role_verified, reasons=REASONS),
     Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
     *(gate.on(attrgetter("account")) for gate in DISABLE),
-    Gate("RightsTaken", privileges_revoked, reasons=REASONS),
+    Gate("PrivilegesRevoked", privileges_revoked, reasons=REASONS),
     *(gate.on(_removable) for gate in REMOVE),
 )
-KEEPS_CHILD = frozenset({KNOWN, "RoleIsOwn", "DeletionRecorded"})
+KEEPS_CHILD = frozenset({KNOWN, "RoleVerified", "DeletionRecorded"})

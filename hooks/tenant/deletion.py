@@ -67,7 +67,7 @@ DELETION_GATES: tuple[Gate[DeletionFacts, Removal], ...] = (
     Gate(KNOWN, deletion_state_observed, reasons=REASONS),
     Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
     *DISABLE,
-    Gate("DatabaseGone", database_dropped, reasons=REASONS),
+    Gate("DatabaseDropped", database_dropped, reasons=REASONS),
     *REMOVE,
 )
 KEEPS_CHILD = frozenset({KNOWN, "DeletionRecorded"})

@@ -55,7 +55,7 @@ def test_gate_order_matches_contract() -> None:
         ("AdminSecretReadable", "Validating"),
         ("ServerAuthenticated", "Validating"),
         ("LoggedIn", "Validating"),
-        ("RightsSufficient", "InitializingRegistry"),
+        ("PrivilegesSufficient", "InitializingRegistry"),
         ("RegistryCurrent", "InitializingRegistry"),
         ("RegistryMigrated", "Ready"),
         ("Swept", "Ready"),

@@ -67,12 +67,12 @@ def test_deletion_gate_order_matches_contract() -> None:
     assert [gate.name for gate in DELETION_GATES] == [
         "RemainsKnown",
         "DeletionRecorded",
-        "ExternalSecretGone",
-        "LoginsForbidden",
-        "DatabaseGone",
-        "RoleGone",
-        "CredentialGone",
-        "RowGone",
+        "ExternalSecretDeleted",
+        "RoleDisabled",
+        "DatabaseDropped",
+        "RoleDropped",
+        "CredentialDeleted",
+        "RowDeleted",
     ]
     assert {gate.name for gate in DELETION_GATES[:2]} == KEEPS_CHILD
 
@@ -155,18 +155,18 @@ def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> N
         ),
         "es-unreadable": (
             deleting(external_secret=DOWN),
-            "ExternalSecretGone",
+            "ExternalSecretDeleted",
             "DependencyUnavailable",
         ),
-        "other-role": (on_server(role=replace(ROLE, oid=1)), "LoginsForbidden", "Conflict"),
+        "other-role": (on_server(role=replace(ROLE, oid=1)), "RoleDisabled", "Conflict"),
         "other-database": (
             on_server(role=NOLOGIN, database=replace(DATABASE, oid=1)),
-            "DatabaseGone",
+            "DatabaseDropped",
             "Conflict",
         ),
         "other-owner": (
             on_server(role=NOLOGIN, database=replace(DATABASE, owner_oid=1)),
-            "DatabaseGone",
+            "DatabaseDropped",
             "Conflict",
         ),
         "kv-down-so-ownership-is-unverified": (

@@ -312,7 +312,8 @@ def _describe(problem: Problem, lines: int) -> str:
         return rf"\connect on {where} failed: check its arguments and the server log"
     if problem.code is None:
         return f"psql meta-command failed on {where}"
-    return f"the statement that ends on {where} failed{problem.code and ': '}{_name(problem.code)}"
+    failure = f"the statement that ends on {where} failed"
+    return f"{failure}: {_name(problem.code)}" if problem.code else failure
 
 
 def _name(code: str) -> str:
