@@ -1,7 +1,5 @@
 """Rebuild, restore and blue/green by the recovery page. The previous cluster is a simulated one."""
 
-import shlex
-import sys
 import uuid
 
 import pytest
@@ -20,14 +18,6 @@ from tests.support.server.process import until
 STEPS = ["retained,instance", "retained"] * 2
 
 
-def follow(operation, block):
-    """Run a block of the manual. Without a node, `exec` starts a local process."""
-    variables = (f"{key}={value}" for key, value in operation.pod.environment.items())
-    program = shlex.join(["env", *variables, sys.executable])
-    run = f'if [ "${{3-}}" = exec ]; then {program} "${{@:7}}"; else command kubectl "$@"; fi'
-    return operation.administrator.run_shell(f"kubectl() {{ {run}; }}", block)
-
-
 class Clusters:
     """`blue` is simulated and has provisioned everything; `green` has a real API server."""
 
@@ -41,7 +31,7 @@ class Clusters:
     def in_green(self, block):
         """Run a block for this test's objects."""
         block = block.replace("shared", self.instance).replace("--all", self.selector)
-        return follow(self.green, block)
+        return self.green.follow(block)
 
     def apply_from_git(self):
         instance, *others = self.drill.manifests()
@@ -167,10 +157,10 @@ def test_deleted_namespace_is_restored(shared):
     dry_run, *steps = (
         each.replace("team-a", team.name) for each in commands("A deleted namespace")
     )
-    listed = [line.split(": ")[1] for line in follow(shared, dry_run).splitlines()]
+    listed = [line.split(": ")[1] for line in shared.follow(dry_run).splitlines()]
     assert listed == ["lost", "retained", "lost"]
     for step in steps:
-        follow(shared, step)
+        shared.follow(step)
 
     assert [team.sql(each, "TABLE orders") for each in (owner, reader)] == [[(1,)]] * 2
     assert team.sql(dropped, "SELECT current_database()") == [(f"{team.name}dropped",)]
