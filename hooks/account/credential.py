@@ -104,8 +104,7 @@ def acceptance(facts: AccountFacts) -> Iterator[Act[Provision]]:
     found, row = facts.verified_credential, facts.row
     if found is None or not facts.is_accepted or facts.is_revoked or not row.is_migrated:
         return
-    known = facts.recorded_stamp or facts.projected_stamp
-    is_first = found.version == 1 and not found.differs_from(known)
+    is_first = found.version == 1 and not facts.recorded_stamp
     if found.stamp != facts.recorded_stamp and not is_first:
         action = RecordAcceptance(found.stamp)
         yield Act(action, PROVISIONING_FAILED, "recording the version of the credential")

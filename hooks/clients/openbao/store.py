@@ -65,7 +65,12 @@ class StoredCredential:
         return f"v{self.version} {self.created}".strip()
 
     def differs_from(self, stamp: str) -> bool:
-        """Return whether the stamp identifies another version; False for any other text."""
+        """Return whether this version has taken the place of the stamp's; False for any other text.
+
+        A first version that is not older starts a recreated path, which only an adoption writes.
+        """
+        if self.version == 1:
+            return self.precedes(stamp)
         return version_of(stamp) > 0 and stamp not in (self.stamp, f"v{self.version}")
 
     def precedes(self, stamp: str) -> bool:
