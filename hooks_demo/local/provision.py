@@ -41,6 +41,10 @@ def provision(environment: LocalEnvironment, obj: Manifest) -> Manifest:
     status = obj.get("status") or {}
     applied = {TENANT: ("database", "loginRole"), LOGIN: ("loginRole", "access")}
     new["spec"] |= {key: status[key] for key in applied.get(obj["kind"], ()) if status.get(key)}
+    if "grants" in obj["spec"] and new["spec"]["access"] != "Custom":
+        del new["spec"]["grants"]
+    elif "grants" not in obj["spec"] and status.get("access") == "Custom":
+        new["spec"]["access"] = "ReadOnly"  # the previous list is not recorded
     if secret_name := lookup(status, "credential", "secretRef", "name"):
         new["spec"].setdefault("credential", {})["secretName"] = secret_name
     result = _converge(environment, new)

@@ -335,3 +335,18 @@ def test_crash_of_a_hook_shows_its_traceback(monkeypatch, capsys):
     assert re.search(
         r"(?s)Traceback.*initsql/hooks\.py.*ZeroDivisionError", capsys.readouterr().err
     )
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("name", "spec"),
+    [
+        ("login-ready", {"access": "Custom", "grants": [{"schema": "public"}]}),
+        ("login-custom", {"access": "ReadWrite"}),
+    ],
+)
+def test_login_that_was_edited_from_or_to_custom_is_provisioned_first(servers, name, spec):
+    request = request_of(name)
+    request["parent"]["spec"] = {"tenantRef": request["parent"]["spec"]["tenantRef"], **spec}
+    result = run(servers, "login", request)
+    assert (reason(result), result.response["status"]["access"]) == ("Ready", spec["access"])
