@@ -127,10 +127,10 @@ def test_redirects_and_proxy_variables_are_ignored(monkeypatch: pytest.MonkeyPat
 def test_no_cookies_or_implicit_credentials_are_sent(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (tmp_path / "netrc").write_text("default login somebody password secret")
+    (tmp_path / "netrc").write_text("default login reader password secret")
     monkeypatch.setenv("NETRC", str(tmp_path / "netrc"))
     with Listener(HEAD + b"Set-Cookie: a=b\r\nConnection: close\r\n\r\n") as raw:
-        url = raw.url.replace("//", "//somebody:secret@")
+        url = raw.url.replace("//", "//reader:secret@")
         target = Server(SYSTEM, url, create_tls_context, check="the CA")
         for _ in range(2):
             target.send(call(), 9)
