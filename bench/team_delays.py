@@ -34,7 +34,7 @@ def _beside_hung_server(cluster: Installation) -> float:
             each["spec"]["deletionPolicy"] = "Retain"
         create_ready(cluster, others)
         relay.go_silent()
-        admin.kubectl("annotate", "pgtenant", "-n", "team-b", "--all", "look=now")
+        admin.kubectl("annotate", "pgtenant", "-n", "team-b", "--all", "sync-requested-at=now")
         seconds = create_ready(cluster, tenants(1))
     admin.kubectl("delete", "pgtenant", "-n", "team-b", "--all")
     admin.kubectl("delete", "pginstance", name, "--wait=false")

@@ -117,7 +117,7 @@ def _outcome(
 
 def _syncs(instance: str, *, has_logins: bool) -> Iterator[str]:
     """Yield the commands for what the controller has no permission to do."""
-    name, trigger = shlex.quote(instance), "look=$(date +%s) --overwrite"
+    name, trigger = shlex.quote(instance), "sync-requested-at=$(date +%s) --overwrite"
     yield "# Replace restored ExternalSecrets, keeping their Secrets, and trigger the syncs:"
     yield _HAND_OVER
     yield f"kubectl annotate pginstance {name} {trigger}"

@@ -135,7 +135,7 @@ def _trigger_sync(kind: Kind, found: Manifest, why: Diagnosis) -> Iterator[str]:
     if why.notes:
         here = kubectl(found) if kind.namespaced else "kubectl"
         name = shlex.quote(manifests.name(found))
-        yield f"{here} annotate {kind.short} {name} look=$(date +%s) --overwrite"
+        yield f"{here} annotate {kind.short} {name} sync-requested-at=$(date +%s) --overwrite"
 
 
 def _heading(kind: Kind, found: Manifest, ready: Condition, before: Manifest) -> str:

@@ -75,7 +75,14 @@ class Operation:
     def trigger_sync(self, kind: str, name: str, namespace: str = "default") -> None:
         """Trigger a sync with an annotation, as documented, and wait for it."""
         before = self.syncs(name)
-        args = (kind, name, "-n", namespace, f"look={next(_sync_counter)}", "--overwrite")
+        args = (
+            kind,
+            name,
+            "-n",
+            namespace,
+            f"sync-requested-at={next(_sync_counter)}",
+            "--overwrite",
+        )
         self.administrator.kubectl("annotate", *args)
         until(lambda: self.syncs(name) > before)
 
