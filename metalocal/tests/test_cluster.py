@@ -5,6 +5,7 @@ Names are new in each test, so that the tests may share a server.
 
 from __future__ import annotations
 
+import itertools
 import queue
 from secrets import token_hex
 
@@ -175,10 +176,14 @@ def test_watch_reports_added_modified_and_deleted(cluster: KubeCluster) -> None:
     changes: queue.SimpleQueue[tuple[str, Manifest]] = queue.SimpleQueue()
     cluster.subscribe(lambda change, obj: changes.put((change, obj)))
     cluster.list(CONFIG_MAP)
+    cluster.create(settings(unrelated="1"))
     created = cluster.create(settings(a="1"))
     replaced = cluster.replace({**created, "data": {"a": "2"}})
     cluster.delete(CONFIG_MAP, manifests.namespace(created), manifests.name(created))
-    received = [changes.get(timeout=20) for _ in range(3)]
+    # The watch covers all namespaces, in which the server's controllers write ConfigMaps too.
+    reported = iter(lambda: changes.get(timeout=20), None)
+    ours = (one for one in reported if manifests.uid(one[1]) == manifests.uid(created))
+    received = list(itertools.islice(ours, 3))
     assert [change for change, _ in received] == ["ADDED", "MODIFIED", "DELETED"]
     assert [obj for _, obj in received[:2]] == [created, replaced]
 
