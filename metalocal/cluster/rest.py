@@ -3,8 +3,8 @@
 A path names a resource, a namespace, an object and optionally its status. Every `ApiError` becomes
 a Status object.
 
-Only get, list and replace are supported. There is no authorization: an authenticated client may
-access every object.
+Only get, list, create and replace are supported. There is no authorization: an authenticated
+client may access every object.
 """
 
 from __future__ import annotations
@@ -93,7 +93,9 @@ class Api:
         if request.method == "PUT" and target.name:
             write = self._cluster.replace_status if target.status else self._cluster.replace
             return 200, write(_parse_body(request, target))
-        text = "the in-memory API only reads and replaces objects: use `metalocal run --api-server`"
+        if request.method == "POST" and not target.name:
+            return 201, self._cluster.create(_parse_body(request, target))
+        text = "the in-memory API cannot watch, patch or delete: use `metalocal run --api-server`"
         raise ApiError(405, "MethodNotAllowed", text)
 
     def _stored(self, target: _Target) -> Manifest:
