@@ -12,7 +12,9 @@ import structlog
 from hooks.account.spec import Config as TenantConfig
 from hooks.account.spec import no_authorities
 from hooks.clients import Services, druid, kubernetes, openbao, postgres
+from hooks.clients.kubernetes.recorder import Recorder
 from hooks.core.deadline import Deadline
+from hooks.core.events import Events
 from hooks.ingestion.hooks import IngestionHooks
 from hooks.initsql.hooks import InitSqlHooks, InitSqlPgoHooks
 from hooks.initsql.job import Config as InitSqlConfig
@@ -44,7 +46,7 @@ def build(settings: Settings) -> AsgiApp:
     tokens = TokenFiles(settings.hook_token_files)
     app = create_app(
         served,
-        services(settings),
+        services(settings, records_events=True),
         tokens=tokens,
         metrics=metrics,
         limits=Limits(settings.max_in_flight, settings.request_seconds),
@@ -108,9 +110,10 @@ def tenant_config(settings: Settings) -> TenantConfig:
     )
 
 
-def services(settings: Settings) -> Callable[[Deadline], Services]:
+def services(settings: Settings, *, records_events: bool = False) -> Callable[[Deadline], Services]:
     """Create the shared clients, and return a function that binds them to a request's deadline."""
     api = kubernetes.connect(settings.kubeconfig)
+    recorder = Recorder(api) if records_events else None
     servers = postgres.PostgresServers(
         ca_file=settings.postgres_ca_file,
         schema=settings.registry_schema,
@@ -135,6 +138,7 @@ def services(settings: Settings) -> Callable[[Deadline], Services]:
             druid=clusters.bind(deadline),
             deadline=deadline,
             now=datetime.now(UTC),  # noqa: TID251  all other code receives `now`
+            events=Events(recorder),
         )
 
     return bind

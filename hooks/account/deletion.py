@@ -22,10 +22,11 @@ from hooks.account.role import not_administered
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING, Fix, Identity, Recovery
 from hooks.clients import EXTERNAL_SECRETS, Role, Row, RowState, Snapshot, StoredCredential
-from hooks.core import manifests, messages
+from hooks.core import events, manifests, messages
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy, read_or_error
+from hooks.core.events import Event
 from hooks.core.manifests import Manifest
 
 DELETING = "Deleting"
@@ -296,6 +297,8 @@ class DropRole:
 
     def __call__(self, session: AccountSession) -> None:
         session.accounts().roles.drop_role(self.role, oid=self.oid)
+        message = f"Dropped role {self.role!r}"
+        session.services.events.add(Event(events.ROLE_DROPPED, message, str(self.oid)))
 
 
 @dataclass(frozen=True, slots=True)

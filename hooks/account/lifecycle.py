@@ -116,6 +116,7 @@ class Provisioner(Generic[F]):
         writes_expected: bool = False,
     ) -> Response:
         """Reconcile an object; actions run under the advisory lock with this key."""
+        done: list[Provision] = []
 
         def act(action: Provision, facts: F) -> F | None:
             try:
@@ -125,6 +126,7 @@ class Provisioner(Generic[F]):
             except EffectError:
                 self._run_urgent(facts, session, failed=action)
                 raise
+            done.append(action)
             return None if account is None else replace(facts, observation=account)
 
         result = reconcile(
@@ -138,6 +140,8 @@ class Provisioner(Generic[F]):
                 writes_expected=writes_expected,
             )
         )
+        if changed := role.password_changed(done, result.facts):
+            session.services.events.add(changed)
         if result.busy and report.is_current(request.parent):
             return _busy(request, session.services.now)
         return self._respond(request, result, session.services)

@@ -10,7 +10,9 @@ from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.rotation_actions import confirmed, stored
 from hooks.account.session import AccountSession
+from hooks.core import events
 from hooks.core.decision import Act
+from hooks.core.events import Event
 
 _REMEMBERED_TOKENS = 100
 
@@ -55,3 +57,5 @@ class RevokeCredentials:
         if token and token not in tokens:
             tokens = (*tokens, token)[-_REMEMBERED_TOKENS:]
         slots.record(row, partial(replace, tokens=tokens, revoked_before=version.stamp))
+        message = f"Revoked all earlier passwords of role {self.role!r}, and ended its sessions"
+        session.services.events.add(Event(events.PASSWORDS_REVOKED, message, version.stamp))

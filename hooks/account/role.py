@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from hooks.account import limits
@@ -12,9 +12,10 @@ from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
 from hooks.clients.postgres.privileges.model import quote
-from hooks.core import messages
+from hooks.core import events, messages
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused, Remedy
+from hooks.core.events import Event
 from hooks.core.instance_options import ALLOWABLE
 
 INVALID_PASSWORD = "28P01"  # noqa: S105  a SQLSTATE
@@ -124,6 +125,14 @@ def password_change(facts: Observed) -> Iterator[Act[Provision]]:
         return
     if facts.account.verified_credential and is_password_rejected(facts.account):
         yield _set_password(facts.account.username)
+
+
+def password_changed(done: Iterable[object], after: Observed) -> Event | None:
+    """Return the Event for a password that was set, unless that failed to let the role log in."""
+    role = next((action.role for action in done if isinstance(action, SetPassword)), None)
+    if role is None or after.row_if_read is None or is_password_rejected(after.account):
+        return None
+    return Event(events.PASSWORD_CHANGED, f"Set the stored password on role {role!r}")
 
 
 def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:

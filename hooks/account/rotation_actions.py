@@ -11,7 +11,9 @@ from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Rotation, StoredCredential
 from hooks.clients.postgres.errors import NOT_AUTHORIZED
+from hooks.core import events
 from hooks.core.errors import Misconfigured, Refused, Taken
+from hooks.core.events import Event
 
 
 def stored(facts: AccountFacts) -> StoredCredential:
@@ -83,6 +85,9 @@ class RetireRole:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
         confirmed(facts, session)
         session.accounts().slots.retire(facts.row, self.role, facts.members[self.role], force=False)
+        message = f"Retired the previous password, that of role {self.role!r}"
+        occurrence = f"{self.role} {stored(facts).stamp}"
+        session.services.events.add(Event(events.PASSWORD_RETIRED, message, occurrence))
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +125,7 @@ class PublishCredential:
         confirmed(facts, session)
         session.accounts().slots.enable(row, row.credentials(staged))
         self._try(facts, session, row.credentials(staged))
-        session.services.credentials.store(row.kv_path, staged, after=stored(facts).version)
+        _publish(facts, session, staged)
 
     def _try(self, facts: AccountFacts, session: AccountSession, credentials: Credentials) -> None:
         row = facts.row
@@ -149,7 +154,14 @@ class RepublishCredential:
         assert isinstance(original, Credentials)  # noqa: S101  checked by the gate
         confirmed(facts, session)
         _try_client_endpoint(facts, session, row.credentials(original))
-        session.services.credentials.store(row.kv_path, original, after=stored(facts).version)
+        _publish(facts, session, original)
+
+
+def _publish(facts: AccountFacts, session: AccountSession, credentials: Credentials) -> None:
+    services = session.services
+    services.credentials.store(facts.row.kv_path, credentials, after=stored(facts).version)
+    message = f"Published the credentials of role {credentials.username!r}"
+    services.events.add(Event(events.PASSWORD_ROTATED, message))
 
 
 def _try_client_endpoint(

@@ -6,7 +6,7 @@ means that a read succeeded and found nothing. Writes are idempotent and safe to
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks.clients.druid.cluster import Druid
@@ -43,6 +43,7 @@ from hooks.clients.postgres.values import (
     SslMode,
 )
 from hooks.core.deadline import Deadline
+from hooks.core.events import Events
 
 __all__ = [
     "EXTERNAL_SECRETS",
@@ -83,7 +84,7 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class Services:
-    """The clients, deadline and time of one request."""
+    """The clients, deadline, time and Events of one request."""
 
     kubernetes: Kubernetes
     postgres: Postgres
@@ -91,3 +92,4 @@ class Services:
     druid: Druid
     deadline: Deadline
     now: datetime
+    events: Events = field(default_factory=Events)

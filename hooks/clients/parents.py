@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hooks.clients.kubernetes.api import Kubernetes
+from hooks.clients import Services
 from hooks.clients.kubernetes.values import Resource
 from hooks.core import manifests
 from hooks.core.contract import Request
@@ -24,8 +24,8 @@ class ParentUnreadable(Exception):
     """The parent could not be read, so nothing may change; the text is safe to log."""
 
 
-def live(request: Request, resource: Resource, kubernetes: Kubernetes) -> Request:
-    """Return the request with the live parent.
+def live(request: Request, resource: Resource, services: Services) -> Request:
+    """Return the request with the live parent, which becomes the subject of its Events.
 
     Raises:
         ParentDeleted: no object has this UID, or it is being deleted and this is a sync request.
@@ -33,11 +33,12 @@ def live(request: Request, resource: Resource, kubernetes: Kubernetes) -> Reques
     """
     sent = request.parent
     try:
-        found = kubernetes.get(resource, manifests.name(sent), manifests.namespace(sent))
+        found = services.kubernetes.get(resource, manifests.name(sent), manifests.namespace(sent))
     except EffectError as error:
         raise ParentUnreadable(str(error)) from error
     if found is None or manifests.uid(found) != manifests.uid(sent):
         raise ParentDeleted
     if manifests.deleting(found) and not request.finalizing:
         raise ParentDeleted
+    services.events.subject = found
     return replace(request, parent=found)

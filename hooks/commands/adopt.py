@@ -123,7 +123,7 @@ def parse_password(data: bytes) -> str:
 def _adopt_each(
     settings: Settings, namespace: str, name: str, approved: frozenset[StepName], choices: Choices
 ) -> int:
-    bind, config = wiring.services(settings), wiring.tenant_config(settings)
+    bind, config = wiring.services(settings, records_events=True), wiring.tenant_config(settings)
     names, plans = [name], []
     if not name:
         found = bind(Deadline(settings.request_seconds)).kubernetes.list(TENANTS)

@@ -36,7 +36,7 @@ Target = tuple[str, str]
 
 def run(settings: Settings, instance: str, approved: frozenset[StepName], choices: Choices) -> int:
     """Apply the approved steps, and print the table and the commands to run next."""
-    bind, config = wiring.services(settings), wiring.tenant_config(settings)
+    bind, config = wiring.services(settings, records_events=True), wiring.tenant_config(settings)
     services = bind(Deadline(_LIST_SECONDS))
     sizes = database_sizes(services, config.controller_namespace, instance)
     tenants = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})

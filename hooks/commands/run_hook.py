@@ -155,7 +155,7 @@ def _require_parent(controller: Controller, request: Request, services: Services
     if controller.decorates:  # a decorator works from the request alone
         return
     try:
-        live(request, controller.kind.resource, services.kubernetes)
+        live(request, controller.kind.resource, services)
     except ParentDeleted:
         name = f"{manifests.namespace(request.parent)}/{manifests.name(request.parent)}".lstrip("/")
         raise NoResponse(

@@ -84,7 +84,11 @@ class Unavailable(EffectError):
 
 
 class OutOfTime(Unavailable):
-    """The call was not attempted, because the request's deadline is too close."""
+    """The request's deadline is too close to attempt or complete the call."""
+
+
+class StillRunning(OutOfTime):
+    """The request's time ran out during a statement, which the server continues to run."""
 
 
 class Refused(EffectError):

@@ -16,6 +16,7 @@ from hooks.core.conditions import MAX_BACKOFF_MANUAL, READY
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Act, Decision, Met, Stuck, failed
 from hooks.core.errors import EffectError, OutOfTime, read_or_error
+from hooks.core.events import Events
 from hooks.core.manifests import Manifest
 from hooks.core.report import recheck
 from hooks.diagnosis import Diagnosis
@@ -84,7 +85,7 @@ class IngestionHooks:
         if _is_finished_batch(request.parent) and not _has_configmap_changed(request):
             final = request.parent["status"]
             return Response(final | previous_fields(final))
-        request = live(request, INGESTIONS, services.kubernetes)
+        request = live(request, INGESTIONS, services)
         reader = Reader(request, services, self._router_hosts)
         facts = read_or_error(reader.observe)
         if isinstance(facts, EffectError):
@@ -92,13 +93,13 @@ class IngestionHooks:
         if isinstance(facts, Invalid):
             invalid = status.invalid(facts, request.parent, services.now)
             return Response(invalid, recheck=MAX_BACKOFF_MANUAL)
-        facts, decision = self._decide_and_act(facts, reader)
+        facts, decision = self._decide_and_act(facts, reader, services.events)
         return _report(facts, decision, request.parent)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Stop the tasks and supervisors that the object owns, and wait until they have stopped."""
         if contract.must_finalize(request):
-            request = live(request, INGESTIONS, services.kubernetes)
+            request = live(request, INGESTIONS, services)
         parent = request.parent
         if not contract.must_finalize(request) or has_orphan_policy(parent):
             return Response(parent.get("status") or {}, finalized=True)
@@ -111,7 +112,7 @@ class IngestionHooks:
         facts = reader.with_live_state(facts)
         if _is_permanently_unreachable(facts, parent, services):
             return self._skip_cleanup(facts, parent)
-        facts, decision = self._decide_and_act(facts, reader)
+        facts, decision = self._decide_and_act(facts, reader, services.events)
         return _report(facts, decision, parent)
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
@@ -124,7 +125,9 @@ class IngestionHooks:
             return explain.by_facts(found, reader.with_live_state(reader.recorded_for_deletion()))
         return explain.by_facts(found, reader.observe())
 
-    def _decide_and_act(self, facts: Facts, reader: Reader) -> tuple[Facts, Decision[Action]]:
+    def _decide_and_act(
+        self, facts: Facts, reader: Reader, events: Events
+    ) -> tuple[Facts, Decision[Action]]:
         """Perform the gates' actions until none is needed, one fails or repeats, or time is up."""
         done: list[Action] = []
         while True:
@@ -135,7 +138,8 @@ class IngestionHooks:
             if verdict.action in done:  # it had no effect
                 return facts, replace(decision, verdict=Stuck(verdict.reason, verdict.message))
             try:
-                facts = reader.with_policies(writes.act(verdict.action, facts, reader.druid(facts)))
+                written = writes.act(verdict.action, facts, reader.druid(facts), events.add)
+                facts = reader.with_policies(written)
             except OutOfTime:
                 return facts, decision
             except EffectError as error:

@@ -5,11 +5,13 @@ Each is one write to Druid. It returns the updated facts, read again if only Dru
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import DruidUnavailable, WriteResult
+from hooks.core import events
 from hooks.ingestion.facts import Event, Facts
 from hooks.ingestion.observation import read_druid
 from hooks.ingestion.ownership import request_body
@@ -64,25 +66,27 @@ class LetGo:
 
 Action = Submit | PutBack | ShutDown | Terminate | Suspend | Resume | WritePolicy
 
+Record = Callable[[events.Event], None]
 
-def act(action: Action, facts: Facts, druid: Cluster) -> Facts:
+
+def act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
     """Perform an action and return the updated facts.
 
     Raises:
         EffectError: the write failed, or its outcome is unknown.
     """
     try:
-        return _act(action, facts, druid)
+        return _act(action, facts, druid, record)
     except DruidUnavailable as error:
         if error.druid_message:
             error.detail += f": {facts.redact(error.druid_message)}"
         raise
 
 
-def _act(action: Action, facts: Facts, druid: Cluster) -> Facts:
+def _act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
     match action:
         case Submit():
-            return _submit(facts, druid)
+            return _submit(facts, druid, record)
         case PutBack(id_):
             result = druid.submit("supervisor", write(facts.previous_spec).encode(), id=id_)
             error = "" if result.accepted else facts.redact(result.text)
@@ -98,13 +102,15 @@ def _act(action: Action, facts: Facts, druid: Cluster) -> Facts:
             accepted = () if policy.refusal(applied, facts.fingerprint) else (policy,)
             return replace(facts, applied=applied, written=facts.written.union(accepted))
         case ShutDown(id_) | Terminate(id_):
-            return _stop(action, id_, facts, druid)
+            return _stop(action, id_, facts, druid, record)
 
 
-def _submit(facts: Facts, druid: Cluster) -> Facts:
+def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
     run, spec = facts.run, facts.desired
     result = druid.submit(spec.endpoint, request_body(run, spec, facts.namespace), id=run.id)
     if result.accepted:
+        reason = events.SUPERVISOR_SUBMITTED if spec.streaming else events.TASK_SUBMITTED
+        record(events.Event(reason, f"Submitted {result.id or run.id} to Druid"))
         event = Event("Submit", ok=True, response=facts.redact(result.text))
         facts = replace(facts.with_run(run, _accepted(run, result, facts)), event=event)
         observed = read_druid(replace(facts, generation_submitted=True), druid)
@@ -140,7 +146,7 @@ def _accepted(run: Run, result: WriteResult, facts: Facts) -> Run:
     )
 
 
-def _stop(action: Action, id_: str, facts: Facts, druid: Cluster) -> Facts:
+def _stop(action: Action, id_: str, facts: Facts, druid: Cluster, record: Record) -> Facts:
     """Ask Druid to stop a task or supervisor.
 
     That can take longer than the request's deadline, so a timeout is not a failure. The next read
@@ -151,6 +157,9 @@ def _stop(action: Action, id_: str, facts: Facts, druid: Cluster) -> Facts:
     except DruidUnavailable as error:
         if type(error) is not DruidUnavailable:  # a subclass means that Druid refused
             raise
+    reason = events.SUPERVISOR_STOPPED if isinstance(action, Terminate) else events.TASK_STOPPED
+    occurrence = f"{id_} {facts.fingerprint}"  # the request is repeated until the run has stopped
+    record(events.Event(reason, f"Asked Druid to stop {id_}", occurrence))
     run = next((run for run in facts.runs if run.id == id_), None)
     if run is not None:
         stopping = replace(run, state="Stopping", stopping_at=facts.time)

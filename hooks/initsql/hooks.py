@@ -7,17 +7,20 @@ and also requests it for clusters without the init SQL label.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from hooks.clients import Services
-from hooks.core import contract, manifests
+from hooks.core import contract, events, manifests
 from hooks.core.contract import Decoration, Request
+from hooks.core.errors import read_or_error
+from hooks.core.events import Event
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis
 from hooks.initsql import explain, facts, job, legacy, status
 from hooks.initsql.facts import Facts
 from hooks.initsql.gates import applied, evaluate, last_failed
 from hooks.initsql.instances import CLUSTER, INSTANCE
-from hooks.initsql.spec import parse
+from hooks.initsql.spec import POSTGRES_CLUSTERS, parse
 
 _MAX_LABEL = 63
 
@@ -73,6 +76,8 @@ class InitSqlHooks:
         decision = evaluate(observation)
         if decision.action is not None:
             self._on_effect(decision.action, "ok")
+        if spec.applied is None and applied(observation) is not None:
+            _record_applied(observation, services)
         before = manifests.annotations(parent).get(status.STATE, "")
         text = status.state(decision, observation, before)
         annotation_changes, changed = status.changes(
@@ -128,6 +133,21 @@ class InitSqlPgoHooks(InitSqlHooks):
     """The same hooks at `/initsql-pgo`, a path that the first version also served."""
 
     resource = "initsql-pgo"
+
+
+def _record_applied(observation: Facts, services: Services) -> None:
+    """Record the Event if the live cluster exists and does not report the SQL as applied yet."""
+    spec = observation.spec
+    read = partial(services.kubernetes.get, POSTGRES_CLUSTERS, spec.name, spec.namespace)
+    found = read_or_error(read)
+    if not isinstance(found, dict):
+        return
+    current = parse(found)
+    if (current.uid, current.source, current.applied) == (spec.uid, spec.source, None):
+        done = next(one for one in observation.jobs if one.state == "complete")
+        message = f"Job {done.name} applied the SQL of ConfigMap {done.source}"
+        event = Event(events.INIT_SQL_APPLIED, message, f"{done.name} {done.finished}")
+        services.events.add(event, about=found)
 
 
 def _is_job(child: Manifest) -> bool:

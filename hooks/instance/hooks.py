@@ -57,7 +57,7 @@ class InstanceHooks:
 
     def sync(self, request: Request, services: Services) -> Response:
         """Verify the server, maintain its registry and enforce the connection limits."""
-        request = live(request, INSTANCES, services.kubernetes)
+        request = live(request, INSTANCES, services)
         parent = request.parent
         spec = parse(parent)
         if not isinstance(spec, Spec):
@@ -139,7 +139,7 @@ class InstanceHooks:
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Wait until no Tenant or login uses the Instance. Nothing on the server changes."""
-        request = live(request, INSTANCES, services.kubernetes)
+        request = live(request, INSTANCES, services)
         parent = request.parent
         if not contract.must_finalize(request):
             return contract.released(request)

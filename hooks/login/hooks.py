@@ -62,7 +62,7 @@ class LoginHooks:
 
     def sync(self, request: Request, services: Services) -> Response:
         """Reconcile a login."""
-        request = live(request, LOGINS, services.kubernetes)
+        request = live(request, LOGINS, services)
         parent, spec = request.parent, parse(request.parent, self._config)
         if isinstance(spec, list):
             return self._provisioner.reject(request, spec, services)
@@ -73,7 +73,7 @@ class LoginHooks:
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Drop the role. A login without a tenantRef, which is immutable, never had one."""
-        request = live(request, LOGINS, services.kubernetes)
+        request = live(request, LOGINS, services)
         parent, tenant = request.parent, manifests.spec_text(request.parent, "tenantRef")
         if tenant is None or not contract.must_finalize(request):
             return contract.released(request)

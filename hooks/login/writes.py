@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Access, Membership, Row
+from hooks.core import events
 from hooks.core.errors import Blocked
+from hooks.core.events import Event
 from hooks.login import drift
 from hooks.login.owner import as_owner
 
@@ -41,6 +43,11 @@ class GiveRights:
         logins.rows.record_access(row.uid, access.name, database=database)
         if not row.opened:
             logins.roles.open(row.uid, row.role)
+            message = (
+                f"Created role {row.role!r} with {access.name} access"
+                f" to database {self.owner.database!r}"
+            )
+            session.services.events.add(Event(events.ROLE_CREATED, message, str(row.role_oid)))
 
 
 @dataclass(frozen=True, slots=True)

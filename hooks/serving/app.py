@@ -138,12 +138,15 @@ def call_hook(
     """Call sync or finalize; if the parent was deleted, return the observed state unchanged."""
     call = controller.finalize if request.finalizing else controller.sync
     try:
-        return call(request, services)
+        response = call(request, services)
     except ParentDeleted:
         unchanged, status = contract.unchanged_children(request), request.parent.get("status") or {}
         if controller.decorates:
             return Decoration(unchanged, finalized=request.finalizing)
         return Response(status, unchanged, finalized=request.finalizing)
+    if not request.finalizing:
+        services.events.add_ready(response.ready)
+    return response
 
 
 def create_app(

@@ -11,7 +11,9 @@ from hooks.account.session import AccountSession
 from hooks.clients import Available, Database, Row
 from hooks.clients.postgres import locales
 from hooks.clients.postgres.privileges.model import quote
+from hooks.core import events
 from hooks.core.decision import Act, Met, Stuck, Verdict
+from hooks.core.events import Event
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.schemas import missing_schemas, schemas_verified
@@ -141,6 +143,9 @@ class SecureDatabase:
         session.admin().databases.secure_database(self.uid, self.database)
         database = facts.server.database
         assert database is not None  # noqa: S101  checked by the gate
+        if facts.row.database_oid is None:  # also if CREATE DATABASE outlasted its own sync
+            message = f"Created database {self.database!r}, owned by role {facts.row.role!r}"
+            session.services.events.add(Event(events.DATABASE_CREATED, message, str(database.oid)))
         secured = replace(
             database,
             allows_connections=database.allows_connections or not facts.row.opened,

@@ -11,9 +11,10 @@ from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.account.spec import Config, Identity
 from hooks.clients import Snapshot
-from hooks.core import manifests
+from hooks.core import events, manifests
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, decide
-from hooks.core.errors import EffectError
+from hooks.core.errors import EffectError, StillRunning
+from hooks.core.events import Event
 from hooks.core.manifests import Manifest
 from hooks.tenant import status
 from hooks.tenant.spec import TENANT, child_name, recovery
@@ -127,4 +128,10 @@ class DropDatabase:
     oid: int
 
     def __call__(self, session: AccountSession) -> None:
-        session.admin().databases.drop_database(self.database, oid=self.oid)
+        add, name, oid = session.services.events.add, self.database, self.oid
+        try:
+            session.admin().databases.drop_database(name, oid=oid)
+        except StillRunning:  # the next sync cannot tell who dropped it
+            add(Event(events.DATABASE_DROPPING, f"Started to drop database {name!r}", str(oid)))
+            raise
+        add(Event(events.DATABASE_DROPPED, f"Dropped database {name!r}", str(oid)))

@@ -60,7 +60,7 @@ class TenantHooks:
 
     def sync(self, request: Request, services: Services) -> Response:
         """Reconcile a Tenant."""
-        request = live(request, TENANTS, services.kubernetes)
+        request = live(request, TENANTS, services)
         spec, previous = parse(request.parent, self._config), status.previous(request.parent)
         if isinstance(spec, list):
             return self._provisioner.reject(request, spec, services)
@@ -71,7 +71,7 @@ class TenantHooks:
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Apply the deletion policy. A deletion that has begun continues if the policy changes."""
-        request = live(request, TENANTS, services.kubernetes)
+        request = live(request, TENANTS, services)
         parent, on_effect = request.parent, self._finalizer.on_effect
         if not contract.must_finalize(request):
             return contract.released(request)

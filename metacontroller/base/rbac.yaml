@@ -1,5 +1,5 @@
-# The controller writes only its own two Secrets; Metacontroller performs all other writes. It gets
-# Secrets by name and never lists or watches them.
+# The controller writes only Events and its own two Secrets; Metacontroller performs all other
+# writes. It gets Secrets by name and never lists or watches them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -61,6 +61,33 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: database-hooks-target-secrets
+subjects:
+  - kind: ServiceAccount
+    name: database-hooks
+    namespace: database-hooks
+---
+# Without this permission, the controller works and logs each Event that it could not record.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: database-hooks-events
+  labels:
+    app.kubernetes.io/name: database-hooks
+rules:
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: database-hooks-events
+  labels:
+    app.kubernetes.io/name: database-hooks
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: database-hooks-events
 subjects:
   - kind: ServiceAccount
     name: database-hooks

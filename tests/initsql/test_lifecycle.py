@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,11 +20,15 @@ from structlog.testing import capture_logs
 from hooks import initsql_job
 from hooks.commands import run_init_sql
 from hooks.core import manifests
+from hooks.core.contract import Request
+from hooks.core.deadline import Deadline
+from hooks.core.events import Events
 from hooks_demo.pods.postgres import MemberServer, PostgresPod
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.shipped import ROOT
 from metalocal.cluster.kinds import CONFIG_MAP
 from tests.support.docs.pages import INIT_SQL, blocks
+from tests.support.events import RecordedEvents
 from tests.support.initsql.environment import HIPPO, OURS, SOURCE, TEAM, InitSqlEnvironment
 from tests.support.server.process import until
 
@@ -265,3 +270,33 @@ def test_documented_python_example_applies_sql(
     assert (ended.stdout, ended.stderr, rows(server)) == (f"{SOURCE}\n", "", 1)
     assert manifests.name(env.cluster.get(CONFIG_MAP, TEAM, SOURCE) or {}) == SOURCE
     assert initsql_job.connect is run_init_sql.connect  # the import that 0.1.0 documented
+
+
+def test_each_run_is_one_event(env: InitSqlEnvironment, server: MemberServer) -> None:
+    requested = env.request_sql(INSERT)["spec"]
+    env.settle(within=120)
+    (job,) = env.names_of(OURS[0])
+    applied = (
+        "hippo",
+        "InitSQLApplied",
+        f"Job {job} applied the SQL of ConfigMap {SOURCE}",
+    )
+    assert env.events.take() == [applied]
+    env.change(spec={})
+    env.settle(within=120)
+    env.change(spec=requested)
+    env.settle(within=120)
+    assert (rows(server), env.events.take()) == (2, [applied])
+
+
+def test_stale_or_forged_request_causes_no_event(env: InitSqlEnvironment) -> None:
+    stale = env.request_sql(INSERT)
+    env.settle(within=120)
+    jobs = {"Job.batch/v1": {"job": env.cluster.list(OURS[0], TEAM)[0]}}
+    forged = stale | {"metadata": stale["metadata"] | {"name": "other"}}
+    recorded = RecordedEvents()
+    for parent in (stale, forged):
+        services = replace(env.services(Deadline()), events=Events(recorded))
+        response = env.hooks.sync(Request(parent, jobs, decorates=True), services)
+        assert response.ready["reason"] == "Applied"
+    assert recorded.take() == []

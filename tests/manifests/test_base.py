@@ -148,7 +148,7 @@ def test_no_environment_variable_holds_a_secret() -> None:
     assert files["HOOK_TOKEN_FILES"] == f"{mounts['token']}/token,{mounts['token']}/previous"
 
 
-def test_rbac_is_read_only_except_for_own_two_secrets() -> None:
+def test_rbac_is_read_only_except_for_events_and_own_two_secrets() -> None:
     rules = {
         (role["kind"], role["metadata"]["name"], group, resource): rule["verbs"]
         for role in OBJECTS
@@ -165,6 +165,7 @@ def test_rbac_is_read_only_except_for_own_two_secrets() -> None:
         ("ClusterRole", "database-hooks", "external-secrets.io", "externalsecrets"): ["get"],
         ("ClusterRole", "database-hooks", "external-secrets.io", "secretstores"): ["get"],
         ("ClusterRole", "database-hooks-target-secrets", "", "secrets"): ["get"],
+        ("ClusterRole", "database-hooks-events", "", "events"): ["create"],
         ("Role", "database-hooks-admin-secrets", "", "secrets"): ["get"],
         ("Role", "database-hooks-own-secrets", "", "secrets"): ["get", "update"],
     }

@@ -13,6 +13,9 @@ metadata:
 {{- $own := list (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" (list "database-hooks-token" "database-hooks-tls") "verbs" (list "get" "update")) }}
 ---
 {{ include "database-hooks.role" (list . "Role" "database-hooks-own-secrets" $own) }}
+{{- $events := list (dict "apiGroups" (list "") "resources" (list "events") "verbs" (list "create")) }}
+---
+{{ include "database-hooks.role" (list . "ClusterRole" "database-hooks-events" $events) }}
 {{- if .Values.postgresql.enabled }}
 {{- $rules := list
   (dict "apiGroups" (list "database.ddupan.top") "resources" (list "postgresqltenants") "verbs" (list "get" "list"))

@@ -1,4 +1,4 @@
-"""The Kubernetes client: uncached reads, and one write that adds keys to a Secret.
+"""The Kubernetes client: uncached reads, and writes that create an Event or add keys to a Secret.
 
 One `ApiServer` holds the connections for the lifetime of the process, and all threads share it.
 `bind` returns the client for one request.

@@ -35,7 +35,7 @@ from hooks.core.manifests import Manifest
 
 _MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 """An object is at most 1.5 MB."""
-_OK, _UNAUTHORIZED, _FORBIDDEN, _NOT_FOUND = 200, 401, 403, 404
+_OK, _CREATED, _UNAUTHORIZED, _FORBIDDEN, _NOT_FOUND = 200, 201, 401, 403, 404
 _CONFLICT, _GONE, _TOO_MANY, _FIRST_SERVER_ERROR = 409, 410, 429, 500
 
 SECRETS = Resource("", "v1", "secrets")
@@ -108,7 +108,7 @@ class ApiResponse:
     def body_or_raise(self) -> Manifest:
         """Return the body of a successful response, or raise the corresponding EffectError."""
         code = str(self.status)
-        if self.status == _OK and self.body:
+        if self.status in (_OK, _CREATED) and self.body:
             return self.body
         if self.status == _TOO_MANY or self.status >= _FIRST_SERVER_ERROR:
             raise Unavailable(
@@ -140,6 +140,10 @@ class ApiServer:
     ) -> ApiResponse:
         """Send a GET and return the response, whatever its status."""
         return self._send("GET", request, {"Accept": accept}, timeout, query=query)
+
+    def create(self, request: ApiRequest, desired: Manifest, timeout: float) -> ApiResponse:
+        """Send a POST and return the response, whatever its status."""
+        return self._send("POST", request, _WRITE_HEADERS, timeout, body=desired)
 
     def replace(self, request: ApiRequest, desired: Manifest, timeout: float) -> ApiResponse:
         """Send a PUT and return the response, whatever its status."""
@@ -253,6 +257,13 @@ class Kubernetes:
                 response.body_or_raise()
                 return
 
+    def create(self, resource: Resource, desired: Manifest) -> None:
+        """Create an object, unless its name is taken or its namespace is deleted or terminating."""
+        request = ApiRequest("create", resource, manifests.namespace(desired))
+        response = self._server.create(request, desired, self._deadline.timeout(SYSTEM))
+        if response.status != _CONFLICT and not _is_namespace_deleted(response):
+            response.body_or_raise()
+
     def list(self, resource: Resource, *, fields: Mapping[str, str] | None = None) -> _Manifests:
         """List the metadata of all objects in all namespaces; never return a partial list.
 
@@ -310,6 +321,12 @@ def _is_object_not_found(response: ApiResponse, name: str) -> bool:
     """Return whether this Status refers to the object, rather than to a missing path or kind."""
     details = response.body.get("details") or {}
     return response.body.get("reason") == "NotFound" and details.get("name") == name
+
+
+def _is_namespace_deleted(response: ApiResponse) -> bool:
+    causes = (response.body.get("details") or {}).get("causes") or ()
+    is_terminating = any(cause.get("reason") == "NamespaceTerminating" for cause in causes)
+    return is_terminating or _is_object_not_found(response, response.request.namespace)
 
 
 def decoded(found: Manifest) -> dict[str, bytes]:

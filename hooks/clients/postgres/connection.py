@@ -35,7 +35,14 @@ from hooks.clients.postgres.libpq import HandshakeFailed, conninfo, handshake, p
 from hooks.clients.postgres.session_settings import SEARCH_PATH, startup_options
 from hooks.clients.postgres.values import Available, Credentials, Endpoint, SessionInfo
 from hooks.core.deadline import CALL_SECONDS, Deadline
-from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused, Remedy, Unavailable
+from hooks.core.errors import (
+    EffectError,
+    Misconfigured,
+    Refused,
+    Remedy,
+    StillRunning,
+    Unavailable,
+)
 
 CONNECT_FLOOR_SECONDS = 3.0
 _CALLBACK_SECONDS = 1.0
@@ -178,7 +185,7 @@ class Connection(psycopg.Connection[TupleRow]):
         """Run a statement without a server-side timeout, and wait until the deadline.
 
         Raises:
-            OutOfTime: the statement is still running, and holds the session's locks.
+            StillRunning: the statement is still running, and holds the session's locks.
         """
         version = self.pgconn.server_version
         self.rows("; ".join(f"SET {name} = 0" for since, name in _LIMITS if version >= since))
@@ -187,7 +194,7 @@ class Connection(psycopg.Connection[TupleRow]):
         try:
             self.execute(statement)
         except Unavailable as silent:
-            raise OutOfTime(SYSTEM, "the server is still working on it") from silent
+            raise StillRunning(SYSTEM, "the server is still working on it") from silent
         finally:
             self.cap = CALL_SECONDS
         self.rows("RESET statement_timeout")

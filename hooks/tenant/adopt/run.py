@@ -10,8 +10,9 @@ from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession, connect
 from hooks.account.spec import Config, logins_lock
 from hooks.clients import INSTANCES, TENANTS, Admin, Services
-from hooks.core import manifests
+from hooks.core import events, manifests
 from hooks.core.errors import EffectError, Misconfigured, Unavailable, read_or_error
+from hooks.core.events import Event
 from hooks.core.manifests import Manifest
 from hooks.tenant import facts, status
 from hooks.tenant.adopt import logins, planning
@@ -45,7 +46,7 @@ def adopt(
     with connect(TENANT, config, services) as session:
         if parent is None:
             orphans = _plan_orphans(session, target, found.values())
-            return _apply_to_logins(orphans, approved, session)
+            return _apply_to_logins(orphans, found, approved, session)
         spec = parse(parent, config)
         if isinstance(spec, list):
             return Plan(tuple(spec), logins=logins.waiting(found))
@@ -60,7 +61,8 @@ def adopt(
             return plan
         if plan.steps:
             apply(plan, tenant.account, session.admin(), services.credentials)
-        return _apply_to_logins(plan, approved, session)
+            services.events.add(_adopted(plan), about=parent)
+        return _apply_to_logins(plan, found, approved, session)
 
 
 def failure(services: Services, target: tuple[str, str], error: EffectError) -> Plan:
@@ -120,12 +122,26 @@ def _with_restored_slots(plan: Plan, admin: Admin) -> Plan:
     return replace(plan, steps=(*plan.steps, step), row=replace(row, rotation=rotation))
 
 
-def _apply_to_logins(plan: Plan, approved: frozenset[StepName], session: AccountSession) -> Plan:
-    applied = (
-        logins.apply(each, session) if each.steps and not each.unapproved(approved) else each
-        for each in plan.logins
-    )
-    return replace(plan, logins=tuple(applied))
+def _apply_to_logins(
+    plan: Plan,
+    found: Mapping[str, Manifest],
+    approved: frozenset[StepName],
+    session: AccountSession,
+) -> Plan:
+    def apply_to(login: LoginPlan) -> LoginPlan:
+        if not login.steps or login.unapproved(approved):
+            return login
+        applied = logins.apply(login, session)
+        if not applied.problems and login.name in found:
+            session.services.events.add(_adopted(login), about=found[login.name])
+        return applied
+
+    return replace(plan, logins=tuple(map(apply_to, plan.logins)))
+
+
+def _adopted(plan: Plan | LoginPlan) -> Event:
+    steps = ",".join(dict.fromkeys(step.name for step in plan.steps))
+    return Event(events.ADOPTED, f"Adopted with --apply {steps}")
 
 
 def _plan_orphans(

@@ -13,7 +13,7 @@ rules:
     verbs: [get]  # a ConfigMap referenced by annotation may not be in the hook request yet
   - apiGroups: [postgres-operator.crunchydata.com]
     resources: [postgresclusters]
-    verbs: [get]  # verifies that the cluster references that ConfigMap
+    verbs: [get]  # verifies that the cluster references that ConfigMap, and for its Event
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -10,7 +10,7 @@ import pytest
 
 from hooks.clients import Row
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Blocked, OutOfTime, Unavailable
+from hooks.core.errors import Blocked, OutOfTime, StillRunning, Unavailable
 from tests.support.builders import Clock
 from tests.support.postgres.client import (
     ServerEnvironment,
@@ -23,7 +23,7 @@ from tests.support.postgres.relay import Relay
 
 SILENT = Unavailable("PostgreSQL", "timed out while logging in")
 STATEMENT = Unavailable("PostgreSQL", "timed out; the server may still complete the statement")
-AT_WORK = OutOfTime("PostgreSQL", "the server is still working on it")
+AT_WORK = StillRunning("PostgreSQL", "the server is still working on it")
 NOT_ASKED = OutOfTime(
     "PostgreSQL", "not contacted: this sync ran out of time; the next sync tries again"
 )

@@ -108,3 +108,5 @@ def test_namespace_deletion_honors_deletion_policies(shared: Operation) -> None:
     ]
     admin.kubectl("delete", "namespace", "leaving", "--timeout=120s")
     assert [external_resources(shared, one) for one in found] == [RETAINED, set()]
+    # The namespace rejects the Events of the deletion, which is no problem to report.
+    assert "create events in namespace leaving" not in shared.pod.lines()

@@ -55,6 +55,7 @@ PERMISSIONS = [
     GET_ADMIN_SECRET,
     LIST_TENANTS,
     LIST_INSTANCES,
+    Permission("clusterrole/database-hooks-events", "create", "events"),
 ]
 LIST_ROUTERS = Permission("clusterrole/database-hooks-druid", "list", "services")
 LIST_PEERS = Permission(

@@ -50,6 +50,7 @@ def test_install_creates_controllers_and_cluster_roles(installed: Admin) -> None
         "database-hooks-druid-secrets",
         "database-hooks-druid-view",
         "database-hooks-edit",
+        "database-hooks-events",
         "database-hooks-init-sql",
         "database-hooks-target-secrets",
         "database-hooks-view",

@@ -40,7 +40,7 @@ def run_cli(env, *arguments, injector=None):
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(output), redirect_stderr(output):
         patch.setattr("hooks.settings.Settings.from_process", lambda: settings)
         patch.setattr("hooks.serving.telemetry.setup", lambda *_, **__: None)
-        patch.setattr("hooks.wiring.services", lambda _: lambda _deadline: services)
+        patch.setattr("hooks.wiring.services", lambda _, **__: lambda _deadline: services)
         patch.setattr("hooks.wiring.tenant_config", lambda _: env.config)
         patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode())))
         return main(arguments), output.getvalue()

@@ -26,6 +26,7 @@ from hooks.commands.onboard import controller_policy, reader_policy
 from hooks.core import manifests
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
+from hooks.core.events import Events
 from hooks.core.manifests import LAST_APPLIED, Manifest
 from hooks.core.options import PREFIX
 from hooks.instance.hooks import InstanceHooks
@@ -50,6 +51,7 @@ from tests.support.builders import (
     merged,
     tenant,
 )
+from tests.support.events import RecordedEvents
 from tests.support.hook_calls import sync_or_finalize
 
 GROUP = "database.ddupan.top/v1alpha1"
@@ -92,6 +94,7 @@ class Controller:
         self.name = f"t{uuid.uuid4().hex[:10]}"
         self.now = datetime.now(UTC)  # noqa: TID251  where the test's clock starts
         self.effects: list[Effect] = []
+        self.events = RecordedEvents()
         self.config = replace(CONFIG, mount=MOUNT, base_path=BASE, consumer_address=openbao.address)
         self.cluster = MemoryCluster(
             crds(), clock=lambda: self.now, namespaces=("default", "database-hooks", NAMESPACE)
@@ -144,6 +147,7 @@ class Controller:
             druid=DruidClusters().bind(deadline),
             deadline=deadline,
             now=self.now,
+            events=Events(self.events),
         )
 
     def restart(self) -> None:
@@ -176,7 +180,9 @@ class Controller:
     def sync_instance(self, name: str = "shared") -> Response:
         """Sync the Instance and write its status."""
         parent = self.get(INSTANCES, name)
-        response = self.instances.sync(_request(parent, {}, INSTANCE_FINALIZER), self.services())
+        response = sync_or_finalize(
+            self.instances, _request(parent, {}, INSTANCE_FINALIZER), self.services()
+        )
         self._write_status(parent, response)
         return response
 

@@ -73,6 +73,7 @@ class TenantEnvironment(Controller):
             self.postgres.sql(disown, [manifests.uid(instance or {}) or None])
         self.name = f"t{uuid.uuid4().hex[:10]}"
         self.effects.clear()
+        self.events.take()
 
     def revoke_predefined_roles(self) -> None:
         """Undo the tests' grants, which the admin role would inherit in later modules."""

@@ -27,10 +27,13 @@ from hooks.core.conditions import stamp
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
+from hooks.core.events import Events
 from hooks.core.manifests import Manifest
 from hooks.ingestion.hooks import IngestionHooks
 from hooks_demo.druid.server import Behaviour, DruidServer
 from metalocal.metacontroller.labels import matches
+from tests.support.events import RecordedEvents
+from tests.support.hook_calls import sync_or_finalize
 
 NAMESPACE = "team-a"
 CONTROLLER = "druidingestions.druid.apache.org"
@@ -140,7 +143,7 @@ class IngestionEnvironment:
         parents: the objects as the API server has them, by name.
         routers: the Router's Services.
         effects: every reported action, with its outcome.
-        hidden: secrets that must appear in no response or effect.
+        hidden: secrets that must appear in no response, effect or Event.
         writes: how often a sync changed the status.
     """
 
@@ -153,6 +156,7 @@ class IngestionEnvironment:
             find=self._find, parents=self.parents.values, routers=lambda: self.routers
         )
         self.effects: list[tuple[object, str]] = []
+        self.events = RecordedEvents()
         self.hidden: set[str] = set()
         self.writes = 0
         self.hooks = IngestionHooks(hosts, lambda *effect: self.effects.append(effect))
@@ -224,6 +228,7 @@ class IngestionEnvironment:
             druid=cast("Druid", ClusterDns(self.clusters.bind(deadline), self.druid.url)),
             deadline=deadline,
             now=self.now,
+            events=Events(self.events),
         )
 
     def wait(self, seconds: float) -> None:
@@ -302,11 +307,11 @@ class IngestionEnvironment:
         """Call sync or finalize, and write the status."""
         parent = self.parents[name]
         finalizing = manifests.deleting(parent)
-        hook = self.hooks.finalize if finalizing else self.hooks.sync
         services = self.services()
-        response = hook(self.request(name), wrap(services) if wrap else services)
+        request = self.request(name)
+        response = sync_or_finalize(self.hooks, request, wrap(services) if wrap else services)
         body = render(response, kinds=self.hooks.children, finalizing=finalizing)
-        output = body.decode() + repr(self.effects)
+        output = body.decode() + repr(self.effects) + repr(self.events.pending)
         assert [secret for secret in self.hidden if secret in output] == []
         status = json.loads(body)["status"]
         if status != parent.get("status"):

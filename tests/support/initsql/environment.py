@@ -12,6 +12,7 @@ from werkzeug.serving import WSGIRequestHandler, make_server
 
 from hooks.clients.kubernetes import connect
 from hooks.core import manifests
+from hooks.core.events import Events
 from hooks.initsql.hooks import InitSqlHooks
 from hooks.initsql.job import Config
 from hooks.initsql.status import STATE
@@ -30,6 +31,7 @@ from metalocal.metacontroller.queue import Time
 from metalocal.metacontroller.runner import Runner
 from metalocal.metacontroller.webhook import Connection
 from metalocal.tests.helpers import NOW
+from tests.support.events import RecordedEvents
 from tests.support.server import stubs
 
 if TYPE_CHECKING:
@@ -71,6 +73,8 @@ class InitSqlEnvironment:
 
     def __post_init__(self) -> None:
         self.time = Time(lambda: 0.0)
+        self.events = RecordedEvents()
+        self.hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
         self.cluster = MemoryCluster(self.definitions, self.now, namespaces=("default", TEAM))
         certificate = self.authority.issue("kubernetes", ips=["127.0.0.1"])
         self.execs = ExecService(self.cluster)
@@ -173,13 +177,15 @@ class InitSqlEnvironment:
         others = [obj for obj in objects if obj["kind"] != CONFIG_MAP.kind]
         return json.dumps(others) + self.jobs.logs()
 
-    def _serve(self) -> Any:
-        def services(deadline: Deadline) -> Services:
-            kubernetes = self._kubernetes.bind(deadline)
-            return replace(stubs.services(deadline), kubernetes=kubernetes, now=self.now())
+    def services(self, deadline: Deadline) -> Services:
+        """Return the clients for one request."""
+        kubernetes, events = self._kubernetes.bind(deadline), Events(self.events)
+        return replace(
+            stubs.services(deadline), kubernetes=kubernetes, now=self.now(), events=events
+        )
 
-        hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
-        app = create_app([hooks], services, tokens=stubs.tokens, metrics=Metrics())
+    def _serve(self) -> Any:
+        app = create_app([self.hooks], self.services, tokens=stubs.tokens, metrics=Metrics())
         server = make_server("127.0.0.1", 0, app, threaded=True, request_handler=_Quiet)
         self._thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         self._thread.start()

@@ -1,0 +1,84 @@
+"""Write Events in a background thread, so that a failure neither fails nor delays a sync."""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from datetime import UTC, datetime
+
+import structlog
+
+from hooks.clients.kubernetes.api import ApiServer
+from hooks.clients.kubernetes.values import Resource
+from hooks.core import manifests
+from hooks.core.conditions import stamp
+from hooks.core.deadline import Deadline
+from hooks.core.errors import EffectError
+from hooks.core.events import Event
+from hooks.core.manifests import Manifest
+
+EVENTS = Resource("", "v1", "events")
+COMPONENT = "database-hooks"
+
+_SECONDS = 20.0
+"""An Event is dropped after waiting this long. That bounds the queue, and the wait at exit."""
+_MAX_NAME, _MAX_MESSAGE, _DIGEST = 253, 1024, 16
+
+_log = structlog.get_logger(__name__)
+
+
+class Recorder:
+    """Writes each Event in one attempt, in order. A process finishes them before it exits."""
+
+    def __init__(self, server: ApiServer) -> None:
+        self._server = server
+        # The thread starts with the first Event, and so after gunicorn has forked.
+        self._writer = ThreadPoolExecutor(1, "events")
+
+    def __call__(self, subject: Manifest, event: Event) -> None:
+        """Queue an Event."""
+        manifest = _manifest(subject, event, datetime.now(UTC))  # noqa: TID251  when it happened
+        with suppress(RuntimeError):  # the process is exiting, or cannot start a thread
+            self._writer.submit(self._write, manifest, Deadline(_SECONDS))
+
+    def _write(self, manifest: Manifest, deadline: Deadline) -> None:
+        try:
+            self._server.bind(deadline).create(EVENTS, manifest)
+        except EffectError as error:
+            involved = manifest["involvedObject"]
+            subject = {key: involved[key] for key in ("kind", "namespace", "name")}
+            _log.warning(
+                "event_not_recorded", **subject, reason=manifest["reason"], problem=str(error)
+            )
+
+
+def _manifest(subject: Manifest, event: Event, now: datetime) -> Manifest:
+    """Return an Event whose name makes the API server reject a repetition."""
+    name, namespace = manifests.name(subject), manifests.namespace(subject)
+    identity = f"{manifests.uid(subject)} {event.reason} {event.occurrence or secrets.token_hex()}"
+    digest = hashlib.sha256(identity.encode()).hexdigest()[:_DIGEST]
+    return {
+        "apiVersion": "v1",
+        "kind": "Event",
+        "metadata": {
+            "name": f"{name[: _MAX_NAME - _DIGEST - 1].rstrip('.-')}.{digest}",
+            "namespace": namespace or "default",
+        },
+        "involvedObject": {
+            "apiVersion": subject["apiVersion"],
+            "kind": subject["kind"],
+            "namespace": namespace,
+            "name": name,
+            "uid": manifests.uid(subject),
+        },
+        "type": event.type,
+        "reason": event.reason,
+        "message": event.message[:_MAX_MESSAGE],
+        "source": {"component": COMPONENT},
+        "reportingComponent": COMPONENT,
+        "firstTimestamp": stamp(now),
+        "lastTimestamp": stamp(now),
+        "count": 1,
+    }

@@ -1,0 +1,102 @@
+"""The Events of a request: what a person would want to find later with `kubectl describe`.
+
+A message holds only names, reasons and IDs. It never repeats the message of a condition or of a
+server, which can contain SQL.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from hooks.core import manifests
+from hooks.core.conditions import READY
+from hooks.core.manifests import Manifest
+
+DATABASE_CREATED = "DatabaseCreated"
+"""A Tenant's database and its owner role were created."""
+DATABASE_DROPPED = "DatabaseDropped"
+"""The database of a deleted Tenant was dropped."""
+DATABASE_DROPPING = "DatabaseDropping"
+"""The server was still dropping the database when the sync ended."""
+ROLE_CREATED = "RoleCreated"
+"""A PostgreSQLLogin's role was created with its privileges."""
+ROLE_DROPPED = "RoleDropped"
+"""The role of a deleted Tenant or PostgreSQLLogin was dropped."""
+PASSWORD_CHANGED = "PasswordChanged"  # noqa: S105  a reason
+"""A role had another password than OpenBao, and was given the stored one."""
+PASSWORD_ROTATED = "PasswordRotated"  # noqa: S105  a reason
+"""Rotation published the credentials of another role."""
+PASSWORD_RETIRED = "PasswordRetired"  # noqa: S105  a reason
+"""Rotation invalidated the previous password."""
+PASSWORDS_REVOKED = "PasswordsRevoked"
+"""All earlier passwords were revoked, for `rotate-now` or after a rollback to a revoked one."""
+ADOPTED = "Adopted"
+"""`hooks adopt --apply` completed the steps in the message."""
+TASK_SUBMITTED = "TaskSubmitted"
+"""Druid accepted a task."""
+TASK_STOPPED = "TaskStopped"
+"""Druid was asked to stop a task."""
+SUPERVISOR_SUBMITTED = "SupervisorSubmitted"
+"""Druid accepted a new or updated supervisor."""
+SUPERVISOR_STOPPED = "SupervisorStopped"
+"""Druid was asked to terminate a supervisor."""
+INIT_SQL_APPLIED = "InitSQLApplied"
+"""The init SQL Job of a PostgresCluster succeeded."""
+NOT_READY = "NotReady"
+"""A Warning: Ready became `False`, with the reason in the message."""
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """Something that happened to an object.
+
+    Attributes:
+        occurrence: identifies what happened, if several requests may report it. An object has at
+            most one Event with the same reason and occurrence.
+    """
+
+    reason: str
+    message: str
+    occurrence: str = ""
+
+    @property
+    def type(self) -> str:
+        """The type of the Kubernetes Event."""
+        return "Warning" if self.reason == NOT_READY else "Normal"
+
+
+class Events:
+    """Passes the Events of one request to a recorder; without one, it discards them.
+
+    Attributes:
+        subject: the object as it was read from the API server. Until it is set, Events are
+            discarded too, so a forged request cannot cause one.
+    """
+
+    def __init__(self, record: Callable[[Manifest, Event], None] | None = None) -> None:
+        self._record = record
+        self.subject: Manifest | None = None
+
+    def add(self, event: Event, *, about: Manifest | None = None) -> None:
+        """Record an Event of the subject, or of another object from the API server."""
+        if self._record and (found := about or self.subject):
+            self._record(found, event)
+
+    def add_ready(self, ready: Manifest) -> None:
+        """Record a Warning if this condition ends the subject's readiness.
+
+        `Unknown` is work in progress, such as after an edit, so only its failure is reported. The
+        status does not tell whether it began at `True`. If it began at `False`, the same failure is
+        reported at most once per generation.
+        """
+        before, reason = manifests.condition(self.subject or {}, READY), ready.get("reason")
+        if ready.get("status") != "False" or before.get("status") == "False":
+            return
+        if before.get("status") == "True":
+            occurrence = str(before.get("lastTransitionTime"))
+        elif "observedGeneration" in before:
+            occurrence = f"{before['observedGeneration']} {reason}"
+        else:  # it has never had a result
+            return
+        self.add(Event(NOT_READY, f"Ready became False with the reason {reason}", occurrence))

@@ -1,0 +1,91 @@
+"""The recorder of Events. tests/e2e/apiserver/test_events.py runs it on a real API server."""
+
+import json
+import threading
+from pathlib import Path
+
+import pytest
+from structlog.testing import capture_logs
+
+from hooks.clients.kubernetes import connect
+from hooks.clients.kubernetes.recorder import Recorder
+from hooks.core.events import Event
+from metalocal.cluster.kinds import EVENT
+from metalocal.http_server import Response
+from tests.support.api_server import TOKEN
+from tests.support.server.process import kubeconfig, until
+
+LAST = Event("Last", "written after the others")
+
+
+def subject(name="orders", namespace="shop", uid="u-1"):
+    meta = {"name": name, "namespace": namespace, "uid": uid}
+    return {"apiVersion": "example.org/v1", "kind": "Thing", "metadata": meta}
+
+
+@pytest.fixture
+def record(server, cluster, tmp_path):
+    """Record Events, and return those that the server stored and the logged problems."""
+    recorder = Recorder(connect(server.kubeconfig(tmp_path / "kubeconfig")))
+
+    def run(*events):
+        with capture_logs() as logs:
+            for each in (*events, (subject(), LAST)):
+                recorder(*each)
+            until(lambda: any(each["reason"] == LAST.reason for each in cluster.list(EVENT)))
+        return [each for each in cluster.list(EVENT) if each["reason"] != LAST.reason], logs
+
+    return run
+
+
+def test_occurrence_is_written_once_for_each_object(record):
+    once, always = Event("NotReady", "", "noon"), Event("PasswordChanged", "")
+    stored, logs = record(
+        *[(subject(), once), (subject(), always)] * 2, (subject(uid="recreated"), once)
+    )
+    assert sorted((each["involvedObject"]["uid"], each["type"]) for each in stored) == [
+        ("recreated", "Warning"),
+        ("u-1", "Normal"),
+        ("u-1", "Normal"),
+        ("u-1", "Warning"),
+    ]
+    assert logs == []
+
+
+def test_longest_name_and_message_fit(record):
+    name = f"{'a' * 235}-{'b' * 17}"
+    (stored,), _ = record((subject(name), Event("Long", "x" * 5000)))
+    assert (stored["involvedObject"]["name"], len(stored["message"])) == (name, 1024)
+    assert stored["metadata"]["name"].partition(".")[0] == "a" * 235
+
+
+def test_deleted_namespace_is_no_problem(record):
+    assert record((subject(namespace="deleted"), Event("RoleDropped", ""))) == ([], [])
+
+
+def test_caller_does_not_wait_and_a_refusal_is_logged(bare, tmp_path):
+    released, received = threading.Event(), []
+
+    def refuse(request):
+        released.wait()
+        received.append(json.loads(request.body)["reason"])
+        return Response.of({"message": TOKEN}, 403)
+
+    bare.respond = refuse
+    recorder = Recorder(connect(Path(kubeconfig(tmp_path, bare.url, token=TOKEN))))
+    with capture_logs() as logs:
+        recorder(subject(), Event("First", ""))
+        recorder(subject(), Event("Second", ""))
+        assert logs == []
+        released.set()
+        until(lambda: len(logs) == 2)
+    assert received == ["First", "Second"]
+    assert logs[0] == {
+        "event": "event_not_recorded",
+        "log_level": "warning",
+        "kind": "Thing",
+        "namespace": "shop",
+        "name": "orders",
+        "reason": "First",
+        "problem": "Kubernetes: no RBAC permission to create events in namespace shop (403)",
+    }

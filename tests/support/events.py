@@ -1,0 +1,25 @@
+"""Collect the Events of hooks that a test calls directly."""
+
+from hooks.core import manifests
+
+
+class RecordedEvents:
+    """Stands in for the recorder. Like the API server, it keeps one Event per occurrence."""
+
+    def __init__(self):
+        self.pending = []
+        self._seen = set()
+
+    def __call__(self, subject, event):
+        key = (manifests.uid(subject), event.reason, event.occurrence)
+        if not (event.occurrence and key in self._seen):
+            self.pending.append((manifests.name(subject), event.reason, event.message))
+        self._seen.add(key)
+
+    def take(self):
+        """Return the object's name, the reason and the message of each Event since last time."""
+        taken, self.pending = self.pending, []
+        return taken
+
+    def take_reasons(self):
+        return [reason for _, reason, _ in self.take()]
