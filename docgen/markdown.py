@@ -22,6 +22,11 @@ def table(header: str, rows: Iterable[Sequence[str]]) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in cells)
 
 
+def definitions(items: Iterable[tuple[str, str]]) -> str:
+    """Return a list of terms, each with a description that is too long for a table cell."""
+    return "\n".join(f"- {term}: {' '.join(text.split())}" for term, text in items)
+
+
 def code(text: object) -> str:
     """Return inline code, or nothing for an empty text."""
     return f"`{text}`" if text else ""

@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from docgen import ROOT, docstrings
-from docgen.markdown import code, escaped, slug, table
+from docgen.markdown import code, definitions, escaped, slug, table
 from hooks import __main__ as hooks_cli
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.options import MAX_VALUE, PREFIX, Options
@@ -46,17 +46,18 @@ def api() -> Iterator[str]:
         yield f"`{crd['group']}/{version['name']}`, scope {crd['scope']}{short}."
         yield re.split(r"\s+(?:Example|For example):", schema["description"])[0]
         for part in ("spec", "status"):
-            fields = _fields(schema["properties"][part], "")
-            yield table(f"Field of `{part}`, Type, Default, Description", fields)
+            yield f"### {names['kind']} {part}"
+            yield definitions(_fields(schema["properties"][part], ""))
 
 
-def _fields(schema: Mapping[str, Any], path: str) -> Iterator[tuple[str, ...]]:
+def _fields(schema: Mapping[str, Any], path: str) -> Iterator[tuple[str, str]]:
     for name, field in schema.get("properties", {}).items():
-        kind = ", ".join(map(code, field.get("enum", ()))) or field.get("type", "any")
-        default = "required" if name in schema.get("required", ()) else ""
+        traits = [", ".join(map(code, field.get("enum", ()))) or field.get("type", "any")]
         if "default" in field:
-            default = code(json.dumps(field["default"]).strip('"'))
-        yield code(path + name), kind, default, escaped(field["description"])
+            traits.append("default " + code(json.dumps(field["default"]).strip('"')))
+        elif name in schema.get("required", ()):
+            traits.append("required")
+        yield f"**{code(path + name)}** ({'; '.join(traits)})", escaped(field["description"])
         if name != "conditions":  # their fields are the standard ones
             is_list = "items" in field
             yield from _fields(field.get("items", field), f"{path}{name}{'[]' * is_list}.")
@@ -85,8 +86,7 @@ def annotations() -> Iterator[str]:
 
 def _annotations(kind: str, texts: Mapping[str, str]) -> Iterator[str]:
     yield f"## {kind}"
-    rows = ((code(name), *text.split("Example:")) for name, text in texts.items())
-    yield table("Annotation, Purpose, Example", rows)
+    yield definitions((f"**{code(name)}**", text) for name, text in texts.items())
 
 
 def settings() -> Iterator[str]:
@@ -173,7 +173,7 @@ def _metrics() -> Iterator[tuple[str, ...]]:
     for metric in resource["metrics"]:
         names = (*resource["commonLabels"], *metric["each"]["info"]["labelsFromPath"])
         name, text = f"{resource['metricNamePrefix']}_{metric['name']}", metric["help"]
-        yield code(name), "info", ", ".join(map(code, names)), f"{text}. From kube-state-metrics"
+        yield code(name), "info", ", ".join(map(code, names)), f"{text} (from kube-state-metrics)"
 
 
 def cli() -> Iterator[str]:

@@ -1,5 +1,7 @@
 """The generated reference is complete; `make check` verifies that it is up to date."""
 
+import re
+
 import pytest
 
 from hooks.core.errors import Denied, EffectError
@@ -8,7 +10,7 @@ from hooks.ingestion import reasons as ingestion
 from hooks.initsql import gates as init_sql
 from hooks.login.spec import LoginOptions
 from hooks.tenant.options import TenantOptions
-from tests.support.docs.pages import DOCS, headings, rows, section
+from tests.support.docs.pages import DOCS, headings, section
 from tests.support.docs.reasons import constants, reasons_in_code, reasons_of_errors
 
 REFERENCE = DOCS / "reference"
@@ -33,7 +35,7 @@ def test_every_reason_has_a_docstring(page):
 
 @pytest.mark.parametrize("kind", OPTIONS)
 def test_annotation_examples_are_valid(kind):
-    table = rows(section(REFERENCE / "annotations.md", kind))
-    examples = {name.strip("`"): example.strip("`") for name, _, example in table}
+    entries = section(REFERENCE / "annotations.md", kind)
+    examples = dict(re.findall(r"^- \*\*`(.+?)`.* Example: `(.+)`$", entries, re.M))
     assert len(examples) == len(OPTIONS[kind].declared())
     assert OPTIONS[kind].of({"metadata": {"annotations": examples}}).problems == ()

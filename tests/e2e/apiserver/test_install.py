@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 import yaml
 from hvac.exceptions import Forbidden
 
 from tests.support.cluster.installation import NAMESPACE, Installation
 from tests.support.cluster.operation import Operation
-from tests.support.docs.pages import DOCS, rows, section
+from tests.support.docs.pages import DOCS, section
 from tests.support.server.process import until
 
 
@@ -66,8 +68,8 @@ def test_secret_store_reads_only_its_own_team_passwords(
 def test_kubectl_explain_describes_every_documented_field(
     installation: Installation, kind: str
 ) -> None:
-    of_spec, _ = section(DOCS / "reference" / "api.md", kind).split("| Field of `status`")
-    fields = [row[0].strip("`") for row in rows(of_spec)]
+    of_spec = section(DOCS / "reference" / "api.md", f"{kind} spec")
+    fields = re.findall(r"^- \*\*`(.+?)`", of_spec, re.M)
     assert fields
     for field in fields:
         output = installation.administrator.kubectl("explain", f"{kind.lower()}.spec.{field}")
