@@ -110,7 +110,7 @@ def test_finalizer_removal_completes_out_of_order_uninstall(cleared: Installatio
     name = manifests.name(found)
     admin.kubectl("delete", "pgtenant", name, "-n", "team-a", "--wait=false")
     admin.kubectl("delete", "pginstance", "shared", "--wait=false")
-    (of_a_tenant,) = commands("Remove a finalizer")
+    of_a_tenant = "".join(commands("Remove a finalizer"))
     admin.run_shell(of_a_tenant.replace("orders", name))
     of_an_instance = of_a_tenant.replace("-n team-a ", "").replace(
         "tenant orders", "instance shared"
