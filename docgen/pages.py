@@ -130,6 +130,17 @@ def init_sql_reasons() -> Iterator[str]:
     yield from _entries(_names("initsql/gates"), "##")
 
 
+def events() -> Iterator[str]:
+    """List the reasons of Events."""
+    yield "# Events"
+    yield (
+        "The controller records Events with these reasons. All but `NotReady` have the type"
+        " `Normal`. To read them, see docs/operate/troubleshooting.md#events."
+    )
+    rows = ((code(reason), text) for reason, text in _names("core/events").items())
+    yield table("Reason, Meaning", rows)
+
+
 def _names(*modules: str) -> dict[str, str]:
     """Return the documented constants that are written like a reason or a condition type."""
     found = docstrings.of_modules(*modules).items()
@@ -215,6 +226,7 @@ PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "reasons": reasons,
     "druid-reasons": druid_reasons,
     "init-sql-reasons": init_sql_reasons,
+    "events": events,
     "monitoring": monitoring,
     "cli": cli,
 }

@@ -44,7 +44,7 @@ SUPERVISOR_STOPPED = "SupervisorStopped"
 INIT_SQL_APPLIED = "InitSQLApplied"
 """The init SQL Job of a PostgresCluster succeeded."""
 NOT_READY = "NotReady"
-"""A Warning: Ready became `False`, with the reason in the message."""
+"""`Ready` became `False`, with the reason in the message."""
 
 
 @dataclass(frozen=True, slots=True)
