@@ -54,7 +54,7 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     assert env.settled_status()[1].endswith("adopt team-a/NAME --apply lost")
     assert (env.snapshot()["database"], drill.failures([owner])) == ([], [])
 
-    dry_run, *steps = commands("A deleted namespace")
+    dry_run, *steps = commands("Restore the namespace from a backup")
     listed = [line.split(": ")[1] for line in manual.follow(dry_run).splitlines()]
     assert listed == ["lost", "lost", "retained", "lost"]
     manual.follow(*steps)
@@ -65,6 +65,27 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     current = env.credentials_of(drill.logins[1])
     assert (current.name, current == previous) == (previous.name, False)
     assert drill.failures([owner, (kept, current, 3)]) == []  # the policy that hid two rows is lost
+
+
+@pytest.mark.exhaustive
+def test_procedure_for_git_adopts_only_the_retained_database(env):
+    drill, manual = Drill(env), Manual(env, env.directory)
+    _, _, owner, (kept, previous, _) = drill.clients
+    delete_and_restore(env)
+    env.settle(kept)
+    assert (env.settled_status()[0], env.ready(kept)["reason"]) == ("Ready", "Conflict")
+    assert env.login_status(drill.logins[1])[0] == "TenantNotReady"
+
+    dry_run, *steps = commands("Recreate the namespace from Git")
+    listed = re.findall(r"^team-a/(\w+): (\w+): ", manual.follow(dry_run), re.M)
+    assert listed == [(kept, "retained")]
+    manual.follow(*steps)
+
+    recreated = Account(env), Account(env, drill.logins[0])
+    assert [each.works(each.credentials()) for each in recreated] == [True, True]
+    current = env.credentials_of(drill.logins[1])
+    assert (current.name, current == previous) == (previous.name, False)
+    assert drill.failures([owner, (kept, current, 3)]) == []
 
 
 @pytest.fixture

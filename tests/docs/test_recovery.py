@@ -177,8 +177,8 @@ def test_tenant_moves_to_another_instance(other_server, tmp_path, is_login_forgo
     drill, dump, old = Drill(env), str(tmp_path / "dump"), env.postgres
     login, role = drill.logins[0], f"{env.name}_reader"
     run_client(old, "pg_dump", f"--file={dump}", env.name)
-    (block,) = commands("Move a Tenant to another Instance")
-    Manual(env, tmp_path).follow(block.partition("\n")[2] if is_login_forgotten else block)
+    steps = commands("Move a Tenant to another Instance")
+    Manual(env, tmp_path).follow(*(steps[1:] if is_login_forgotten else steps))
     env.postgres = server
     env.create_ready_tenant(instanceRef="other")
     if is_login_forgotten:

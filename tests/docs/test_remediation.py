@@ -71,8 +71,8 @@ def remaining_objects(env: TenantEnvironment) -> list[object]:
 
 def adopt(manual: Manual, *steps: str) -> None:
     """Run the documented adoption commands: list the steps, then apply these."""
-    preview, apply = commands("Adopt a database")[:2]
-    manual.follow(preview, apply.replace("--apply retained", f"--apply {','.join(steps)}"))
+    preview, apply, sync = commands("Adopt a database")
+    manual.follow(preview, apply.replace("--apply retained", f"--apply {','.join(steps)}"), sync)
     assert [line.split(": ")[1] for line in manual.output] == list(steps)
 
 
@@ -95,8 +95,7 @@ def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual:
     before = password(env)
     env.create_ready_login()
     env.cluster.delete(INSTANCES, None, "shared")
-    (recreate,) = commands("An Instance that was deleted by mistake")
-    manual.follow(recreate)
+    manual.follow(*commands("An Instance that was deleted by mistake"))
     assert "adopt" in message(env)
     adopt_all(manual.follow)
     assert password(env) == before

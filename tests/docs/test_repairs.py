@@ -100,16 +100,18 @@ def test_removal_sql_drops_retained_database_role_and_row(
 ) -> None:
     provision(server)
     admin.tenants.rows.insert_row(replace(RETAINED, state=state))
-    _rename, remove = sql_blocks("Retained data without a Tenant")
+    _rename, look_up, remove = sql_blocks("Retained data without a Tenant")
     command_tags = ["SELECT 1", "SELECT 0", "DROP DATABASE", "DROP ROLE", "DELETE 1"]
-    assert run(server, remove) == command_tags
+    assert run(server, look_up + remove) == command_tags
     assert (admin.tenants.rows.row(OLD), names(server)) == (None, set())
 
 
 def test_cleanup_sql_keeps_managed_registry_row(server: PostgresServer, admin: Admin) -> None:
     managed = replace(RETAINED, state="managed")
     admin.tenants.rows.insert_row(managed)
-    for block in sql_blocks("Retained data without a Tenant"):
+    rename, look_up, remove = sql_blocks("Retained data without a Tenant")
+    assert run(server, look_up) == ["SELECT 0"]
+    for block in (rename, remove):
         *_, delete = filter(str.strip, block.split(";"))
         assert run(server, delete) == ["DELETE 0"]
     assert admin.tenants.rows.row(OLD) == managed
@@ -118,7 +120,7 @@ def test_cleanup_sql_keeps_managed_registry_row(server: PostgresServer, admin: A
 def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, admin: Admin) -> None:
     provision(server)
     admin.tenants.rows.insert_row(RETAINED)
-    rename, _remove = sql_blocks("Retained data without a Tenant")
+    rename, _look_up, _remove = sql_blocks("Retained data without a Tenant")
     assert run(server, rename) == ["ALTER DATABASE", "ALTER ROLE", "DELETE 1"]
     assert (admin.tenants.rows.row(OLD), names(server)) == (None, {"orders_2025"})
 

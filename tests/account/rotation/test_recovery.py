@@ -114,7 +114,7 @@ def test_documented_sql_removes_retained_database_with_slots(env):
     with env.session(current) as session:
         for drop, _ in env.postgres.sql(query.replace("OLD_UID", uid), login=env.postgres.admin):
             manual.run_sql(drop)
-        manual.run_sql(sql_blocks("Retained data without a Tenant")[1])
+        manual.run_sql(sql_blocks("Retained data without a Tenant")[-1])
         assert try_sql(session, "SELECT 1") != "yes"
     assert (account.roles(), env.resources()) == ([], {"credential"})
 

@@ -82,8 +82,8 @@ def test_accidentally_deleted_instance_can_be_restored(shared: Operation) -> Non
     admin.kubectl("wait", f"pginstance/{spare}", "--for=jsonpath={.status.phase}=Deleting")
     shared.trigger_sync(*place)
     served = manifests.condition(shared.get(*place), "Ready")["status"]
-    (again,) = commands("An Instance that was deleted by mistake")
-    admin.run_shell(again.replace("shared", spare))
+    for step in commands("An Instance that was deleted by mistake"):
+        admin.run_shell(step.replace("shared", spare))
     message = manifests.condition(admin.get("pginstance", spare), "Ready")["message"]
     code, _ = run_adopt(shared, found, "--apply", "instance")
     shared.trigger_sync(*place)

@@ -155,7 +155,8 @@ def test_deleted_namespace_is_restored(shared):
     assert team.sql(owner, "TABLE orders") == [(1,)]
 
     dry_run, *steps = (
-        each.replace("team-a", team.name) for each in commands("A deleted namespace")
+        each.replace("team-a", team.name)
+        for each in commands("Restore the namespace from a backup")
     )
     listed = [line.split(": ")[1] for line in shared.follow(dry_run).splitlines()]
     assert listed == ["lost", "retained", "lost"]

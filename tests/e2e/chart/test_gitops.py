@@ -167,13 +167,14 @@ def test_syncs_survive_a_forced_upgrade_from_the_released_chart(admin, installat
         )
 
 
-@pytest.mark.parametrize(
+METACONTROLLERS = pytest.mark.parametrize(
     ("name", "label"),
     [("metacontroller", "metacontroller"), ("mc-metacontroller-helm", "metacontroller-helm")],
     ids=["manifests", "chart"],
 )
-def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, installation, name, label):
-    who = installation.administrator
+
+
+def create_metacontroller(who, name, label):
     labels = {"app.kubernetes.io/name": label}
     pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
     who.apply(
@@ -185,6 +186,24 @@ def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, install
             "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
         },
     )
+
+
+@METACONTROLLERS
+def test_documented_commands_resume_and_pause_metacontroller(installation, name, label):
+    who, replicas = installation.administrator, []
+    create_metacontroller(who, name, label)
+    pause, resume = commands("Pause Metacontroller")
+    for block in (resume, pause):
+        who.run_shell(block)
+        replicas.append(who.get("statefulset", name, "-n", "metacontroller")["spec"]["replicas"])
+    who.kubectl("delete", "statefulset", name, "-n", "metacontroller")
+    assert replicas == [1, 0]
+
+
+@METACONTROLLERS
+def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, installation, name, label):
+    who = installation.administrator
+    create_metacontroller(who, name, label)
     admin.run("helm", "upgrade", "--install", RELEASE, CHART, *HERE)
     old = json.dumps({"stringData": {"token": "old", "previous": "old"}})
     who.kubectl("patch", "secret", SECRETS[0], *HERE, "--patch", old)

@@ -140,7 +140,8 @@ def adopt_all(follow, *, run_printed=False):
 
     `follow` runs a shell block. The fake kubectl syncs while it waits, without being triggered.
     """
-    dry_run, wait = commands("Adopt all Tenants of an Instance")
+    await_instance, dry_run, wait = commands("Adopt all Tenants of an Instance")
+    follow(await_instance)
     lines = follow(dry_run).splitlines()
     printed = follow(lines[-1])
     if run_printed:
