@@ -120,8 +120,8 @@ def test_adding_setting_and_mount_keeps_other_settings(admin: Admin, tmp_path: P
     (tmp_path / "charts").symlink_to(ROOT / "charts")
     run_shell(admin, without_the_crds())
     before = found(admin)
-    change, mount = commands("Change a setting")
-    run_shell(admin, change + mount, tmp_path)
+    change, create, mount = commands("Change a setting")
+    run_shell(admin, change + create + mount, tmp_path)
     after = found(admin)
     pod = admin.get("deployment", "database-hooks", "-n", "database-hooks")["spec"]["template"]
     run_shell(admin, change.replace("=debug", "=null"), tmp_path)
