@@ -118,7 +118,7 @@ def test_without_postgresql_deletes_only_postgresql_resources() -> None:
         and re.fullmatch(target["name"], o["metadata"]["name"])
     }
     only = {"CompositeController", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"}
-    kept = {"database-hooks-own-secrets"}
+    kept = {"database-hooks-events", "database-hooks-own-secrets"}
     assert deleted == {
         (o["kind"], name)
         for o in base
