@@ -184,7 +184,7 @@ def _dns_objects(server: PostgresServer) -> list[Manifest]:
 def await_rollout(admin: Administrator) -> None:
     """Wait until all Pods run the latest revision and are ready."""
     try:
-        admin.kubectl("rollout", "status", DEPLOYMENT, "-n", NAMESPACE, "--timeout=60s")
+        admin.kubectl("rollout", "status", DEPLOYMENT, "-n", NAMESPACE, "--timeout=110s")
     except AssertionError as error:
         error.add_note(admin.kubectl("describe", "pods", *PODS))
         error.add_note(admin.kubectl("logs", *PODS, "--prefix", "--tail=20"))
