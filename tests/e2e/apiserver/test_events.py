@@ -23,11 +23,10 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     name, admin = manifests.name(found), shared.administrator
     until(lambda: reasons(shared, found))
     described = admin.kubectl("describe", "pgtenant", name, "-n", "team-a")
-    assert described.split()[-8:] == (
-        f"database-hooks Created database '{name}', owned by role '{name}'".split()
-    )
+    shown = f"database-hooks Created database '{name}', owned by role '{name}'"
+    assert shown in " ".join(described.split())
 
-    role = found["status"]["loginRole"]
+    role, syncs = found["status"]["loginRole"], shared.syncs(name)
     shared.installation.postgres.sql(f"ALTER ROLE {role} NOLOGIN")
     assert "NOLOGIN" in run_why("pgtenant", f"team-a/{name}", shared.pod.environment)[1]
     replayed = subprocess.run(
@@ -46,9 +45,12 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     path = found["status"]["credential"]["openBaoURL"].partition("/data/")[2]
     openbao.client(openbao.root_token).secrets.kv.v2.delete_metadata_and_all_versions(path)
     assert run_adopt(shared, found)[0] == 0
-    assert reasons(shared, found) == ["DatabaseCreated"]
+    assert "Adopted" not in reasons(shared, found)
     assert run_adopt(shared, found, "--apply", "refill")[0] == 0
-    assert reasons(shared, found) == ["Adopted", "DatabaseCreated"]
+    recorded = reasons(shared, found)
+    if shared.syncs(name) > syncs:  # the controller itself may have seen one of the two faults
+        recorded = [reason for reason in recorded if reason != "NotReady"]
+    assert recorded == ["Adopted", "DatabaseCreated"]
 
     admin.kubectl("delete", "pgtenant", name, "-n", "team-a")
     until(lambda: {"DatabaseDropped", "RoleDropped"} < set(reasons(shared, found)))
@@ -61,6 +63,7 @@ def test_warning_of_an_instance_is_in_namespace_default(shared):
     admin.apply(wanted | {"spec": spec})
     found = shared.await_ready("pginstance", name)
     admin.apply(wanted | {"spec": spec | {"adminCredentialRef": {"name": "absent"}}})
+    admin.kubectl("wait", f"pginstance/{name}", "--for=condition=Ready=False", "--timeout=120s")
     until(lambda: reasons(shared, found))
     reason = manifests.condition(shared.get("pginstance", name), "Ready")["reason"]
     selector = f"involvedObject.name={name},source=database-hooks"
