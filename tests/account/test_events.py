@@ -111,6 +111,7 @@ def test_password_change_without_effect_is_only_a_failure(ready):
     assert env.events.take() == [not_ready(env.name, "ProvisioningFailed")]
 
 
+@pytest.mark.exhaustive
 def test_rotation_and_revocation_are_recorded_without_a_warning(ready):
     env, account, name = ready, Account(ready), ready.name
     account.rotate_twice()

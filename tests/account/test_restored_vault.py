@@ -63,6 +63,7 @@ def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account
     assert (account.works(published), account.works(leaked)) == (True, False)
 
 
+@pytest.mark.exhaustive
 def test_replaced_external_secret_does_not_approve_a_restored_password(env, account):
     old, current = restore_before_a_change(account)
     account.reconcile()

@@ -272,6 +272,7 @@ def test_documented_python_example_applies_sql(
     assert initsql_job.connect is run_init_sql.connect  # the import that 0.1.0 documented
 
 
+@pytest.mark.exhaustive
 def test_each_run_is_one_event(env: InitSqlEnvironment, server: MemberServer) -> None:
     requested = env.request_sql(INSERT)["spec"]
     env.settle(within=120)
@@ -289,6 +290,7 @@ def test_each_run_is_one_event(env: InitSqlEnvironment, server: MemberServer) ->
     assert (rows(server), env.events.take()) == (2, [applied])
 
 
+@pytest.mark.exhaustive
 def test_stale_or_forged_request_causes_no_event(env: InitSqlEnvironment) -> None:
     stale = env.request_sql(INSERT)
     env.settle(within=120)
