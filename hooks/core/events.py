@@ -71,7 +71,7 @@ class Events:
 
     Attributes:
         subject: the object as it was read from the API server. Until it is set, Events are
-            discarded too, so a forged request cannot cause one.
+            discarded too, so none refers to an object that does not exist.
     """
 
     def __init__(self, record: Callable[[Manifest, Event], None] | None = None) -> None:
