@@ -77,7 +77,7 @@ def base_path_fix(row: Row) -> str:
     base_path = row.kv_path.removesuffix(f"{row.namespace}/{row.name}").rstrip("/")
     return (
         f"set the controller's OPENBAO_BASE_PATH to {base_path!r}, as described in"
-        " docs/operate/recovery.md#another-base-path"
+        " docs/operate/recover-cluster.md#another-base-path"
     )
 
 

@@ -89,7 +89,7 @@ def _with_object(
     if former.kv_path != tenant.spec.config.kv_path(owner.namespace, owner.name, former.name):
         return plan.failed(
             f"role {former.role!r} is registered for a PostgreSQLLogin of this name, of another"
-            " Tenant: see docs/operate/recovery.md#remove-a-leftover-login"
+            " Tenant: see docs/operate/adoption.md#remove-a-leftover-login"
         )
     if (uid := manifests.uid(found)) != former.uid:
         # The UID is the default salt, and a new verifier would break logins through poolers.

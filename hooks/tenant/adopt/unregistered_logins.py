@@ -58,7 +58,7 @@ def plan(
             return draft
     return draft.failed(
         f"role {row.role!r} exists, and nothing shows that it was created for this PostgreSQLLogin:"
-        " see docs/operate/recovery.md#the-registry-is-lost, or choose another spec.loginRole"
+        " see docs/operate/recover-server.md#the-registry-is-lost, or choose another spec.loginRole"
     )
 
 
