@@ -65,6 +65,8 @@ class Kubectl:
 
     def __call__(self, words: Sequence[str], stdin: str) -> str:
         """Run a command and return its output."""
+        if words[0] == "hooks":
+            return self._plugin(words[1:])
         own = words[: words.index("--")] if "--" in words else words
         parser = ArgumentParser(exit_on_error=False)
         for option in _OPTIONS:
@@ -207,6 +209,12 @@ class Kubectl:
         assert (args.n, args.words) == ("database-hooks", ["deploy/database-hooks"])
         assert args.inner[:3] == ["python", "-m", "hooks"]
         return self.program(args.inner[3:])
+
+    def _plugin(self, words: Sequence[str]) -> str:
+        printed = "" if words[0] == "sync" else self.program(words)
+        if words[0] == "sync" or "--apply" in words:
+            self.settle()
+        return printed
 
     def _rollout(self, args: Namespace) -> None:
         verb, what = args.words
