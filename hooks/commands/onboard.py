@@ -36,13 +36,14 @@ command -v bao >/dev/null || bao() { vault "$@"; }
 _ENABLE_AUTH = """\
 # Leave an existing auth method unchanged: other clients may use it.
 methods=$(bao auth list)
-if ! printf '%s\\n' "$methods" | grep -q '^{mount}/ '; then
+if ! printf '%s\\n' "$methods" | grep '^{mount}/ ' >/dev/null; then
   bao auth enable -path={mount} kubernetes
   # This fails for an external server: see docs/start/openbao.md#external-server
   bao write auth/{mount}/config kubernetes_host=https://kubernetes.default.svc ||
     {{ bao auth disable {mount}; exit 1; }}
 fi
 """
+"""Not `grep -q`: it closes the pipe at the first match, which is a failure under `pipefail`."""
 _CHECK_ROLE_OWNER = """\
 # A role for a different path belongs to another cluster: overwriting it would lock that out.
 role={role}

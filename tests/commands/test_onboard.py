@@ -102,6 +102,20 @@ def test_existing_auth_method_config_is_preserved(
     assert run_script(shell, "bao auth disable onboarded")[0] == 0
 
 
+def test_script_finds_existing_objects_under_pipefail(onboard: Printer) -> None:
+    """Each match is followed by more than a pipe holds, so a reader that exits early fails."""
+    commands = """
+    bao() { case "$1 $2" in "auth list") echo "onboarded/ kubernetes"; seq 100000 ;;
+      "auth enable") echo "path is already in use"; return 2 ;; esac; }
+    kubectl() { case $1 in apply) cat ;; *) echo "role: database-hooks-a"; seq 100000 ;; esac; }
+    """
+    script = commands + onboard("--all-namespaces") + onboard("a", SECRET_STORE_NAME="")
+    ended = subprocess.run(
+        ["/bin/bash", "-o", "pipefail"], input=script, text=True, capture_output=True, check=False
+    )
+    assert (ended.returncode, ended.stdout.count("kind: SecretStore\n")) == (0, 2)
+
+
 def test_roles_are_bound_to_the_audience_of_the_tokens_in_use(
     openbao_or_vault: OpenBaoServer,
     onboard: Printer,
