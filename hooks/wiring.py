@@ -49,7 +49,7 @@ def build(settings: Settings) -> AsgiApp:
         services(settings, records_events=True),
         tokens=tokens,
         metrics=metrics,
-        limits=Limits(settings.max_in_flight, settings.request_seconds),
+        limits=Limits(settings.max_in_flight, settings.request_seconds, settings.paused),
     )
     return AsgiApp(app, tokens=tokens, threads=settings.max_in_flight * (len(served) + 1))
 

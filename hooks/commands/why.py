@@ -65,6 +65,8 @@ STATUS_OUTDATED = (
     "The status in the cluster is older than this result. The next sync updates it. If it does not,"
     f" see {NO_STATUS_PAGE}"
 )
+PAUSED = "paused"
+"""The key of the detail that reports a pause."""
 NOT_ALLOWED = (
     "The result of each check is not shown, because this account may not list the objects that"
     " it needs. Use your own account."
@@ -245,16 +247,25 @@ def _diagnose(
         found = _read(kubernetes, kind, namespace, name)
         why = with_store(from_outside(kind, found, kubernetes), found, kubernetes, None)
         return found, why, DEFAULT_NAMESPACE
+    found, why = _diagnose_in_pod(kind, namespace, name, settings)
+    if settings.paused:
+        why = replace(why, details={**why.details, PAUSED: messages.PAUSED})
+    return found, why, settings.controller_namespace
+
+
+def _diagnose_in_pod(
+    kind: Kind, namespace: str, name: str, settings: Settings
+) -> tuple[Manifest, Diagnosis]:
     deadline = Deadline(settings.request_seconds)
     kubernetes = connect(settings.kubeconfig).bind(deadline)
     found = _read(kubernetes, kind, namespace, name)
     if kind.from_outside is not None:
-        return found, from_outside(kind, found, kubernetes), settings.controller_namespace
+        return found, from_outside(kind, found, kubernetes)
     controllers = wiring.all_controllers(settings, telemetry.Effects(telemetry.Metrics()))
     hooks = next(each for _, each in controllers if each.kind is kind)
     services = wiring.services(settings)(deadline)
     why = _or_status(kind, found, lambda: hooks.explain(found, services))
-    return found, with_store(why, found, kubernetes, settings), settings.controller_namespace
+    return found, with_store(why, found, kubernetes, settings)
 
 
 def _document(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str) -> Manifest:

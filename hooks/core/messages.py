@@ -7,6 +7,11 @@ from collections.abc import Iterable
 PROGRAM = "kubectl -n {} exec deploy/database-hooks -- python -m hooks"
 """Runs the CLI in the controller's pod, given the controller's namespace."""
 
+PAUSED = (
+    "the controller is paused, so nothing is reconciled, deleted, revoked or rotated until PAUSED"
+    " is false: see docs/operate/operations.md#pause-the-controller"
+)
+
 _FEW = 3
 
 

@@ -8,6 +8,7 @@ request ID, never an error message.
 from __future__ import annotations
 
 import json
+import logging
 import secrets
 import time
 from collections.abc import Callable, Iterable, Mapping
@@ -24,7 +25,7 @@ from werkzeug.exceptions import HTTPException, TooManyRequests, Unauthorized
 
 from hooks.clients import Services
 from hooks.clients.parents import ParentDeleted, ParentUnreadable
-from hooks.core import contract, manifests
+from hooks.core import contract, manifests, messages
 from hooks.core.contract import BadRequest, Decoration, Request, Response, UnsafeResponse
 from hooks.core.deadline import REQUEST_SECONDS, Deadline
 from hooks.core.manifests import Manifest
@@ -39,6 +40,9 @@ HOOKS: tuple[Hook, ...] = ("sync", "finalize", "customize")
 
 MAX_REQUEST_BYTES = 10 * 2**20
 """An object is at most 1.5 MB; the remainder is for its related objects."""
+
+PAUSED_RETRY_SECONDS = 15
+"""How often Metacontroller repeats a request during a pause, and so how long resuming takes."""
 
 _ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 
@@ -79,10 +83,17 @@ class Controller(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """The maximum number of concurrent requests per resource, and the time limit of each."""
+    """The limits on sync and finalize requests.
+
+    Attributes:
+        in_flight: the maximum number of concurrent requests per resource.
+        seconds: the time limit of each.
+        is_paused: all are deferred.
+    """
 
     in_flight: int = 10
     seconds: float = REQUEST_SECONDS
+    is_paused: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +174,10 @@ def create_app(
     # Do not redirect doubled slashes: clients repeat a redirected POST as a GET.
     app.url_map.merge_slashes = False
     in_flight = InFlightLimiter(limits.in_flight)
-    handler = _HookHandler(services, tokens, metrics, limits.seconds, in_flight)
+    handler = _HookHandler(services, tokens, metrics, limits, in_flight)
+    metrics.paused.set(limits.is_paused)
+    if limits.is_paused:
+        _log.warning("paused", problem=messages.PAUSED)
     views: dict[str, tuple[str, Callable[[], flask.Response]]] = {
         f"/{controller.resource}/{hook}": ("POST", partial(handler.serve, controller, hook))
         for controller in controllers
@@ -197,6 +211,7 @@ class _Outcome:
     problem: str | None = None
     bug: Exception | None = None
     headers: Mapping[str, str] = field(default_factory=dict)
+    level: int = logging.INFO
 
     def response(self, request_id: str) -> flask.Response:
         body = self.rendered.body or json.dumps({"code": self.code, "requestId": request_id})
@@ -209,7 +224,13 @@ class _Outcome:
         elif self.problem:
             _log.warning("hook", **log_fields, problem=self.problem)
         else:
-            _log.info("hook", **log_fields)
+            _log.log(self.level, "hook", **log_fields)
+
+
+# Every object repeats its request throughout a pause, which the log reports only at startup.
+_PAUSED = _Outcome(
+    429, "Paused", headers={"Retry-After": str(PAUSED_RETRY_SECONDS)}, level=logging.DEBUG
+)
 
 
 def _error_outcome(error: HTTPException) -> _Outcome:
@@ -228,13 +249,13 @@ class _HookHandler:
     services: Callable[[Deadline], Services]
     tokens: Tokens
     metrics: Metrics
-    seconds: float
+    limits: Limits
     in_flight: InFlightLimiter
 
     def serve(self, controller: Controller, hook: Hook) -> flask.Response:
         """Handle one request, log one line for it, and update the metrics."""
         started = time.monotonic()
-        services = partial(self.services, Deadline(self.seconds))
+        services = partial(self.services, Deadline(self.limits.seconds))
         request_id = secrets.token_hex(8)
         resource = controller.resource
         structlog.contextvars.clear_contextvars()
@@ -251,7 +272,10 @@ class _HookHandler:
         self, controller: Controller, hook: Hook, services: Callable[[], Services]
     ) -> _Outcome:
         try:
-            request = self._read_request()
+            self._authenticate()
+            if self.limits.is_paused and hook != "customize":
+                return _PAUSED
+            request = _read_request()
             in_progress = self.metrics.in_flight.labels(controller.resource).track_inprogress()
             with self._acquire_slot(controller.resource, hook, request), in_progress:
                 return _Outcome(200, "OK", respond(controller, hook, request, services))
@@ -267,19 +291,9 @@ class _HookHandler:
         except Exception as error:  # noqa: BLE001  any other exception is a bug
             return _Outcome(500, "InternalError", bug=error)
 
-    def _read_request(self) -> Request:
-        """Require an authenticated client, parse the request, and add its parent to the log."""
+    def _authenticate(self) -> None:
         if not has_valid_token(flask.request.headers.get("Authorization", ""), self.tokens()):
             raise Unauthorized("no valid token", www_authenticate=WWWAuthenticate("bearer"))
-        request = contract.parse(flask.request.get_data(cache=False))
-        structlog.contextvars.bind_contextvars(
-            kind=request.parent.get("kind"),
-            namespace=manifests.namespace(request.parent),
-            name=manifests.name(request.parent),
-            uid=manifests.uid(request.parent),
-            generation=manifests.metadata(request.parent).get("generation"),
-        )
-        return request
 
     def _acquire_slot(
         self, resource: str, hook: Hook, request: Request
@@ -287,3 +301,16 @@ class _HookHandler:
         if hook == "customize":  # it makes no remote calls, so it never blocks
             return nullcontext()
         return self.in_flight.acquire(resource, manifests.namespace(request.parent))
+
+
+def _read_request() -> Request:
+    """Parse the request, and add its parent to the log."""
+    request = contract.parse(flask.request.get_data(cache=False))
+    structlog.contextvars.bind_contextvars(
+        kind=request.parent.get("kind"),
+        namespace=manifests.namespace(request.parent),
+        name=manifests.name(request.parent),
+        uid=manifests.uid(request.parent),
+        generation=manifests.metadata(request.parent).get("generation"),
+    )
+    return request

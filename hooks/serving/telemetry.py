@@ -168,7 +168,7 @@ class Metrics:
         self.registry = CollectorRegistry()
         self.duration = Histogram(
             "hooks_duration_seconds",
-            "Duration of hook requests; result is OK or the error",
+            "Duration of hook requests; result is OK, Paused or the error",
             ("resource", "hook", "result"),
             buckets=_BUCKETS,
             registry=self.registry,
@@ -201,6 +201,7 @@ class Metrics:
         self.in_flight = Gauge(
             "hooks_in_flight", "Requests in progress", ("resource",), registry=self.registry
         )
+        self.paused = Gauge("hooks_paused", "1 while PAUSED is true", registry=self.registry)
         build = Gauge("hooks_build_info", "Always 1", ("version",), registry=self.registry)
         build.labels(__version__).set(1)
 

@@ -62,6 +62,11 @@ class Settings(BaseModel):
     )
     serve_druid: Switch = Field(default=False, description="reconcile DruidIngestions")
     serve_init_sql: Switch = Field(default=False, description="reconcile databaseInitSQL")
+    paused: Switch = Field(
+        default=False,
+        description="reconcile and delete nothing, which also stops revocations, rotation and the"
+        " enforcement of connection limits",
+    )
     log_level: Annotated[
         Literal["debug", "info", "warning", "error"], BeforeValidator(str.lower)
     ] = Field("info", description="debug, info, warning or error")

@@ -208,6 +208,34 @@ def test_requests_are_counted_by_resource_hook_and_result(client: FlaskClient) -
         assert f"hooks_duration_seconds_count{{{labels}}} 1.0" in page.text
 
 
+def test_pause_defers_sync_and_finalize_and_is_logged_once() -> None:
+    with capture_logs() as logs:
+        client = make(env=no_services, limits=Limits(is_paused=True)).test_client()
+        deferred = [
+            client.post(f"/stub/{hook}", data=call(finalizing=hook != "sync"), headers=bearer())
+            for hook in ("sync", "finalize")
+        ]
+    assert [
+        (each.status_code, each.headers["Retry-After"], each.get_json()["code"])
+        for each in deferred
+    ] == [(429, "15", "Paused")] * 2
+    assert [line["event"] for line in logs if line["log_level"] != "debug"] == ["paused"]
+    metrics = client.get("/metrics").text
+    assert 'count{hook="sync",resource="stub",result="Paused"} 1.0' in metrics
+    assert ("\nhooks_paused 1.0" in metrics, "TooManyRequests" in metrics) == (True, False)
+
+
+def test_pause_leaves_probes_customize_and_authentication_alone() -> None:
+    with capture_logs():
+        client = make(limits=Limits(is_paused=True)).test_client()
+        responses = (
+            client.get("/readyz"),
+            client.post("/stub/customize", data=call(), headers=bearer()),
+            client.post("/stub/sync", data=call()),
+        )
+    assert [each.status_code for each in responses] == [200, 200, 401]
+
+
 # The request log
 
 

@@ -21,6 +21,17 @@ spec:
               Objects are not reconciled and deletions block, but applications keep working. If the
               Pods are ready, check the ServiceMonitor's labels and the NetworkPolicy. Otherwise see
               docs/operate/troubleshooting.md#a-pod-does-not-start.
+        - alert: DatabaseHooksPaused
+          expr: max(hooks_paused) > 0
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: The controller is paused
+            description: >-
+              Objects are not reconciled and deletions wait. Revocations, rotation and the
+              enforcement of connection limits have stopped too. See
+              docs/operate/operations.md#pause-the-controller.
         - alert: DatabaseObjectNotReady
           # Prefers hooks_object_info, which requires metacontroller/kube-state-metrics.yaml. The
           # fallback counts responses: an object that is not Ready is synced about every five

@@ -66,6 +66,16 @@ DAYS = {
         FINE | {'hooks_rotation_overdue_total{resource="tenant"}': "1x575 1+1x20 21x5"},
         [],
     ),
+    "a pause was forgotten": (
+        UP
+        | {
+            "hooks_paused": "0x400 1x199",
+            CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x400",
+            CALLS + '{resource="tenant",hook="sync",result="Paused"}': "_x400 0+4x200",
+        },
+        ["DatabaseHooksPaused"],
+    ),
+    "a pause of fifty minutes": (FINE | {"hooks_paused": "0x550 1x49"}, []),
     "no pod": ({}, ["DatabaseHooksDown"]),
     "no calls any more": (
         UP | {CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x500 500x100"},
