@@ -3,6 +3,7 @@
 import json
 
 import pytest
+import yaml
 
 from hooks.account.options import AccountOptions
 from hooks.core.options import PREFIX
@@ -10,6 +11,7 @@ from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.secret_templates import PAGE, random_texts
+from tests.support.docs.examples import examples
 from tests.support.docs.pages import rows, section
 
 
@@ -91,3 +93,18 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
 
     account.annotate(secret_keys=None, secret_lables=None, secret_annotations="")
     assert (env.secret_of("reader").keys(), metadata()) == (before, (None, None))
+
+
+def test_documented_replicator_annotations_stay_on_the_secret_until_deletion(env):
+    _, shared = examples(PAGE)
+    (wanted,) = shared["metadata"]["annotations"].values()
+    env.create_ready_login()
+    account = Account(env, "reader")
+    first = account.annotate(secret_annotations=wanted)
+    rotated = account.start()
+    found = env.get(SECRET, "reader-login", NAMESPACE)["metadata"]["annotations"]
+    assert yaml.safe_load(wanted).items() <= found.items()
+    assert (rotated.name != first.name, account.works(rotated)) == (True, True)
+    env.delete_login()
+    assert env.cluster.get(SECRET, NAMESPACE, "reader-login") is None
+    assert not account.works(rotated)
