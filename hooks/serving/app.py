@@ -272,13 +272,7 @@ class _HookHandler:
         self, controller: Controller, hook: Hook, services: Callable[[], Services]
     ) -> _Outcome:
         try:
-            self._authenticate()
-            if self.limits.is_paused and hook != "customize":
-                return _PAUSED
-            request = _read_request()
-            in_progress = self.metrics.in_flight.labels(controller.resource).track_inprogress()
-            with self._acquire_slot(controller.resource, hook, request), in_progress:
-                return _Outcome(200, "OK", respond(controller, hook, request, services))
+            return self._run(controller, hook, services)
         except Overloaded as error:
             # Without a positive Retry-After, Metacontroller retries in a tight loop.
             return _error_outcome(TooManyRequests(str(error), retry_after=error.retry_after))
@@ -291,9 +285,17 @@ class _HookHandler:
         except Exception as error:  # noqa: BLE001  any other exception is a bug
             return _Outcome(500, "InternalError", bug=error)
 
-    def _authenticate(self) -> None:
+    def _run(
+        self, controller: Controller, hook: Hook, services: Callable[[], Services]
+    ) -> _Outcome:
         if not has_valid_token(flask.request.headers.get("Authorization", ""), self.tokens()):
             raise Unauthorized("no valid token", www_authenticate=WWWAuthenticate("bearer"))
+        if self.limits.is_paused and hook != "customize":
+            return _PAUSED
+        request = _read_request()
+        in_progress = self.metrics.in_flight.labels(controller.resource).track_inprogress()
+        with self._acquire_slot(controller.resource, hook, request), in_progress:
+            return _Outcome(200, "OK", respond(controller, hook, request, services))
 
     def _acquire_slot(
         self, resource: str, hook: Hook, request: Request
