@@ -190,6 +190,12 @@ spec:
                   description: Version reported by the server, for display only.
                   type: string
                   maxLength: 256
+                lastHandledSyncRequest:
+                  description: >-
+                    Value of the annotation sync-requested-at when a sync last reached a result.
+                    kubectl hooks sync waits for it. A longer value than 253 characters is ignored.
+                  type: string
+                  maxLength: 253
                 conditions:
                   description: >-
                     Conditions of the object. Only Ready is guaranteed to be reported. Its reasons

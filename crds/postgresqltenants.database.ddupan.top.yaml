@@ -294,6 +294,12 @@ spec:
                     passwords were last revoked.
                   type: string
                   maxLength: 16384
+                lastHandledSyncRequest:
+                  description: >-
+                    Value of the annotation sync-requested-at when a sync last reached a result.
+                    kubectl hooks sync waits for it. A longer value than 253 characters is ignored.
+                  type: string
+                  maxLength: 253
                 conditions:
                   description: >-
                     Conditions of the object. Only Ready is guaranteed to be reported. Its reasons

@@ -104,7 +104,7 @@ class Provisioner(Generic[F]):
         others = {PROJECTED: kept.condition, **report.warning(decision, reported)}
         others |= rotation_status.unobserved(parent)
         reported["conditions"] += report.others(others, parent, now)
-        return _response(reported, kept.children, MAX_BACKOFF_MANUAL)
+        return _response(report.acknowledged(reported, parent), kept.children, MAX_BACKOFF_MANUAL)
 
     def sync(
         self,
@@ -171,6 +171,8 @@ class Provisioner(Generic[F]):
             )
         others |= report.warning(decision, reported)
         reported["conditions"] += report.others(others, parent, now)
+        if report.is_result(decision) and not result.busy:
+            reported = report.acknowledged(reported, parent)
         if not isinstance(decision.verdict, Met):
             return _response(reported, children, report.recheck(decision, reported, now))
         recheck = min(_ready_recheck(facts.account, last.verdict), self.recheck(facts))

@@ -19,12 +19,18 @@ from hooks.core.conditions import (
     set_conditions,
 )
 from hooks.core.decision import A, Act, Decision, Met, Stuck, Wait
-from hooks.core.manifests import Manifest, condition, generation
+from hooks.core.manifests import Manifest, annotations, condition, generation
 
 WARNING = "Warning"
 """`True`, with the reason `NeedsAttention`, while a Ready object has a problem. The message gives
 the fix, and is repeated in that of Ready. See docs/operate/troubleshooting.md#warnings.
 """
+
+SYNC_REQUEST = "sync-requested-at"
+"""The annotation that requests a sync."""
+HANDLED_SYNC_REQUEST = "lastHandledSyncRequest"
+"""The status field that repeats its value."""
+_MAX_SYNC_REQUEST = 253
 
 
 def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -> Condition:
@@ -58,6 +64,27 @@ def warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | 
         note = decision.verdict.note
         return {WARNING: Condition(WARNING, "True", "NeedsAttention", note) if note else None}
     return {} if is_ready(reported) else {WARNING: None}
+
+
+def is_result(decision: Decision[A]) -> bool:
+    """Return whether a sync ended with a finding, not with work in progress or a failed read."""
+    match decision.verdict:
+        case Act():
+            return False
+        case Wait(reason=reason, inconclusive=inconclusive):
+            return not inconclusive and reason != RECONCILING
+        case _:
+            return True
+
+
+def acknowledged(reported: Manifest, parent: Manifest) -> Manifest:
+    """Return the status of a sync that reached a result, with the request that the sync saw."""
+    request = annotations(parent).get(SYNC_REQUEST)
+    # A new object reports some failures as progress at first.
+    is_decided = condition({"status": reported}, READY).get("status") != "Unknown"
+    if request and len(request) <= _MAX_SYNC_REQUEST and is_decided:
+        return {**reported, HANDLED_SYNC_REQUEST: request}
+    return reported
 
 
 def is_ready(status: Manifest) -> bool:

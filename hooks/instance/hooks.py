@@ -23,7 +23,7 @@ from hooks.core.errors import EffectError
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.manifests import Manifest
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
-from hooks.core.report import is_current, recheck
+from hooks.core.report import acknowledged, is_current, is_result, recheck
 from hooks.diagnosis import Diagnosis
 from hooks.instance import connections, explain, facts, status, warnings
 from hooks.instance.facts import Facts
@@ -62,7 +62,7 @@ class InstanceHooks:
         spec = parse(parent)
         if not isinstance(spec, Spec):
             reported = status.invalid(spec, parent, services.now)
-            return Response(reported, recheck=MAX_BACKOFF_MANUAL)
+            return Response(acknowledged(reported, parent), recheck=MAX_BACKOFF_MANUAL)
         result = self._reconcile(spec, parent, services)
         was_ready = manifests.condition(parent, "Ready").get("status") == "True"
         if (
@@ -80,6 +80,8 @@ class InstanceHooks:
             observed = replace(observed, connection_notes=notes)
         decision = warnings.with_warnings(result.decision, observed, options, self._adopt)
         reported = status.present(observed, decision, parent, services.now)
+        if is_result(decision) and not result.busy:
+            reported = acknowledged(reported, parent)
         return Response(
             reported, recheck=None if met else recheck(decision, reported, services.now)
         )

@@ -84,6 +84,7 @@ INSTANCE = Contract(
         **STATUS,
         "status.phase": optional("string"),
         "status.postgresqlVersion": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
     },
     enums=CONDITION_STATUS
     | {
@@ -119,6 +120,7 @@ TENANT = Contract(
         "status.database": optional("string"),
         "status.loginRole": optional("string"),
         "status.lastHandledRotateNow": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
         "status.databaseOID": optional("int64"),
         "status.credential": optional("object"),
         "status.credential.secretRef": optional("object"),
@@ -176,6 +178,7 @@ LOGIN = Contract(
         "status.database": optional("string"),
         "status.loginRole": optional("string"),
         "status.lastHandledRotateNow": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
         "status.access": optional("string"),
         "status.credential": optional("object"),
         "status.credential.secretRef": optional("object"),

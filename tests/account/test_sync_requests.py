@@ -1,0 +1,80 @@
+"""The status repeats `sync-requested-at` only after a sync that reached a result."""
+
+from dataclasses import replace
+
+import pytest
+
+from hooks.core import manifests
+from hooks.core.deadline import Deadline
+from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
+from tests.support.builders import merged
+from tests.support.faults import FaultInjector
+
+
+def request(env, value, kind=TENANTS, name=""):
+    found = env.get(kind, name or env.name, NAMESPACE if kind.namespaced else None)
+    env.cluster.replace(merged(found, {"metadata": {"annotations": {"sync-requested-at": value}}}))
+
+
+def handled(response):
+    return response.status.get("lastHandledSyncRequest")
+
+
+def test_each_kind_repeats_the_request(env):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    syncs = (env.sync_instance, env.sync, env.sync_login)
+    assert [handled(sync()) for sync in syncs[1:]] == [None, None]
+    for kind, name in ((INSTANCES, "shared"), (TENANTS, ""), (LOGINS, "reader")):
+        request(env, f"for {kind.kind}", kind, name)
+    assert [handled(sync()) for sync in syncs] == [
+        f"for {kind.kind}" for kind in (INSTANCES, TENANTS, LOGINS)
+    ]
+    request(env, "x" * 254)
+    assert handled(env.sync()) == "for PostgreSQLTenant"
+
+
+def test_request_waits_for_the_secret(env):
+    env.create_ready_tenant()
+    env.put(username=env.name, password="another")
+    request(env, "1")
+    assert handled(env.sync()) is None
+    env.project()
+    assert (handled(env.sync()), env.secret()["password"]) == ("1", "another")
+
+
+def test_busy_sync_does_not_handle_the_request(env):
+    env.create_ready_tenant()
+    env.as_superuser("ALTER ROLE {me} PASSWORD 'changed'")
+    request(env, "1")
+    seen = []
+    env.sync(wrap=FaultInjector(before=lambda _: seen.append(env.call(env.tenant()))).services)
+    assert {handled(each) for each in seen} == {None}
+    assert env.settle()["status"]["lastHandledSyncRequest"] == "1"
+
+
+def test_sync_that_runs_out_of_time_does_not_handle_the_request(env):
+    env.create_ready_tenant()
+    request(env, "1")
+
+    def without_time_for_the_server(services):
+        return replace(services, postgres=env.services(0).postgres, deadline=Deadline(0))
+
+    response = env.sync(wrap=without_time_for_the_server)
+    assert (handled(response), response.ready["status"]) == (None, "True")
+
+
+@pytest.mark.parametrize("spec", [{"extensions": ["missing"]}, {"database": "-"}])
+def test_failure_is_a_result(env, spec):
+    env.make_tenant()
+    env.force_spec(**spec)
+    request(env, "1")
+    found = env.settle()
+    assert manifests.condition(found, "Ready")["reason"] == "InvalidSpec"
+    assert found["status"]["lastHandledSyncRequest"] == "1"
+
+
+def test_new_tenant_that_waits_for_its_instance_has_no_result(env):
+    env.make_tenant(instanceRef="later")
+    request(env, "1")
+    assert (handled(env.sync()), env.reason()) == (None, "Reconciling")
