@@ -8,7 +8,7 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -26,9 +26,10 @@ _REFERENCE = re.compile(
 _PUBLIC_INSIDE = frozenset({"type", "variable"})
 
 _JSON_TOKEN = re.compile(
-    r'(?P<string>"(?:[^"\\\n]|\\.)*+"?)(?:\s*+(?P<colon>:)(?=\s*+(?P<opens>\{)|))?'
+    r'(?P<string>"(?:[^"\\\n{]|\\.|\{(?!\s*+"\w))*+"?)(?:\s*+(?P<colon>:)(?=\s*+(?P<opens>\{)|))?'
     r"|(?P<number>-?\d[\d.eE+-]*+)|[{}\[\],]"
 )
+"""A string ends where an object begins, so that a stray quote in SQL cannot hide its keys."""
 _MAX_EMBEDDING = 8
 _AFTER_PASSWORD = re.compile(
     r"""(?ix)
@@ -48,8 +49,13 @@ _BLOCK = re.compile(r"(?m)^[ \t-]*+([\w.-]++):[ \t\r]*+$")
 _AFTER_SCHEME = re.compile(r'(?<=://)(?:(?!://)[^\s"])++')
 _USER_INFO = re.compile(r"([^/:\[]*+:(?!\d++(?![\w@:+=-]))\S*|[^/?]*)@")
 """A password may contain an unescaped slash, unless it looks like a port."""
-_PARAMETER = re.compile(r"([?&;]([\w.%-]++)=)(?!\{\{)([^&;#'\\]++)")
-_SECRET_PARAMETER = re.compile(r"(?i)(.*[_.-])?(auth|code|jwt|key|pass|pwd|sig|signature)")
+_URL = re.compile(r'://(?:[^\s"\\]|\\++(?![nrt"]))++')
+"""Includes any further URL, which may be the value of a parameter. In JSON, an escape ends it."""
+_PARAMETER_NAME = re.compile(r"[?&;#]([^?&;#=]*+)=(?!\{\{|\$[({])")
+_QUERY_VALUE, _PROPERTY_VALUE = r"(?:(?!&){})++", r"(?:(?!;[\w.-]++=){})++"
+"""A value in a query ends at an ampersand, and a JDBC property at the next property."""
+_BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
+_SECRET_PARAMETER = re.compile(r"(?i)(.*[_.-])?(auth|code|jwt|key|pass|pwd|sig|signature)\Z")
 _PRIVATE_KEY = re.compile(
     r"(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----)"
     r"""((?:\\++[nr/]|(?!-----END)[^"'\\])++)"""
@@ -59,6 +65,7 @@ _ENCODED_PEM = re.compile(r"LS0tLS1CRUdJTi[A-Za-z0-9+/]++=*+")
 """Base64 of a text that starts with -----BEGIN."""
 
 _Place = Literal["public", "secret", "free-form"]
+_Span = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +108,7 @@ class Masker:
 
     def masked_query(self, url: str) -> str:
         """Return a URL, or a part of one, without the credentials in its parameters."""
-        return _PARAMETER.sub(self._parameter, url)
+        return self._mask_spans(url, self._parameters(url, 0, len(url), is_quoted=False))
 
     def _place_of(self, name: str, outer: _Place, *, is_map: bool = False) -> _Place:
         """Classify the value under a key of an object."""
@@ -125,7 +132,7 @@ class Masker:
             text = self._embedded_json(text, depth)
         text = _PRIVATE_KEY.sub(lambda key: key[1] + self._mask(key[2]), text)
         text = _ENCODED_PEM.sub(self._encoded_pem, text)
-        text = _AFTER_SCHEME.sub(self._url, text)
+        text = self._mask_spans(text, self._url_credentials(text))
         if "\n" in text:
             text = self._lines(text)
         return _AFTER_PASSWORD.sub(self._after_password, text)
@@ -170,20 +177,44 @@ class Masker:
 
         return _LINE.sub(replace, text)
 
-    def _url(self, match: re.Match[str]) -> str:
-        """Mask what follows a scheme. With HTTP, the user name is often a token too."""
-        rest, user_info = match[0], ""
-        if found := _USER_INFO.match(rest):
-            user, colon, password = found[1].partition(":")
-            if match.string.endswith(("http://", "https://"), 0, match.start()):
-                user = self._mask(user)
-            rest, user_info = rest[found.end() :], f"{user}{colon}{self._mask(password)}@"
-        return user_info + self.masked_query(rest)
+    def _url_credentials(self, text: str) -> Iterator[_Span]:
+        """Find the credentials in URLs. With HTTP, the user name is often a token too."""
+        for url in _AFTER_SCHEME.finditer(text):
+            if user_info := _USER_INFO.match(text, *url.span()):
+                start, end = user_info.span(1)
+                user_end = start + len(user_info[1].partition(":")[0])
+                if text.endswith(("http://", "https://"), 0, start):
+                    yield start, user_end
+                if user_end < end:
+                    yield user_end + 1, end
+        apostrophe = text.find("'")
+        for url in _URL.finditer(text):
+            yield from self._parameters(text, *url.span(), is_quoted=0 <= apostrophe < url.start())
 
-    def _parameter(self, match: re.Match[str]) -> str:
-        prefix, name, value = match.groups()
-        is_secret = _SECRET_NAME.search(name) or _SECRET_PARAMETER.fullmatch(name)
-        return prefix + self._mask(value) if is_secret or self._free_form else match[0]
+    def _parameters(self, text: str, start: int, end: int, *, is_quoted: bool) -> Iterator[_Span]:
+        """Find the values of secret parameters, also inside the value of another parameter."""
+        character = _BEFORE_CLOSING_QUOTE if is_quoted else "."
+        while name := _PARAMETER_NAME.search(text, start, end):
+            start = name.end()
+            if self._free_form or _SECRET_NAME.search(name[1]) or _SECRET_PARAMETER.match(name[1]):
+                pattern = _PROPERTY_VALUE if name[0].startswith(";") else _QUERY_VALUE
+                if value := re.compile(pattern.format(character)).match(text, start, end):
+                    yield value.span()
+                    start = value.end()
+
+    def _mask_spans(self, text: str, spans: Iterable[_Span]) -> str:
+        """Mask parts of a text. They overlap if an `@` may end a password or be in a parameter."""
+        merged: list[_Span] = []
+        for start, end in sorted(spans):
+            if merged and start <= merged[-1][1]:
+                merged[-1] = merged[-1][0], max(merged[-1][1], end)
+            else:
+                merged.append((start, end))
+        parts, position = [], 0
+        for start, end in merged:
+            parts += [text[position:start], self._mask(text[start:end])]
+            position = end
+        return "".join(parts) + text[position:]
 
     def _encoded_pem(self, match: re.Match[str]) -> str:
         whole_groups = match[0][: len(match[0].rstrip("=")) // 4 * 4]

@@ -47,6 +47,9 @@ urls = st.sampled_from(
         f"https://a:b@one.example.com,https://c:{MARKER}@two.example.com",
         f"https://example.com/a?X-Amz-Date=1&X-Amz-Signature={MARKER}",
         f"https://example.com/a?sv=1&sig={MARKER}#b",
+        f"https://example.com/a?auth[token]=a;{MARKER}://{MARKER}&b=c",
+        f"https://example.com/a?next=https://example.com/b#access_token={MARKER}",
+        f"https://me:pw@example.com/a?token=a@{MARKER}",
         f"COPY a FROM PROGRAM 'curl https://example.com/?access_token={MARKER}'",
     ]
 )

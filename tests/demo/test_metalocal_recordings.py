@@ -5,13 +5,16 @@ from itertools import product
 
 import pytest
 import yaml
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from hooks.ingestion.spec import masking
 from hooks.initsql import spec as initsql
 from metalocal.database_hooks import INGESTION_SPEC
+from metalocal.masking import Masker
 from metalocal.recording import Recording
 from tests.support.builders import NOW
-from tests.support.druid.credentials import MARKER, NUMBER, with_credentials
+from tests.support.druid.credentials import MARKER, NUMBER, statements, urls, with_credentials
 from tests.support.druid.environment import KAFKA
 
 STREAM = with_credentials(json.loads(KAFKA))
@@ -55,6 +58,14 @@ def test_free_form_maps_of_an_ingestion_spec_are_masked(fields):
     assert recording.cleaned() == recording
 
 
+@settings(max_examples=200, derandomize=True, deadline=None, database=None)
+@given(statements | urls, st.sampled_from([str, lambda text: json.dumps({"query": text})]))
+def test_credentials_in_statements_and_urls_are_masked(text, form):
+    once = Masker(INGESTION_SPEC).masked(form(text))
+    assert (MARKER in once, str(NUMBER) in once) == (False, False)
+    assert Masker(INGESTION_SPEC).masked(once) == once
+
+
 def test_masked_json_differs_from_the_status_only_in_placeholders():
     recording = recorded("/ingestion/sync", ingestion(spec=json.dumps(STREAM)))
     saved = json.loads(recording.request["parent"]["spec"]["ingestion"]["spec"])
@@ -66,10 +77,10 @@ def test_masked_json_differs_from_the_status_only_in_placeholders():
 )
 def test_only_the_referenced_key_of_an_ingestion_is_recorded(field, expected):
     parent = ingestion(specFrom={"configMapKeyRef": {"name": "sql", "key": "a.sql"}})
-    given = an_object("ConfigMap", "sql", {"annotations": {"copy": "SELECT 2"}}, **{field: SQL})
-    related = recorded("/ingestion/sync", parent, given).request["related"]
+    sql = an_object("ConfigMap", "sql", {"annotations": {"copy": "SELECT 2"}}, **{field: SQL})
+    related = recorded("/ingestion/sync", parent, sql).request["related"]
     assert related["ConfigMap.v1"]["sql"] == an_object("ConfigMap", "sql", **{field: expected})
-    assert given[field] == SQL
+    assert sql[field] == SQL
 
 
 def test_only_the_key_that_init_sql_reads_is_recorded():
@@ -90,6 +101,6 @@ def test_only_the_key_that_init_sql_reads_is_recorded():
 
 
 def test_config_map_of_another_hook_is_recorded_in_full():
-    given = an_object("ConfigMap", "sql", data=SQL)
-    recording = recorded("/backup/sync", an_object("PostgresCluster", "hippo"), given)
-    assert recording.request["related"]["ConfigMap.v1"]["sql"] == given
+    sql = an_object("ConfigMap", "sql", data=SQL)
+    recording = recorded("/backup/sync", an_object("PostgresCluster", "hippo"), sql)
+    assert recording.request["related"]["ConfigMap.v1"]["sql"] == sql

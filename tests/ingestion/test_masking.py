@@ -1,4 +1,4 @@
-"""Credentials in free-form maps and URLs stay out of the status, also after an upgrade."""
+"""Credentials in free-form maps, URLs and SQL stay out of the status, also after an upgrade."""
 
 import json
 
@@ -8,7 +8,15 @@ from hypothesis import strategies as st
 
 from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC
 from hooks.ingestion.spec.masking import HARMLESS_KEY, MASK, hide, masked
-from tests.support.druid.credentials import MARKER, NUMBER, with_credentials
+from tests.support.druid.credentials import (
+    MARKER,
+    NUMBER,
+    S3,
+    extern,
+    statements,
+    urls,
+    with_credentials,
+)
 from tests.support.druid.environment import BATCH, KAFKA, edited
 
 STREAM = json.dumps(with_credentials(json.loads(KAFKA)))
@@ -52,12 +60,50 @@ def test_boolean_property_is_not_searched_for_in_messages():
         ("s3a://key:a/b@bucket/c", "s3a://***@bucket/c"),
         ("https://token@a,https://b:c@d", "https://***@a,https://***@d"),
         ("jdbc:mysql://db/a?user=me&password=x", "jdbc:mysql://db/a?user=***&password=***"),
+        ("https://a/b?f[k]=x&next=https://c/d;e#f", "https://a/b?f[k]=***&next=***"),
+        ("jdbc:sqlserver://db;password={a;b&c};x=1", "jdbc:sqlserver://db;password=***;x=***"),
+        ("https://me:pw@a/b?user=c@d&e=f", "https://***&e=***"),
         ("https://files:8443/a@b.csv", "https://files:8443/a@b.csv"),
     ],
 )
 def test_credentials_in_a_url_are_masked(url, expected):
     assert masked({"uris": [url]}) == {"uris": [expected]}
     assert hide(f"cannot open {url} now", {}) == f"cannot open {expected} now"
+
+
+@settings(max_examples=200, derandomize=True, deadline=None, database=None)
+@given(urls)
+def test_no_part_of_a_parameter_value_is_left(url):
+    once = masked({"uris": [url]})
+    assert MARKER not in json.dumps(once) + hide(f"cannot open {url}", {})
+    assert masked(once) == once
+
+
+@settings(max_examples=200, derandomize=True, deadline=None, database=None)
+@given(statements)
+def test_credentials_in_a_statement_are_masked(statement):
+    document = {"spec": {"query": statement}}
+    once = masked(document)
+    shown = json.dumps(once) + hide(f"cannot plan {statement}", document)
+    assert (MARKER in shown, str(NUMBER) in shown) == (False, False)
+    assert masked(once) == once
+
+
+def test_rest_of_a_statement_is_kept():
+    keys = {"accessKeyId": MASK, "secretAccessKey": {"type": "default", "password": MASK}}
+    before = "'https://a?b={}', \"token\", 1.50,"
+    given = {"query": extern(S3, before.format("c"), indent=2)}
+    expected = extern(S3 | {"properties": keys}, before.format(MASK), indent=2)
+    assert masked(given) == {"query": expected}
+
+
+def test_keys_in_a_statement_reach_druid_but_not_the_status(env):
+    env.start(extern(S3), "sql")
+    env.druid.tasks.fail(env.task(), f"403 for {MARKER}-id with {MARKER}/it's")
+    env.settle()
+    assert env.status()["task"]["error"] == "403 for *** with ***"
+    assert MARKER not in json.dumps(env.status())
+    assert [one.document["query"] for one in env.druid.submissions] == [extern(S3)]
 
 
 def test_schema_registry_credentials_reach_druid_but_not_the_status(env):
@@ -89,9 +135,10 @@ def test_change_of_a_masked_value_is_drift_in_druid_and_an_update_in_the_spec(en
     assert env.condition() == ("False", "Drifted")
 
 
-@pytest.mark.parametrize("state", ["running", "succeeded", "invalid", "supervisor"])
+@pytest.mark.parametrize("state", ["running", "succeeded", "invalid", "supervisor", "sql"])
 def test_upgrade_masks_the_stored_spec_and_submits_nothing(env, state):
-    text, kind = (STREAM, "kafka") if state == "supervisor" else (DOWNLOAD, "native-batch")
+    others = {"supervisor": (STREAM, "kafka"), "sql": (json.dumps({"query": extern(S3)}), "sql")}
+    text, kind = others.get(state, (DOWNLOAD, "native-batch"))
     env.start(text, kind)
     if state == "succeeded":
         env.succeed()
@@ -114,6 +161,16 @@ def test_batch_that_was_taken_over_does_not_rerun_when_its_history_is_pruned(env
     del env.status()["history"]
     env.settle()
     assert (env.runs, env.running) == ([], ["theirs"])
+
+
+def test_batch_without_history_does_not_rerun_if_an_earlier_release_masked_less(env):
+    document = {"query": extern(S3 | {"uris": ["https://a?b=c"]})}
+    env.druid.tasks.add("theirs", "query_controller", "a", document)
+    stored = json.dumps(document).replace("b=c", f"b={MASK}")
+    env.make(document, "sql")["status"] = {"taskId": "theirs", CURRENT_SPEC: stored}
+    env.settle()
+    assert (env.runs, env.running) == ([], ["theirs"])
+    assert MARKER not in json.dumps(env.status())
 
 
 def test_compaction_that_an_earlier_release_recorded_unmasked_is_removed(env):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from contextlib import suppress
 
+from hooks.clients.druid.values import Document
 from hooks.core.decision import Decision, Wait
 from hooks.core.manifests import Manifest
 from hooks.ingestion.facts import Facts
@@ -16,7 +17,7 @@ from hooks.ingestion.reasons import SUSPENDED
 from hooks.ingestion.runs import Run
 from hooks.ingestion.spec import document
 from hooks.ingestion.spec.document import Unreadable, canonical, digest
-from hooks.ingestion.spec.masking import masked, masked_text
+from hooks.ingestion.spec.masking import MASK, masked, masked_text
 from hooks.ingestion.spec.model import STREAMING, TYPES, Spec, datasource_of
 
 CURRENT_SPEC = "currentIngestionSpec.json"
@@ -25,10 +26,7 @@ MAX_SPEC_BYTES = 256 * 1024
 
 
 def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
-    """Return the run that druid-operator submitted, according to the status that it wrote.
-
-    It stored all numbers as 64-bit floats, so the specs are compared in that form.
-    """
+    """Return the run that druid-operator submitted, according to the status that it wrote."""
     status, declared = parent.get("status") or {}, parent.get("spec") or {}
     id_, text = status.get("taskId"), status.get(CURRENT_SPEC)
     if not isinstance(id_, str) or not id_:
@@ -40,12 +38,10 @@ def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
         stored = document.read(text) if isinstance(text, str) else {}
     except Unreadable:
         stored = {}
-    # This controller's status has the spec masked, and no history if the other CRD pruned that.
-    same = _as_floats(stored) in (_as_floats(spec.document), _as_floats(masked(spec.document)))
     run = Run(
         id=id_,
         number=0,
-        hash=spec.hash if same else "",
+        hash=spec.hash if _is_copy_of(stored, spec) else "",
         type=spec.type,
         cluster=spec.connection.druid_cluster,
         state="Running",
@@ -55,6 +51,17 @@ def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
         suspended=spec.suspend if spec.type in STREAMING else None,
     )
     return (run,)
+
+
+def _is_copy_of(stored: Document, spec: Spec) -> bool:
+    """Return whether the status has this ingestion spec, with numbers as 64-bit floats.
+
+    This controller's status has no history either if the other CRD pruned that. Its copy is masked,
+    possibly by a release that masked less.
+    """
+    if document.write(stored).count(MASK) > document.write(spec.document).count(MASK):
+        return _as_floats(masked(stored)) == _as_floats(masked(spec.document))
+    return _as_floats(stored) == _as_floats(spec.document)
 
 
 def _as_floats(value: object) -> str:
