@@ -80,7 +80,8 @@ def run(files: Files, options: Options, stopped: threading.Event) -> int:
     """
     with ExitStack() as stack:
         cluster, kubeconfig = stack.enter_context(_cluster(options))
-        session = Session(cluster, files)
+        namespace = cluster.namespace if isinstance(cluster, KubeCluster) else "default"
+        session = Session(cluster, files, namespace=namespace)
         for each in session.files.skipped_entries():
             log(str(each))
         apply(session)

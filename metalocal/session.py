@@ -50,6 +50,7 @@ class Session:
 
     Attributes:
         fit: modifies or adds objects before they are applied.
+        namespace: the namespace of the objects that specify none.
         controllers: the controllers in the files, which go to the runner, not to the cluster.
         refused: the error for each rejected object or unreadable file.
         removed: the objects that the last `apply` deleted.
@@ -59,6 +60,7 @@ class Session:
     cluster: Cluster
     files: Files
     fit: Callable[[list[Manifest]], list[Manifest]] = lambda objects: objects
+    namespace: str = "default"
     controllers: list[Manifest] = field(default_factory=list)
     refused: dict[str, str] = field(default_factory=dict)
     removed: list[str] = field(default_factory=list)
@@ -121,7 +123,7 @@ class Session:
         return bool(self._accepted) and not self.refused
 
     def _with_namespaces(self, objects: list[Manifest]) -> list[Manifest]:
-        """Return copies of the objects, with the namespace `default` where one is missing."""
+        """Return copies of the objects, with the default namespace where one is missing."""
         crds = [each for each in objects if each.get("kind") == CRD.kind]
         kinds = [*self.cluster.kinds, *(kind for crd in crds for kind in _kinds(crd))]
         namespaced = {(kind.api_version, kind.kind) for kind in kinds if kind.namespaced}
@@ -129,7 +131,7 @@ class Session:
         for each in copies:
             kind = (str(each.get("apiVersion")), str(each.get("kind")))
             if kind in namespaced and not manifests.namespace(each):
-                each["metadata"]["namespace"] = "default"
+                each["metadata"]["namespace"] = self.namespace
         return copies
 
     def _missing_namespaces(self, objects: list[Manifest]) -> list[Manifest]:

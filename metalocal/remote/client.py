@@ -17,9 +17,9 @@ import urllib3
 from kubernetes.client.api_client import ApiClient
 from kubernetes.client.configuration import Configuration
 from kubernetes.client.exceptions import ApiException
-from kubernetes.config import ConfigException, load_kube_config
 
-from metalocal.cluster.kinds import ApiError, bad_request
+from metalocal.cluster.kinds import ApiError
+from metalocal.remote.kubeconfig import load_kubeconfig
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -35,20 +35,15 @@ _FAILURE = 400
 
 
 class KubeClient:
-    """A client for the API server and the user of a kubeconfig."""
+    """A client for the API server and the user of a kubeconfig.
+
+    Attributes:
+        namespace: the namespace of the current context.
+    """
 
     def __init__(self, kubeconfig: Path) -> None:
-        configuration = Configuration()
-        # Disable the environment's proxy and implicit retries.
-        configuration.proxy = None
-        configuration.retries = False
-        configuration.connection_pool_maxsize = _CONNECTIONS
-        try:
-            load_kube_config(  # type: ignore[no-untyped-call]  # the client is untyped
-                str(kubeconfig), client_configuration=configuration, persist_config=False
-            )
-        except ConfigException as error:
-            raise bad_request(f"the kubeconfig {kubeconfig} cannot be used: {error}") from error
+        configuration = Configuration(retries=False, connection_pool_maxsize=_CONNECTIONS)
+        self.namespace = load_kubeconfig(kubeconfig, configuration)
         self._client = ApiClient(configuration)
 
     def request(

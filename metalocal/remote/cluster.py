@@ -39,10 +39,15 @@ _Manifests = list["Manifest"]
 
 
 class KubeCluster:
-    """The API server of a kubeconfig. Leaving the `with` block ends its watches."""
+    """The API server of a kubeconfig. Leaving the `with` block ends its watches.
+
+    Attributes:
+        namespace: the namespace of the current context.
+    """
 
     def __init__(self, kubeconfig: Path, now: Callable[[], datetime]) -> None:
         self._client = KubeClient(kubeconfig)
+        self.namespace = self._client.namespace
         self._now = now
         self._lock = threading.Lock()
         self._listeners: tuple[Listener, ...] = ()
@@ -110,12 +115,12 @@ class KubeCluster:
         return self._client.request("PUT", f"{self._object_path(obj)}/status", body=obj)
 
     def apply(self, obj: Manifest, *, manager: str = "metalocal", dry: bool = False) -> Manifest:
-        """Run a forced server-side apply. The namespace defaults to `default`.
+        """Run a forced server-side apply. The namespace defaults to that of the context.
 
         After applying a CRD, wait until its kind is served.
         """
         kind = self._kind(obj)
-        namespace = manifests.namespace(obj) or "default"
+        namespace = manifests.namespace(obj) or self.namespace
         applied = self._client.request(
             "PATCH",
             _path(kind, namespace, manifests.name(obj)),

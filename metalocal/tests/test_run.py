@@ -64,6 +64,18 @@ def run_once(files: Path, *options: str) -> tuple[int, list[str]]:
     return done.returncode, [line[10:] for line in done.stdout.splitlines()]
 
 
+@pytest.mark.e2e
+def test_object_without_namespace_is_created_in_that_of_the_context(
+    files: Path, kubeconfig: Path, tmp_path: Path
+) -> None:
+    manifests, config = files / "greetings.yaml", yaml.safe_load(kubeconfig.read_text())
+    manifests.write_text(manifests.read_text().replace("  namespace: default\n", ""))
+    config["contexts"][0]["context"]["namespace"] = "sandbox"
+    (tmp_path / "config").write_text(yaml.safe_dump(config))
+    code, lines = run_once(files, "--kubeconfig", str(tmp_path / "config"))
+    assert (code, "Greeting sandbox/first" in "\n".join(lines)) == (0, True), lines
+
+
 class Running:
     """A running metalocal process, and the lines that it has printed so far."""
 

@@ -216,9 +216,7 @@ def test_why_outside_pod_uses_conditions_and_suggests_exec(
     env.settle("far")
     env.wait(APPLY_SECONDS)
     env.settle("far")
-    # The Kubernetes library reads KUBECONFIG on import, so setting it now has no effect.
-    place = "kubernetes.config.kube_config.KUBE_CONFIG_DEFAULT_LOCATION"
-    monkeypatch.setattr(place, str(env.reader.with_name("kubeconfig")))
+    monkeypatch.setenv("KUBECONFIG", str(env.reader.with_name("kubeconfig")))
     with restored_logging():
         assert main(["why", "pgtenant", "team-a/far"]) == 1
         first, _, *lines = capsys.readouterr().out.splitlines()

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import ssl
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
+from urllib.request import getproxies_environment
 
 import yaml
 from kubernetes.client import Configuration
-from kubernetes.config import ConfigException, load_kube_config
+from kubernetes.config import ConfigException, load_kube_config_from_dict
 from kubernetes.config.incluster_config import InClusterConfigLoader
 
 from hooks.clients.files import credential
 from hooks.clients.http_adapter import POOL_SIZE
+from hooks.clients.kubernetes import kubeconfig
 from hooks.clients.tls import create_tls_context
 from hooks.core.errors import Misconfigured
 
@@ -20,13 +24,34 @@ CHECK = "the API server's address and CA"
 
 POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 """Where the kubelet mounts the CA and the ServiceAccount token, which it rotates."""
+_UNUSABLE = (
+    ConfigException,
+    OSError,
+    yaml.YAMLError,
+    ValueError,
+    KeyError,
+    TypeError,
+    AttributeError,
+)
+"""What loading a kubeconfig raises; the last four, if a field is missing or malformed."""
 
 
 class Account:
-    """An API server and the credentials for it, as the kubernetes package has loaded them."""
+    """An API server and the credentials for it, as the kubernetes package has loaded them.
 
-    def __init__(self, config: Configuration) -> None:
+    Attributes:
+        namespace: the namespace that kubectl would use without `--namespace`.
+    """
+
+    def __init__(
+        self,
+        config: Configuration,
+        namespace: str = "default",
+        impersonation: Sequence[tuple[str, str]] = (),
+    ) -> None:
         self.config = config
+        self.namespace = namespace
+        self._impersonation = impersonation
 
     @property
     def url(self) -> str:
@@ -52,23 +77,25 @@ class Account:
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return context
 
-    def authorization(self) -> str:
-        """Return the Authorization header; empty if a client certificate is used."""
+    def headers(self) -> list[tuple[str, str]]:
+        """Return the headers that identify the user; a name can occur more than once."""
         try:
             # Rereads the Pod's token, or runs the kubeconfig's plugin if its token has expired.
-            return self.config.get_api_key_with_prefix("BearerToken") or ""
+            token = self.config.get_api_key_with_prefix("BearerToken")
         except (ConfigException, OSError, ValueError):
             # The cause may quote the token.
             raise Misconfigured(SYSTEM, "the kubeconfig's credentials cannot be used") from None
+        authorization = [("Authorization", token)] if token else []
+        return [*authorization, *self._impersonation]
 
 
-def find(kubeconfig: Path | None) -> Account:
+def find(file: Path | None) -> Account:
     """Return the account of a kubeconfig file, or the Pod's ServiceAccount.
 
     Raises:
         Misconfigured: the kubeconfig is unusable, or there is none and this is not a Pod.
     """
-    return _from_pod() if kubeconfig is None else _from_kubeconfig(kubeconfig)
+    return _from_pod() if file is None else _from_kubeconfig(str(file.expanduser()))
 
 
 def of_user(context: str = "") -> Account:
@@ -77,7 +104,10 @@ def of_user(context: str = "") -> Account:
     Args:
         context: a kubeconfig context; empty for the current one.
     """
-    return _from_kubeconfig(None, context)
+    account = _from_kubeconfig(kubeconfig.paths_of_user(), context)
+    if not account.config.proxy:
+        _use_proxy_of_environment(account.config)
+    return account
 
 
 def _from_pod() -> Account:
@@ -92,28 +122,43 @@ def _from_pod() -> Account:
             " KUBECONFIG to the path of a kubeconfig file",
         ) from None
     # The loader's own hook would keep sending a replaced token for up to a minute.
-    config.refresh_api_key_hook = _reload_pod_token  # type: ignore[assignment]  # declared as None
+    config.refresh_api_key_hook = partial(_reload_token, POD / "token", "token of the Pod")  # type: ignore[assignment]  # declared as None
     return Account(config)
 
 
-def _reload_pod_token(config: Configuration) -> None:
-    token = credential(POD / "token", SYSTEM, "token of the Pod")
-    config.api_key["BearerToken"] = f"Bearer {token}"
+def _reload_token(path: Path, what: str, config: Configuration) -> None:
+    config.api_key["BearerToken"] = f"Bearer {credential(path, SYSTEM, what)}"
 
 
-def _from_kubeconfig(path: Path | None, context: str = "") -> Account:
+def _from_kubeconfig(paths: str, name: str = "") -> Account:
     config = _new_config()
     try:
-        load_kube_config(  # type: ignore[no-untyped-call]  # untyped library
-            path and str(path), context or None, client_configuration=config, persist_config=False
-        )
-    except (ConfigException, OSError, yaml.YAMLError):
+        context = kubeconfig.select(paths, name)
+        load_kube_config_from_dict(context.document(), client_configuration=config)  # type: ignore[no-untyped-call]  # untyped library
+        account = Account(config, context.namespace, tuple(context.impersonation()))
+    except _UNUSABLE:
         problem = "is missing or cannot be used: set KUBECONFIG to its path"
-        if context:
-            problem = f"has no usable context {context}"
+        if name:
+            problem = f"has no usable context {name}"
         # The cause may quote the file, which holds credentials.
         raise Misconfigured(SYSTEM, f"the kubeconfig {problem}") from None
-    return Account(config)
+    if file := context.user.get("tokenFile"):
+        # The package would send the file's final newline.
+        config.refresh_api_key_hook = partial(_reload_token, Path(file), "kubeconfig's tokenFile")  # type: ignore[assignment]  # declared as None
+    elif {"exec", "auth-provider"} & context.user.keys() and not (
+        config.api_key or config.cert_file
+    ):
+        # The package has logged the cause, and would continue as the anonymous user.
+        raise Misconfigured(SYSTEM, "the kubeconfig's plugin returned no credentials")
+    return account
+
+
+def _use_proxy_of_environment(config: Configuration) -> None:
+    """Apply HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Like kubectl, never use a proxy for loopback."""
+    proxies = getproxies_environment()
+    if proxy := proxies.get(config.host.partition(":")[0]):
+        config.proxy = proxy if "://" in proxy else f"http://{proxy}"
+        config.no_proxy = "localhost,127.0.0.0/8,::1," + proxies.get("no", "").replace("*.", ".")
 
 
 def _new_config() -> Configuration:

@@ -20,9 +20,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
-from kubernetes.client import ApiClient, ApiException
+from kubernetes.client import ApiClient, ApiException, Configuration
+from kubernetes.client.rest import should_bypass_proxies
+from urllib3 import HTTPHeaderDict
+from urllib3.util import make_headers, parse_url
 
 from hooks.clients.http import TRANSPORT_ERRORS, base_url, read_response, translate_error
 from hooks.clients.kubernetes.account import CHECK, SYSTEM, Account
@@ -159,13 +162,13 @@ class ApiServer:
         query: Mapping[str, str] | None = None,
         body: Manifest | None = None,
     ) -> ApiResponse:
-        if authorization := self.account.authorization():
-            headers = {**headers, "Authorization": authorization}
-        call = self._client.param_serialize(
+        _, url, common, content, _ = self._client.param_serialize(
             method, request.path, query_params=query, header_params=dict(headers), body=body
         )
+        sent = HTTPHeaderDict([*common.items(), *self.account.headers()])
         try:
-            with self._client.call_api(*call, _request_timeout=timeout).response as raw:
+            call = self._client.call_api(method, url, sent, content, _request_timeout=timeout)
+            with call.response as raw:
                 response = read_response(SYSTEM, raw, _MAX_RESPONSE_BYTES)
         except ApiException as error:  # replaces a TLS error
             raise translate_error(SYSTEM, error.__context__ or error, check=CHECK) from None
@@ -182,8 +185,7 @@ class ApiServer:
 def _create_client(account: Account) -> ApiClient:
     """Return a client that has not connected yet, or raise Misconfigured for an invalid URL."""
     url = base_url(SYSTEM, account.url)
-    if account.config.proxy:
-        base_url(SYSTEM, account.config.proxy)
+    _prepare_proxy(account.config)
     client = ApiClient(account.config)
     client.user_agent = "database-hooks"
     pool = client.rest_client.pool_manager.connection_from_url(url)
@@ -191,6 +193,18 @@ def _create_client(account: Account) -> ApiClient:
         # With urllib3's own context, Python 3.13 rejects a CA without a key usage extension.
         pool.ConnectionCls = partial(TlsConnection, account.context)  # type: ignore[assignment]  # urllib3 only calls it
     return client
+
+
+def _prepare_proxy(config: Configuration) -> None:
+    """Validate the proxy's URL, and pass on its credentials, which urllib3 would ignore."""
+    if not config.proxy or should_bypass_proxies(config.host, config.no_proxy or ""):
+        return
+    if config.proxy.lower().startswith("socks"):
+        fix = "use an HTTP proxy in the kubeconfig's proxy-url or in HTTPS_PROXY"
+        raise Misconfigured(SYSTEM, f"SOCKS proxies are not supported: {fix}")
+    base_url(SYSTEM, config.proxy)
+    if credentials := parse_url(config.proxy).auth:
+        config.proxy_headers = make_headers(proxy_basic_auth=unquote(credentials))
 
 
 def _object(content: bytes) -> Manifest:

@@ -74,12 +74,12 @@ class WebSocketExec:
         options: dict[str, object] = {"context": account.context()}
         if account.name:
             options["server_hostname"] = account.name
-        authorization = account.authorization()
+        headers = [f"{name}: {value}" for name, value in account.headers()]
         socket = WebSocket(sslopt=options)
         try:
             socket.connect(  # type: ignore[no-untyped-call]  # untyped library
                 self._url(container, argv),
-                header={"Authorization": authorization} if authorization else {},
+                header=headers,
                 subprotocols=_PROTOCOLS,
                 timeout=self._deadline.timeout(SYSTEM, cap=_PING_SECONDS),
                 redirect_limit=0,
