@@ -15,6 +15,9 @@ from hooks.core import events
 from hooks.core.errors import Misconfigured, Refused, Taken
 from hooks.core.events import Event
 
+_CLOCK_TOLERANCE = 600
+"""The seconds by which the controller's clock may be behind that of the database server."""
+
 
 def stored(facts: AccountFacts) -> StoredCredential:
     """Return the credential of an account for which it is known to have been read."""
@@ -32,15 +35,23 @@ def confirmed(facts: AccountFacts, session: AccountSession) -> Credentials:
 
 @dataclass(frozen=True, slots=True)
 class RecordInterval:
-    """Record the current interval; its length is still needed after the annotation is removed."""
+    """Record the current interval; its length is still needed after the annotation is removed.
+
+    A new credential's interval starts by the server's clock if the controller's is far behind.
+    Otherwise, correcting the clock would end the interval and retire the previous password.
+    """
 
     since: float
     stamp: str
     interval: int | None
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        change = partial(replace, since=self.since, stamp=self.stamp, interval=self.interval)
-        session.accounts().slots.record(facts.row, change)
+        slots, since, was = session.accounts().slots, self.since, facts.row.rotation
+        is_new_credential = was.since is not None and was.stamp != self.stamp
+        if is_new_credential and (now := slots.server_time()) > since + _CLOCK_TOLERANCE:
+            since = now
+        change = partial(replace, since=since, stamp=self.stamp, interval=self.interval)
+        slots.record(facts.row, change)
 
 
 @dataclass(frozen=True, slots=True)

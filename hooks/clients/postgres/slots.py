@@ -152,6 +152,11 @@ class Slots:
         """Change the recorded state."""
         self._table.retry(row.role, lambda: self._update(row, change))
 
+    @translating("cannot read the server's time")
+    def server_time(self) -> float:
+        """Return the time by the server's clock, in seconds since the epoch."""
+        return float(self._connection.rows("SELECT extract(epoch FROM clock_timestamp())")[0][0])
+
     @translating("cannot create the role", PASSWORDS)
     def create_slot(self, row: Row, name: str, *, connection_limit: int) -> None:
         """Create a slot that is retired, and record its OID."""

@@ -1,5 +1,6 @@
 """A retired original role accepts no password, but still runs its background jobs."""
 
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,16 @@ def test_expiry_of_administrator_is_restored(env):
     account.annotate(rotate_now="leak")
     assert account.works(account.annotate(rotate_every=None))
     assert account.attribute("rolvaliduntil = '2999-01-01 00:00+00'")
+
+
+def test_previous_password_survives_correction_of_a_clock_that_was_behind(env, monkeypatch):
+    account, correct = Account(env), datetime.now(UTC)  # noqa: TID251  the servers' time
+    monkeypatch.setattr(env, "now", correct - timedelta(days=365))
+    previous, current = account.annotate(rotate_every="30d"), account.next_interval()
+    assert current.name == f"{env.name}_a"
+    env.now = correct + timedelta(days=29)
+    assert (account.reconcile(), account.works(previous)) == (current, True)
+    assert (account.next_interval().name, account.works(previous)) == (f"{env.name}_b", False)
 
 
 def assert_worker_survives(account, has_progressed):
