@@ -131,7 +131,8 @@ class _HttpConnection(HTTPConnection):
     def _new_conn(self) -> socket.socket:
         """Connect to the first reachable address; each gets a share of the remaining time."""
         try:
-            found = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
+            # Unlike `host`, this keeps a trailing dot, which turns off the search domains.
+            found = socket.getaddrinfo(self._dns_host, self.port, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError) as error:
             raise NewConnectionError(self, "no address") from error
         for tried, (family, kind, protocol, _, address) in enumerate(found):

@@ -19,7 +19,7 @@ from hooks.clients.http_adapter import BoundedAdapter
 from hooks.clients.tls import create_tls_context
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.certificates import Authority
-from tests.support.listener import Listener
+from tests.support.listener import Listener, resolve_only
 from tests.support.tables import rows
 
 SYSTEM = "the server"
@@ -188,6 +188,16 @@ def test_ca_bundles_of_requests_are_not_trusted(
     with echoing(authority.issue("server", ips=["127.0.0.1"]).context()) as echo:
         target = server(echo.server_port, Authority(tmp_path / "other"))
         assert failure(target, call(), 9) == UNTRUSTED
+
+
+def test_trailing_dot_is_resolved_but_not_expected_in_the_certificate(
+    authority: Authority, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    resolve_only(monkeypatch, "server.test.")
+    trust = functools.partial(create_tls_context, cafile=str(authority.ca_file))
+    with echoing(authority.issue("server", dns=["server.test"]).context()) as echo:
+        target = Server(SYSTEM, f"https://server.test.:{echo.server_port}", trust, check="the CA")
+        assert target.send(call(), 9).status == 200
 
 
 def test_unresolvable_host_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:

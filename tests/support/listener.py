@@ -1,4 +1,4 @@
-"""A raw socket server for malformed or slow responses."""
+"""A raw socket server for malformed or slow responses, and a resolver for one name."""
 
 from __future__ import annotations
 
@@ -6,6 +6,20 @@ import socket
 import threading
 from contextlib import suppress
 from typing import Self
+
+import pytest
+
+
+def resolve_only(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    """Resolve exactly this spelling of a name to 127.0.0.1, and no other name."""
+    resolve = socket.getaddrinfo
+
+    def only(host, *arguments, **options):
+        if host != name:
+            raise socket.gaierror
+        return resolve("127.0.0.1", *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", only)
 
 
 class Listener:

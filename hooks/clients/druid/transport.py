@@ -36,7 +36,7 @@ class Transport:
         """
         tls = TlsConfig.of(router, self._ca_file)
         try:
-            return self._server(router.url, tls).send(call, seconds)
+            return self._server(router.connect_url, tls).send(call, seconds)
         except (Misconfigured, Refused, Unavailable) as error:
             if type(error) not in _DRUID_ERRORS:
                 raise

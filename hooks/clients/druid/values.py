@@ -172,12 +172,20 @@ class Router:
         ca_pem: the trusted CAs; None for DRUID_CA_FILE, or else the system's.
         client_pem: the certificate chain and key for mutual TLS, both in PEM format.
         verify: False if the user disabled certificate verification.
+        is_absolute: resolve the host without search domains, as if it had a trailing dot.
     """
 
     url: str
     ca_pem: bytes | None = field(default=None, repr=False)
     client_pem: tuple[bytes, bytes] | None = field(default=None, repr=False)
     verify: bool = True
+    is_absolute: bool = False
+
+    @property
+    def connect_url(self) -> str:
+        """The URL with the host as it is resolved. `url` identifies the Router."""
+        origin, _, port = self.url.rpartition(":")
+        return f"{origin}.:{port}" if self.is_absolute else self.url
 
 
 @dataclass(frozen=True, slots=True)

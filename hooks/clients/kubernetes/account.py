@@ -6,6 +6,7 @@ import ssl
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
+from urllib.parse import urlsplit
 from urllib.request import getproxies_environment
 
 import yaml
@@ -60,8 +61,8 @@ class Account:
 
     @property
     def name(self) -> str:
-        """The name that the server's certificate must have, if it differs from the host."""
-        return self.config.tls_server_name or ""
+        """The name that the server's certificate must have, which has no trailing dot."""
+        return (self.config.tls_server_name or urlsplit(self.url).hostname or "").rstrip(".")
 
     def context(self) -> ssl.SSLContext:
         """Return the TLS context of a new connection, or raise Misconfigured."""

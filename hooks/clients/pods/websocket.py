@@ -71,9 +71,7 @@ class WebSocketExec:
     def _connect(self, container: Container, argv: Sequence[str]) -> WebSocket:
         request = ApiRequest("create", _EXEC, container.namespace, container.pod)
         account = self._account
-        options: dict[str, object] = {"context": account.context()}
-        if account.name:
-            options["server_hostname"] = account.name
+        options = {"context": account.context(), "server_hostname": account.name}
         headers = [f"{name}: {value}" for name, value in account.headers()]
         socket = WebSocket(sslopt=options)
         try:

@@ -37,10 +37,13 @@ class Address:
     Attributes:
         url: scheme, host and port.
         outside: the Service does not select Pods, and an administrator has allowed its host.
+        is_absolute: the host was written with a trailing dot. `url` omits it, because URLs are
+            compared with each other, and their digests are stored.
     """
 
     url: str
     outside: bool = False
+    is_absolute: bool = False
 
 
 def find(
@@ -103,9 +106,10 @@ def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address 
             " router: give the Router's port one of these names",
         )
     external = spec.get("type") == "ExternalName"
-    host = f"{name}.{manifests.namespace(service)}.svc"
+    written = f"{name}.{manifests.namespace(service)}.svc"
     if external:
-        host = str(spec.get("externalName")).rstrip(".").lower()
+        written = str(spec.get("externalName")).lower()
+    host = written.rstrip(".")
     # Without a selector, a user can point the Service's endpoints anywhere.
     outside = external or not spec.get("selector")
     where = f"{host}:{port['port']}"
@@ -116,7 +120,7 @@ def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address 
             " Router's Pods, or ask an administrator to add that host to DRUID_ROUTER_HOSTS",
         )
     scheme = "https" if tls or _is_tls_port(port) else "http"
-    return Address(f"{scheme}://{where}", outside)
+    return Address(f"{scheme}://{where}", outside, is_absolute=host != written)
 
 
 def _port(ports: Sequence[Manifest], *, tls: bool) -> Manifest | None:

@@ -23,6 +23,7 @@ from hooks.core.errors import EffectError
 from hooks_demo.druid.server import Behaviour, DruidServer, User
 from hooks_demo.servers.certificates import Authority
 from metalocal.http_server import HttpServer, Response
+from tests.support.listener import resolve_only
 
 LOGIN = BasicAuth("operator", 'pä:ss "w"\n')
 NO_TLS = Untrusted(
@@ -51,6 +52,13 @@ def secure(authority: Authority) -> Iterator[DruidServer]:
     certificate = authority.issue("router", ips=["127.0.0.1"])
     with DruidServer(certificate=certificate) as server:
         yield server
+
+
+def test_absolute_host_is_resolved_without_search_domains(monkeypatch: pytest.MonkeyPatch) -> None:
+    with DruidServer() as server:
+        router = Router(server.url.replace("127.0.0.1", "router.test"), is_absolute=True)
+        resolve_only(monkeypatch, "router.test.")
+        assert cluster(router).running_tasks("any") == ()
 
 
 def test_router_is_verified_with_its_own_ca(secure: DruidServer, authority: Authority) -> None:

@@ -26,6 +26,7 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.server import ApiServer
 from metalocal.http_server import Fault
+from tests.support.listener import resolve_only
 from tests.support.tables import rows
 
 TOKEN = "a-token-in-no-text"
@@ -169,12 +170,22 @@ def test_exec_without_permission_is_denied(remote: Remote) -> None:
     assert remote.rows() is None
 
 
-def select(kubeconfig: Path) -> None:
+def select(kubeconfig: Path, pod: str = "hippo-0") -> None:
     """Run a script in a Pod at the API server of a kubeconfig."""
     deadline = Deadline(90)
     websocket = WebSocketExec(kubernetes.account.find(kubeconfig), deadline)
     psql = Psql(websocket, deadline, application="x")
-    psql.exec("default", "hippo-0", container="database", stdin="SELECT 1;")
+    psql.exec("default", pod, container="database", stdin="SELECT 1;")
+
+
+def test_server_with_trailing_dot_matches_certificate(
+    remote: Remote, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    kubeconfig = remote.server.kubeconfig(tmp_path / "kubeconfig")
+    kubeconfig.write_text(kubeconfig.read_text().replace("127.0.0.1", "localhost."))
+    resolve_only(monkeypatch, "localhost.")
+    assert kubernetes.connect(kubeconfig).bind(Deadline()).secret("default", "missing") is None
+    select(kubeconfig, remote.pod.name)
 
 
 def test_invalid_token_is_rejected(remote: Remote, tmp_path: Path) -> None:
