@@ -58,7 +58,7 @@ class Testbed:
             consumer_address=sandbox.openbao.address,
             store_name=STORE,
             store_kind="SecretStore",
-            refresh_interval="1h",
+            refresh_seconds=3600,
             authorities=sandbox.authority.ca_file.read_text,
         )
         self.hooks = TenantHooks(self.config, lambda _action, _outcome: None)

@@ -13,6 +13,7 @@ from hooks.account.spec import Config as TenantConfig
 from hooks.account.spec import no_authorities
 from hooks.clients import Services, druid, kubernetes, openbao, postgres
 from hooks.clients.kubernetes.recorder import Recorder
+from hooks.core import durations
 from hooks.core.deadline import Deadline
 from hooks.core.events import Events
 from hooks.ingestion.hooks import IngestionHooks
@@ -104,7 +105,7 @@ def tenant_config(settings: Settings) -> TenantConfig:
         consumer_address=settings.openbao_consumer_address,
         store_name=settings.secret_store_name,
         store_kind=settings.secret_store_kind,
-        refresh_interval=settings.secret_refresh_interval,
+        refresh_seconds=durations.go_seconds(settings.secret_refresh_interval),
         authorities=CaCertificates(ca_file) if ca_file else no_authorities,
         connect_roles=frozenset(settings.connect_keepers),
     )

@@ -12,7 +12,7 @@ from hooks.account.secret_template import DIRECT, PASSWORD, expand, literal
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credentials, Endpoint, StoredCredential
 from hooks.clients.openbao.store import version_of
-from hooks.core import manifests
+from hooks.core import conditions, manifests
 from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX
 
@@ -20,7 +20,13 @@ API_VERSION = "external-secrets.io/v1"
 KIND = "ExternalSecret"
 KINDS = frozenset({(API_VERSION, KIND)})
 
+STALE_REFRESH = f"{PREFIX}stale-refresh"
+"""The annotation that requests a periodic refresh: the time of the refresh that was too old."""
+
+_NOT_BACKED_UP = {"velero.io/exclude-from-backup": "true"}
+"""A restored ExternalSecret would refresh at once, before a sync has verified the password."""
 _MISSING_VERSION = 999_999_999
+_TIME_LENGTH = len("2006-01-02T15:04:05Z")
 
 
 def render(
@@ -35,7 +41,7 @@ def render(
     """Return the desired ExternalSecret; `before` is the observed one, if any.
 
     `endpoints` are those for applications and of the server itself, which differ with a pooler.
-    The credential's stamp is an annotation, so that a new version triggers a refresh.
+    External Secrets refreshes the Secret only on a change, such as that of the credential's stamp.
     """
     identity, config = spec.identity, spec.config
     observed = before if isinstance(before, dict) else {}
@@ -63,12 +69,12 @@ def render(
         "metadata": {
             "name": spec.external_secret_name,
             "namespace": identity.namespace,
-            "labels": labels,
-            "annotations": {FORCE_SYNC: credential.stamp, **applied},
+            "labels": labels | _NOT_BACKED_UP,
+            "annotations": {FORCE_SYNC: credential.stamp, **applied, **_last_request(observed)},
         },
         "spec": {
-            "refreshPolicy": "Periodic",
-            "refreshInterval": config.refresh_interval,
+            "refreshPolicy": "OnChange",
+            "refreshInterval": "0s",  # with another value, idle requeues raise the retry backoff
             "secretStoreRef": {"kind": config.store_kind, "name": store},
             "target": {
                 "name": spec.secret_name,
@@ -91,6 +97,29 @@ def _last_valid(option: str, spec: AccountSpec, observed: Manifest) -> Entries:
     """Return an option; while it is invalid, from the copy on the observed ExternalSecret."""
     options = AccountOptions.of(observed) if option in spec.options.invalid else spec.options
     return getattr(options, option) or Entries()
+
+
+def _last_request(observed: Manifest) -> dict[str, str]:
+    """Return the annotation of the last periodic refresh; removing it would cause another."""
+    text = manifests.annotations(observed).get(STALE_REFRESH, "")
+    return {STALE_REFRESH: text} if manifests.timestamp(text) and len(text) <= _TIME_LENGTH else {}
+
+
+def with_periodic_refresh(
+    child: Manifest, observed: Manifest, interval: float, now: float
+) -> Manifest:
+    """Return the ExternalSecret, changed to request a refresh if the last one is too old.
+
+    The refresh reveals a broken store, and clears a failure that External Secrets does not retry.
+    The result stays the same until a refresh succeeds.
+    """
+    last = manifests.timestamp((observed.get("status") or {}).get("refreshTime"))
+    # The time is rounded down to a second. One in the future comes from a wrong clock.
+    if last is None or abs(now - last.timestamp()) < interval + 1:
+        return child
+    child = deepcopy(child)
+    child["metadata"]["annotations"][STALE_REFRESH] = conditions.stamp(last)
+    return child
 
 
 def stamp_of(child: Manifest) -> str:

@@ -195,7 +195,7 @@ class Provisioner(Generic[F]):
         if isinstance(observation, AccountFacts):
             credential, is_accepted = observation.credential, observation.is_accepted
             return projection.keep(children, credential, previous, is_accepted=is_accepted)
-        # The server was not read, so no new password can be set. The Secret refreshes regardless.
+        # The server was not read, so no new password can be set. A Secret can still be refreshed.
         read = partial(services.credentials.read, self.kv_path(request.parent))
         newest = read_or_error(read) if children else None
         return projection.keep(children, newest, previous, is_accepted=False)

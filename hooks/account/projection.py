@@ -1,7 +1,8 @@
 """Decide on the ExternalSecret of an account, whether or not the account is Ready.
 
 A Secret that was published is maintained as long as ownership is verified, whichever gate is unmet.
-A new version of the credential reaches it only after the role has accepted that version.
+A new version of the credential reaches it only after the role has accepted that version, because
+External Secrets has no schedule of its own: the periodic refresh is requested here.
 """
 
 from __future__ import annotations
@@ -44,7 +45,10 @@ def desired(facts: AccountFacts) -> Manifest | None:
     )
     if facts.has_unverified_version:
         return external_secret.pinned(child, facts.published_stamp, credential)
-    return child
+    if not facts.is_accepted:
+        return child
+    interval = facts.spec.config.refresh_seconds
+    return external_secret.with_periodic_refresh(child, facts.own_child or {}, interval, facts.now)
 
 
 def restoring(facts: AccountFacts) -> Condition | None:

@@ -49,7 +49,7 @@ class Config:
         mount, base_path: the KV v2 mount, and the path of the credentials below it.
         consumer_address: the address of OpenBao in status.credential.openBaoURL.
         store_name, store_kind: the store of the ExternalSecrets; see stores.py for the default.
-        refresh_interval: of the ExternalSecrets, a Go duration.
+        refresh_seconds: the minimum time between periodic refreshes of a Secret.
         authorities: returns the CA bundle for the key ca.crt; empty for none.
         connect_roles: the roles that retain CONNECT on every managed database.
     """
@@ -60,7 +60,7 @@ class Config:
     consumer_address: str
     store_name: str
     store_kind: Literal["SecretStore", "ClusterSecretStore"]
-    refresh_interval: str
+    refresh_seconds: float
     authorities: Callable[[], str] = no_authorities
     connect_roles: frozenset[str] = frozenset()
 

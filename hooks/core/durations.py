@@ -6,6 +6,14 @@ import re
 
 _UNITS = {"d": 86400, "h": 3600, "m": 60, "s": 1}
 _DURATION = re.compile("".join(f"(?:([0-9]{{1,10}}){unit})?" for unit in _UNITS))
+_GO_UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
+GO_AMOUNT = rf"(\d+(?:\.\d+)?)({'|'.join(_GO_UNITS)})"
+"""One number of a Go duration, with its unit."""
+
+
+def go_seconds(text: str) -> float:
+    """Return the seconds of a valid Go duration, such as 1.5h or 1m500ms."""
+    return sum(float(number) * _GO_UNITS[unit] for number, unit in re.findall(GO_AMOUNT, text))
 
 
 def parse(text: str) -> int | None:

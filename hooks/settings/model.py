@@ -128,7 +128,9 @@ class Settings(BaseModel):
         " or later",
     )
     secret_refresh_interval: Duration = Field(
-        "1h", description="refreshInterval of ExternalSecrets"
+        "1h",
+        description="minimum time between periodic refreshes of a Secret; the next sync that"
+        " verifies the password requests the refresh",
     )
     druid_ca_file: File | None = Field(
         None, description="CA of the Druid Routers; defaults to system CAs"

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator
 
+from hooks.core.durations import GO_AMOUNT
 from hooks.settings.ca_files import certificates_for_secrets
 
 _DNS_LABEL = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
@@ -68,7 +69,6 @@ def _switch(text: object) -> object:
     return text
 
 
-_AMOUNT = r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s|m|h)"
 Address = Annotated[str, _matching(r"\S*:\d{1,5}", "host:port or :port")]
 Host = Annotated[str, _matching(r"[a-z0-9.-]+(:\d{1,5})?", "a lowercase host name")]
 Namespace = Annotated[str, _matching(_DNS_LABEL, "a valid namespace name")]
@@ -79,7 +79,7 @@ Identifier = Annotated[
     str, _matching(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", "a lowercase identifier without the prefix pg_")
 ]
 Duration = Annotated[
-    str, _matching(rf"(?=.*[1-9])({_AMOUNT})+", "a positive Go duration, such as 1h or 90s")
+    str, _matching(rf"(?=.*[1-9])({GO_AMOUNT})+", "a positive Go duration, such as 1h or 90s")
 ]
 Role = Annotated[str, _matching(r"(?!public$)[^\0]{1,63}", "a role name other than public")]
 Roles = Annotated[tuple[Role, ...], BeforeValidator(split_commas)]

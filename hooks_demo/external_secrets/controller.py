@@ -6,8 +6,8 @@ refreshes, nothing is read unless the ExternalSecret or the Secret's data has ch
 
 Limitations: every secretStoreRef refers to the same OpenBao, `property` must be a top-level key,
 and templates support only keys and the functions `urlquery` and `replace`. The only policies are
-refreshPolicy Periodic, creationPolicy Owner and deletionPolicy Retain. A label that is removed from
-the template stays on the Secret.
+refreshPolicy Periodic or OnChange, creationPolicy Owner and deletionPolicy Retain. A label that is
+removed from the template stays on the Secret.
 """
 
 from __future__ import annotations
@@ -212,9 +212,11 @@ class Projector:
         last, interval = manifests.timestamp(status.get("refreshTime")), _interval(es)
         if not is_valid(secret) or last is None:
             return True
+        changed = status.get("syncedResourceVersion") != synced_version(es)
+        if es["spec"].get("refreshPolicy") == "OnChange":
+            return changed
         if interval <= 0:
             return False
-        changed = status.get("syncedResourceVersion") != synced_version(es)
         now = self._now()
         return changed or last > now or last + timedelta(seconds=interval) <= now
 

@@ -96,12 +96,12 @@ def test_external_secret_specifies_every_default() -> None:
         "metadata": {
             "name": name,
             "namespace": "team-a",
-            "labels": labels,
+            "labels": labels | {"velero.io/exclude-from-backup": "true"},
             "annotations": {"force-sync": "v1"},
         },
         "spec": {
-            "refreshPolicy": "Periodic",
-            "refreshInterval": "1h",
+            "refreshPolicy": "OnChange",
+            "refreshInterval": "0s",
             "secretStoreRef": {"kind": "SecretStore", "name": "openbao"},
             "target": {
                 "name": name,

@@ -1,10 +1,9 @@
-"""No sync breaks a Secret that logs in, whatever happens to the vault, the pooler and the cluster.
+"""A Secret that logs in keeps doing so, whatever happens to the vault, the pooler and the cluster.
 
-External Secrets refreshes only on a change here: a refresh that precedes a sync is a known limit.
+Hours pass between any two events, with External Secrets running.
 """
 
 from contextlib import ExitStack, suppress
-from dataclasses import replace
 
 import psycopg
 import pytest
@@ -16,7 +15,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.connections import busy, dead_address
-from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE
+from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
 from tests.support.docs.manual import Manual
@@ -32,8 +31,6 @@ def shared_env(authority, tmp_path_factory):
         PostgresServer.start(directory / "postgres", authority, settings=limit) as server,
         restorable_environment(server, authority, directory) as env,
     ):
-        env.config = replace(env.config, refresh_interval="100000h")
-        env.set_base_path(BASE)
         yield env
 
 
@@ -70,6 +67,12 @@ class Accidents:
             self.env.sync(wrap=FaultInjector(*fault or ()).services)
         self.env.project()
         assert not worked or self.is_changing or self.logs_in(), self.env.tenant()["status"]
+
+    def let_time_pass(self):
+        worked = self.has_secret() and self.logs_in()
+        self.env.wait(2 * self.env.config.refresh_seconds)
+        self.env.project()
+        assert not worked or self.logs_in(), self.env.tenant()["status"]
 
     def settle(self, _how=None):
         for _ in range(3):
@@ -150,6 +153,7 @@ def test_random_events_never_break_a_working_secret(shared_env, steps):
         accidents = Accidents(shared_env, stack)
         for what, how in steps:
             getattr(accidents, what)(how)
+            accidents.let_time_pass()
         accidents.settle()
         accidents.recover()
         assert (shared_env.reason(), accidents.logs_in()) == ("Ready", True)

@@ -40,7 +40,7 @@ CONFIG = Config(
     consumer_address="https://openbao.example.internal:8200",
     store_name="openbao",
     store_kind="SecretStore",
-    refresh_interval="1h",
+    refresh_seconds=3600,
 )
 
 ENDPOINT = Endpoint(

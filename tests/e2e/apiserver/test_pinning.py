@@ -32,7 +32,7 @@ def test_refused_password_does_not_reach_the_secret(shared):
         return shared.get("externalsecret", target, "team-a")
 
     def refresh():
-        """Have External Secrets read again, as it does every hour, and wait for the result."""
+        """Delete the Secret, which has External Secrets read again, and wait for the result."""
         until(
             lambda: child()["status"]["syncedResourceVersion"].startswith(
                 f"{manifests.generation(child())}-"
