@@ -28,7 +28,7 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
             return registration.deleted(account) or remove
         problem = f"role {row.role!r} is registered for a previous PostgreSQLLogin of this name"
         if row.kv_path != account.spec.kv_path:
-            fix = "choose another name, or see docs/operate/recovery.md#remove-a-leftover-login"
+            fix = "choose another name, or see docs/operate/adoption.md#remove-a-leftover-login"
             return Stuck(CONFLICT, f"{problem}, of another Tenant: {fix}", Remedy.DESCRIBE)
         return advised(facts).spec.recovery.role_replaced.conflict(f"{problem}:")
     return Met()
@@ -91,8 +91,8 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
     unmanaged = Stuck(
         CONFLICT,
         "a role of this name exists on the server and is not registered for this PostgreSQLLogin:"
-        " if it is this one's, see docs/operate/recovery.md#the-registry-is-lost; otherwise choose"
-        " another name, or have the role removed",
+        " if it is this one's, see docs/operate/recover-server.md#the-registry-is-lost; otherwise"
+        " choose another name, or have the role removed",
     )
     return registration.register(
         facts, conflict=conflict, unmanaged=unmanaged if server.role else None
