@@ -161,9 +161,15 @@ spec:
                   minItems: 1
                   maxItems: 100
                   items:
-                    description: Access to one schema, or to some of its tables.
+                    description: >-
+                      Access to one schema, or to some of its tables. Set tables or allTables. An
+                      entry with neither covers the whole schema.
                     type: object
                     required: [schema]
+                    x-kubernetes-validations:
+                      - rule: "!has(self.allTables) || !has(self.tables) || size(self.tables) == 0"
+                        message: "allTables is not allowed with listed tables: remove either"
+                        fieldPath: .allTables
                     properties:
                       schema:
                         description: >-
@@ -178,11 +184,12 @@ spec:
                             message: "system schemas are not allowed: remove the entry"
                       tables:
                         description: >-
-                          Tables and views in the schema. With ReadWrite, the sequences in their
-                          column defaults are included. If omitted, the entry covers all current and
-                          future tables, views and sequences of the schema.
+                          Tables and views in the schema. Their own sequences are included, and with
+                          ReadWrite those in their column defaults. An empty list gives only USAGE on
+                          the schema. So does null, with a warning, because some clients drop it.
                         type: array
-                        minItems: 1
+                        # Otherwise the API server would drop a null, and leave the whole schema.
+                        nullable: true
                         maxItems: 100
                         items:
                           description: >-
@@ -192,6 +199,14 @@ spec:
                           minLength: 1
                           maxLength: 63
                           pattern: ^[^\x00]*$
+                      allTables:
+                        description: >-
+                          Covers all current and future tables, views and sequences of the schema.
+                          Not allowed with listed tables.
+                        type: boolean
+                        # A null is kept, so that the enum rejects it.
+                        nullable: true
+                        enum: [true]
                       access:
                         description: >-
                           ReadOnly (the default) allows SELECT. ReadWrite also allows INSERT, UPDATE

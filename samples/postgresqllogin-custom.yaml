@@ -9,8 +9,9 @@ spec:
   tenantRef: orders
   access: Custom
   grants:
-    - schema: reporting  # all current and future tables, views and sequences
+    - schema: reporting
+      allTables: true    # all current and future tables, views and sequences
       access: ReadOnly   # the default
     - schema: public
-      tables: [outbox]   # only these, with the sequences that their inserts need
+      tables: [outbox]   # only these, with their sequences; [] is none
       access: ReadWrite

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
@@ -79,6 +80,13 @@ def missing(found: Privileges) -> Iterator[Difference]:
             description = f"{group.listed(lacking)} on {_objects(group)}"
             grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
             yield _runnable(found, group, Difference(description, grant, group.owner))
+
+
+def missing_for_types(found: Privileges) -> Iterator[Difference]:
+    """Yield the schemas of extension types that the spec should list, each with its entry."""
+    for schema in found.type_schemas:
+        entry = f"{{schema: {json.dumps(schema, ensure_ascii=False)}, tables: []}}"
+        yield Difference(f"schema {quote(schema)} (add the entry {entry})")
 
 
 def _runnable(found: Privileges, group: ObjectGroup, difference: Difference) -> Difference:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from hooks.account import role
 from hooks.account.facts import Provision
@@ -11,6 +11,7 @@ from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
 from hooks.clients import Privileges, SessionInfo
 from hooks.clients.postgres.errors import PreloadFailed, lockout_fix, with_fix
 from hooks.clients.postgres.privileges import plan
+from hooks.clients.postgres.privileges.model import quote
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Unavailable
@@ -28,16 +29,21 @@ from hooks.login.writes import (
 
 PRIVILEGES_MATCH = "PrivilegesMatch"
 """Whether the privileges of a PostgreSQLLogin agree with `spec.access` and `spec.grants`. The
-message lists up to five differences of each kind.
+message lists up to five differences of each kind. It also names the entries that cover a whole
+schema without `allTables`.
 
 - `AsSpecified` (`True`): they agree.
 - `ExcessPrivileges` (`False`): the role can do more. It may lack privileges too.
-- `MissingPrivileges` (`False`): the role can do less, or a listed object does not exist.
+- `MissingPrivileges` (`False`): the role can do less, a listed object does not exist, or the role
+  cannot use the schema of an extension type in a listed table.
 - `NotVerified` (`Unknown`): the catalog could not be read, for example with no free connection.
 """
 
 ABSENT_RECHECK = 30.0
 """Seconds between syncs while an object in spec.grants does not exist."""
+
+NAMED_RECHECK = 60.0
+"""Seconds between syncs if spec.grants names tables, which migrations and dbt recreate."""
 
 _REVOKES_ARE_LOST = (
     "A manual revoke does not survive a restore or a recreated table: to limit the role to some"
@@ -111,7 +117,21 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     if facts.revision and facts.spec.options.reapply_privileges == facts.revision:
         message = f"reapplying the privileges of role {row.role!r}"
         return Act(ReapplyPrivileges(row, access, facts.owner), PROVISIONING_FAILED, message)
-    return Met()
+    return Met(_null_warning(facts))
+
+
+def _null_warning(facts: LoginFacts) -> str:
+    if not (schemas := facts.spec.implicit.empty):
+        return ""
+    return (
+        f"spec.grants covers no table of {_schemas(schemas)} because of a null, here or in"
+        " kubectl's last-applied-configuration. Some clients drop a null, which would grant the"
+        " whole schema: set tables: [], or allTables: true if that is intended"
+    )
+
+
+def _schemas(names: Iterable[str]) -> str:
+    return drift.describe([drift.Difference(f"schema {quote(name)}") for name in names])
 
 
 def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
@@ -156,15 +176,20 @@ def conditions(facts: LoginFacts) -> list[Condition]:
         message = f"the privileges were not verified: {found}"
         return [Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)]
     excess, missing = list(drift.excess(found)), list(drift.missing(found))
-    if not (excess or missing or found.absent):
-        message = f"the role has the privileges of {access}"
+    if not (excess or missing or found.absent or found.type_schemas):
+        message = f"the role has the privileges of {access}{_whole_schemas(facts)}"
         return [Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)]
     parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
     parts += [f"lacks {drift.describe(missing)}"] if missing else []
     if found.absent:
         absent = drift.describe([drift.Difference(each) for each in found.absent])
         parts.append(f"is waiting for objects in {access} that do not exist: {absent}")
-    message = f"role {found.role!r} {'. It '.join(parts)}"
+    if for_types := list(drift.missing_for_types(found)):
+        parts.append(
+            "cannot use the operators of extension types in its tables, so comparisons can fail or"
+            f" return wrong rows, without USAGE on {drift.describe(for_types)}"
+        )
+    message = f"role {found.role!r} {'. It '.join(parts)}{_whole_schemas(facts)}"
     if missing and not access.is_authoritative:
         message += f". {_REVOKES_ARE_LOST}"
     if facts.revision and any(not each.statement for each in missing):
@@ -177,7 +202,18 @@ def conditions(facts: LoginFacts) -> list[Condition]:
     return [Condition(PRIVILEGES_MATCH, "False", reason, message)]
 
 
+def _whole_schemas(facts: LoginFacts) -> str:
+    """Return a sentence on the entries that cover a whole schema only by omission, if any."""
+    if not (schemas := facts.spec.implicit.whole):
+        return ""
+    return (
+        f". An entry without tables covers the whole of {_schemas(schemas)}: to be explicit, set"
+        " allTables: true or list the tables"
+    )
+
+
 def recheck(facts: LoginFacts) -> float:
     """Return the most seconds until the next sync; a migration may create listed objects soon."""
-    is_waiting = isinstance(facts.privileges, Privileges) and facts.privileges.absent
-    return ABSENT_RECHECK if is_waiting else math.inf
+    if isinstance(facts.privileges, Privileges) and facts.privileges.absent:
+        return ABSENT_RECHECK
+    return NAMED_RECHECK if facts.spec.access.has_named_tables else math.inf

@@ -32,7 +32,7 @@ from hooks.core.errors import Remedy
 from hooks.core.manifests import Manifest
 from hooks.core.options import option
 from hooks.login import grants
-from hooks.login.grants import Grants
+from hooks.login.grants import Grants, Implicit
 
 LOGIN = AccountKind(
     LOGINS,
@@ -71,6 +71,7 @@ class LoginSpec:
     secret_name: str
     config: Config
     options: LoginOptions
+    implicit: Implicit
 
     @property
     def kind(self) -> AccountKind:
@@ -123,8 +124,10 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
     if role is not None:
         problems += identifier_problems("spec.loginRole", role)
         problems += reserved_role_problems(role, config)
-    access, options = grants.access_of(model.access, model.grants), LoginOptions.of(parent)
-    return problems or LoginSpec(identity, model.tenant_ref, access, role, secret, config, options)
+    access, implicit = grants.resolve(model.access, model.grants, parent)
+    return problems or LoginSpec(
+        identity, model.tenant_ref, access, role, secret, config, LoginOptions.of(parent), implicit
+    )
 
 
 def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:

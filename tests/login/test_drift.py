@@ -3,6 +3,8 @@
 # ruff: noqa: S608  the names in the statements are the test's own
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from hooks.tenant.adopt import adopt
@@ -175,6 +177,32 @@ def test_indirect_privileges_are_reported(env, role):
         "ownership of table public.pay",
         f'DELETE on table public.t through "aside_{env.name}"',
         "INSERT on table public.t through PUBLIC",
+    ]
+
+
+@pytest.mark.matrix
+def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, role):
+    # dblink's script revokes dblink_connect_u from PUBLIC, and leaves the other functions alone.
+    installed = "FUNCTION dblink_get_connections()"
+    env.as_superuser(
+        "CREATE EXTENSION dblink", f"ALTER {installed} SECURITY DEFINER", database=env.name
+    )
+    assert sync(env)[:2] == IN_SYNC
+    env.as_superuser(
+        f"GRANT EXECUTE ON {installed} TO {role}",
+        "GRANT EXECUTE ON FUNCTION dblink_connect_u(text) TO PUBLIC",
+        "CREATE FUNCTION theirs() RETURNS void SECURITY DEFINER LANGUAGE sql AS ''",
+        database=env.name,
+    )
+    env.as_owner(
+        "CREATE FUNCTION added() RETURNS void SECURITY DEFINER LANGUAGE sql AS ''",
+        "CREATE EXTENSION tcn; ALTER EXTENSION tcn ADD FUNCTION added()",
+    )
+    assert sorted(re.findall(r"public\.(\w+)\(", sync(env)[2])) == [
+        "added",
+        "dblink_connect_u",
+        "dblink_get_connections",
+        "theirs",
     ]
 
 

@@ -2,26 +2,33 @@
 
 from __future__ import annotations
 
+import json
+import re
 from contextlib import suppress
 
 import pytest
+import yaml
 
 from hooks.core import manifests
-from hooks.login.privileges import ABSENT_RECHECK
+from hooks.login.grants import KUBECTL_APPLIED
+from hooks.login.privileges import ABSENT_RECHECK, NAMED_RECHECK
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import (
     DENIED,
     attempt,
     dump,
+    empty_entry,
     entry,
     follow,
     restore,
     set_access,
     sync,
 )
+from tests.support.accounts.rotation import Account
+from tests.support.builders import merged
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import ROOT
+from tests.support.docs.pages import ROOT, sql_blocks
 from tests.support.faults import FaultInjector, Killed
 
 IN_SYNC = ("Ready", "AsSpecified")
@@ -54,7 +61,7 @@ def message_of(env):
 
 
 def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
-    _, documented = examples(ROOT / "docs/guides/logins.md")
+    _, documented, *_ = examples(ROOT / "docs/guides/logins.md")
     env.as_owner(TABLES)
     status = env.create_ready_login(**documented["spec"] | {"tenantRef": env.name})["status"]
     env.as_owner("CREATE TABLE reporting.later (); CREATE TABLE later (); CREATE SCHEMA later")
@@ -91,7 +98,77 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
     env.as_owner(TABLES)
     assert sync(env)[:2] == IN_SYNC
     assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == "yes"
-    assert env.sync_login().recheck > ABSENT_RECHECK
+    assert env.sync_login().recheck == NAMED_RECHECK
+    env.edit_login("reader", grants=[entry("reporting"), empty_entry("public")])
+    assert env.sync_login().recheck > 5 * NAMED_RECHECK
+
+
+def warning_of(env):
+    return manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Warning").get("message")
+
+
+def test_empty_list_and_null_give_only_usage_on_the_schema(env):
+    env.as_owner(TABLES, "CREATE FUNCTION reporting.f() RETURNS int LANGUAGE sql AS 'SELECT 1'")
+    omitted = {"schema": "reporting", "access": "ReadWrite"}
+    usage = ["SELECT reporting.f()"]
+    whole = [*usage, "DELETE FROM reporting.daily", "CREATE TEMP TABLE mine ()"]
+    env.create_ready_login(access="Custom", grants=[omitted])
+    assert (sync(env)[:2], warning_of(env), allowed(env, *whole)) == (IN_SYNC, None, whole)
+    assert message_of(env) == (
+        "the role has the privileges of spec.grants. An entry without tables covers the whole of"
+        ' schema "reporting": to be explicit, set allTables: true or list the tables'
+    )
+
+    applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
+    notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
+    env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
+    assert (sync(env)[:2], allowed(env, *whole)) == (IN_SYNC, usage)
+    assert re.search('no table of schema "reporting".* set tables: \\[]', warning_of(env))
+    reader = Account(env, "reader")
+    leaked = reader.credentials()
+    assert (reader.works(reader.annotate(rotate_now="leak")), reader.works(leaked)) == (True, False)
+
+    assert set_access(env, [empty_entry("reporting", "ReadWrite")])[:2] == IN_SYNC
+    assert (warning_of(env), allowed(env, *whole), defaults_of(env)) == (None, usage, [])
+    assert message_of(env) == "the role has the privileges of spec.grants"
+
+
+@pytest.mark.matrix
+def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(env):
+    env.as_owner("""
+        CREATE SCHEMA "É x"; CREATE EXTENSION citext SCHEMA "É x";
+        CREATE SCHEMA other; CREATE EXTENSION hstore SCHEMA other;
+        CREATE TABLE users AS SELECT 'Ann'::"É x".citext AS name; CREATE VIEW v AS TABLE users;
+        CREATE DOMAIN tags AS other.hstore; CREATE TYPE pair AS (tags tags[]);
+        CREATE TABLE nested (pair pair, i serial); CREATE TABLE plain ()
+    """)
+    env.create_ready_login(access="Custom", grants=[entry("public", "plain", "nested_i_seq")])
+    assert sync(env)[:2] == IN_SYNC
+
+    def matches():
+        with env.session(env.credentials_of("reader")) as session:
+            session.execute('SET search_path = public, "É x"')
+            return session.execute("SELECT name FROM v WHERE name = 'ann'").fetchall()
+
+    grants = [entry("public", "v", "nested")]
+    assert (set_access(env, grants)[:2], matches()) == (("Ready", "MissingPrivileges"), [])
+    advised = [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})", message_of(env))]
+    assert advised == [{"schema": "other", "tables": []}, {"schema": "É x", "tables": []}]
+    assert (set_access(env, grants + advised)[:2], matches()) == (IN_SYNC, [("Ann",)])
+
+
+@pytest.mark.exhaustive
+def test_role_sets_its_search_path_as_documented_also_with_rotation(env):
+    env.create_ready_login()
+    reader = Account(env, "reader")
+    (documented,) = sql_blocks("Set the search path")
+    for schemas in ("marts, public", "reporting, public", "public"):
+        reader.sql(documented.replace("reporting, public", schemas))
+        reader.reconcile()
+        assert reader.sql("SHOW search_path") == [(schemas,)]
+        previous = reader.credentials()
+        assert reader.start() != previous
+        assert reader.sql("SHOW search_path") == [(schemas,)]
 
 
 @pytest.mark.exhaustive
@@ -142,7 +219,7 @@ def test_hidden_table_stays_hidden_after_restore_and_older_dump_is_corrected(env
 
 @pytest.mark.exhaustive
 @pytest.mark.matrix
-def test_inserts_get_only_the_sequences_that_they_need(env):
+def test_tables_get_only_the_sequences_that_they_need(env):
     env.as_owner("""
         CREATE SCHEMA hidden CREATE SEQUENCE shared CREATE TABLE base (i serial, j int)
             CREATE TABLE other (i serial) CREATE VIEW inner_view AS SELECT j FROM base;
@@ -150,6 +227,9 @@ def test_inserts_get_only_the_sequences_that_they_need(env):
         CREATE VIEW app.joined AS SELECT i FROM hidden.other JOIN hidden.base USING (i);
         CREATE VIEW v AS TABLE hidden.inner_view; CREATE SEQUENCE named;
         CREATE TABLE own (i int GENERATED ALWAYS AS IDENTITY); CREATE TABLE shown (i serial);
+        CREATE SEQUENCE attached OWNED BY own.i; CREATE SEQUENCE shown_attached OWNED BY shown.i;
+        ALTER TABLE hidden.base ADD k int GENERATED ALWAYS AS IDENTITY;
+        CREATE SEQUENCE hidden.attached_to_base OWNED BY hidden.base.j;
         CREATE TABLE parts (i serial) PARTITION BY LIST (i);
         CREATE TABLE part PARTITION OF parts DEFAULT
     """)
@@ -158,12 +238,24 @@ def test_inserts_get_only_the_sequences_that_they_need(env):
     env.create_ready_login(access="Custom", grants=grants)
     inserts = [f"INSERT INTO {each} DEFAULT VALUES" for each in ("app.t", "v", "own", "parts")]
     assert (sync(env)[:2], allowed(env, *inserts, "TABLE part")) == (IN_SYNC, inserts)
+    assert attempt(env, "INSERT INTO v DEFAULT VALUES", "SELECT lastval()") == "yes"
     usable = (
-        "SELECT relname FROM pg_class, aclexplode(relacl) WHERE relkind = 'S'"
-        " AND grantee = %s::regrole GROUP BY 1 ORDER BY 1"
+        "SELECT relname || ' ' || string_agg(privilege_type, ' ' ORDER BY privilege_type)"
+        " FROM pg_class, aclexplode(relacl) WHERE relkind = 'S'"
+        " AND grantee = %s::regrole GROUP BY relname ORDER BY relname"
     )
     found = env.query_column(usable, f"{env.name}_reader", database=env.name)
-    assert found == ["base_i_seq", "named", "parts_i_seq", "shared"]
+    assert found == [
+        "attached SELECT USAGE",
+        "base_i_seq USAGE",
+        "base_k_seq USAGE",
+        "named SELECT UPDATE USAGE",
+        "own_i_seq SELECT USAGE",
+        "parts_i_seq SELECT USAGE",
+        "shared USAGE",
+        "shown_attached SELECT",
+        "shown_i_seq SELECT",
+    ]
 
 
 @pytest.mark.exhaustive

@@ -11,14 +11,25 @@ import pytest
 
 from hooks.clients.postgres.privileges.model import quote
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import DENIED, dump, entry, restore, set_access, sync
+from tests.support.accounts.privileges import (
+    DENIED,
+    can_dump,
+    dump,
+    empty_entry,
+    entry,
+    restore,
+    set_access,
+    sync,
+)
 
 STEPS = 15
 SCHEMAS = ("public", "app", "App", 'a "b".c')
 NAMES = ("a", "A", "*", "o'\\%s{x}$$\né")
 CREATE = "CREATE TABLE {table} (i serial, j int)"
+CREATE_IDENTITY = "CREATE TABLE {table} (i int GENERATED ALWAYS AS IDENTITY, j int)"
 CHANGES = (
-    *[CREATE] * 3,
+    *[CREATE] * 2,
+    *[CREATE_IDENTITY] * 2,
     "CREATE VIEW {table} AS TABLE {existing}",
     "DROP TABLE {existing} CASCADE",
     "ALTER TABLE {existing} RENAME TO {name}",
@@ -36,10 +47,8 @@ CHANGES = (
     "ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} GRANT ALL ON TABLES TO {role}",
     "ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} REVOKE ALL ON TABLES FROM {role}",
 )
-READ, WRITE = (
-    {"TABLE {}"},
-    {"INSERT INTO {} (j) VALUES (1)", "UPDATE {} SET j = 1", "DELETE FROM {}"},
-)
+READ = {"TABLE {}"}
+WRITE = {"INSERT INTO {} (j) VALUES (1); SELECT lastval()", "UPDATE {} SET j = 1", "DELETE FROM {}"}
 ON_TABLES = {None: set(), "ReadOnly": READ, "ReadWrite": READ | WRITE}
 LAST, NEXT, SET = "SELECT pg_sequence_parameters({})", "SELECT nextval({})", "SELECT setval({}, 1)"
 ON_SEQUENCES = {None: set(), "ReadOnly": {LAST}, "ReadWrite": {LAST, NEXT, SET}}
@@ -91,24 +100,34 @@ def compare(owner, login, grants):
         assert succeeding(login, statements, table) == ON_TABLES[level_of(grants, schema, name)]
         if not is_view:
             ((oid,),) = owner.execute(SEQUENCE, [table])
-            needed = {LAST, NEXT} if (schema, name) in written else set()
+            needed = {LAST} if level_of(grants, schema, name) else set()
+            needed |= {LAST, NEXT} if (schema, name) in written else set()
             expected = ON_SEQUENCES[level_of(grants, schema)] | needed
             assert succeeding(login, (LAST, NEXT, SET), oid) == expected, table
     assert not any(succeeding(login, ["CREATE TABLE {}.mine ()"], quote(each)) for each in schemas)
     assert try_sql(owner, f"DROP TABLE {', '.join(future)}", "DROP SCHEMA future") == "yes"
-    named = {(each["schema"], name) for each in grants for name in each.get("tables", [None])}
+    named = {(each["schema"], name) for each in grants for name in each.get("tables") or [None]}
     return named <= {row[:2] for row in relations} | {(schema, None) for schema in schemas}
 
 
+def compare_dump(env, rng, owner, grants):
+    """Assert that the login can dump a listed table, and no other; one of each is tried."""
+    tables = [row[:2] for row in owner.execute(RELATIONS) if not row[2]]
+    rng.shuffle(tables)
+    for is_listed, table in {bool(level_of(grants, *each)): each for each in tables}.items():
+        assert can_dump(env, qualified(*table)) == is_listed, table
+
+
+def random_entry(rng):
+    schema, level = rng.choice(SCHEMAS), rng.choice(["ReadOnly", "ReadWrite"])
+    named = [entry(schema, *rng.sample(NAMES, count), access=level) for count in (0, 1, 2, 3)]
+    return rng.choice([*named, empty_entry(schema, level) | {"tables": rng.choice([[], None])}])
+
+
 def random_grants(rng):
-    return [
-        entry(
-            rng.choice(SCHEMAS),
-            *rng.sample(NAMES, rng.choice([0, 1, 2])),
-            access=rng.choice(["ReadOnly", "ReadWrite"]),
-        )
-        for _ in range(rng.randint(1, 4))
-    ]
+    """Return a list as it is sent, and as the oracle reads it."""
+    sent = [random_entry(rng) for _ in range(rng.randint(1, 4))]
+    return sent, [each | {"tables": []} if None in each.values() else each for each in sent]
 
 
 def change(rng, owner, role):
@@ -143,11 +162,12 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
     rng = random.Random(version)  # noqa: S311  reproducible
     with env.session(env.login()) as owner:
         for schema in SCHEMAS[:3]:
-            tables = (CREATE.format(table=qualified(schema, each)) for each in rng.sample(NAMES, 2))
+            pairs = zip((CREATE, CREATE_IDENTITY), rng.sample(NAMES, 2), strict=True)
+            tables = (create.format(table=qualified(schema, name)) for create, name in pairs)
             assert try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables) == "yes"
         role = env.create_ready_login(access="ReadWrite")["status"]["loginRole"]
-        archive, grants = dump(env), random_grants(rng)
-        env.edit_login("reader", access="Custom", grants=grants)
+        archive, (sent, grants) = dump(env), random_grants(rng)
+        env.edit_login("reader", access="Custom", grants=sent)
         with env.session(env.credentials_of("reader")) as login:
             for _ in range(STEPS):
                 step = rng.choice(["list", "list", "level", "dump", "restore", "sql", "sql"])
@@ -156,8 +176,8 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
                 if step == "level":
                     set_access(env, rng.choice(["ReadOnly", "ReadWrite"]))
                 if step in ("list", "level"):
-                    grants = random_grants(rng)
-                    env.edit_login("reader", access="Custom", grants=grants)
+                    sent, grants = random_grants(rng)
+                    env.edit_login("reader", access="Custom", grants=sent)
                 elif step == "dump":
                     archive = dump(env)
                 elif step == "restore":
@@ -166,3 +186,4 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
                 ready, match, message = sync(env)
                 expected = "AsSpecified" if compare(owner, login, grants) else "MissingPrivileges"
                 assert (ready, match, "lacks" in message) == ("Ready", expected, False), message
+                compare_dump(env, rng, owner, grants)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import random
 
+import pytest
+
 from hooks.clients.postgres.privileges.access import Entry
-from hooks.login.grants import MAX_ENTRIES, MAX_TABLES
+from hooks.login.grants import KUBECTL_APPLIED, MAX_ENTRIES, MAX_TABLES, Implicit
 from hooks.login.spec import parse
+from hooks_demo.local import objects
 from tests.support.accounts.privileges import entry
-from tests.support.builders import CONFIG, login
+from tests.support.builders import CONFIG, NOW, login
 from tests.support.manifests.generator import Generator
 from tests.support.tables import rows
 
@@ -26,7 +30,9 @@ def custom(*grants):
         "grants with a level": ({"grants": [entry("app")]}, "spec.grants"),
         "no entry": (custom(), "spec.grants"),
         "too many entries": (custom(*[entry("app")] * (MAX_ENTRIES + 1)), "spec.grants"),
-        "no table": (custom({"schema": "app", "tables": []}), "spec.grants.0.tables"),
+        "a string of tables": (custom({"schema": "app", "tables": ""}), "spec.grants.0.tables"),
+        "not all": (custom({"schema": "app", "allTables": False}), "spec.grants.0.allTables"),
+        "all and some": (custom(entry("app") | {"tables": ["t"]}), "spec.grants.0.allTables"),
         "too many tables": (custom(entry("app", *"t" * (MAX_TABLES + 1))), "spec.grants.0.tables"),
         "no schema": (custom({"tables": ["t"]}), "spec.grants.0.schema"),
         "the catalog": (custom(entry("app"), entry("pg_catalog")), "spec.grants.1.schema"),
@@ -47,6 +53,86 @@ def test_misspelt_tables_does_not_grant_the_schema():
     assert parse(found, CONFIG) == ["spec.grants.0.table: Extra inputs are not permitted"]
 
 
+def applied(*grants):
+    return json.dumps({"spec": custom(*grants)})
+
+
+def resolved(found):
+    """Return the tables of the only entry, and what is implicit about it."""
+    spec = parse(found, CONFIG)
+    (only,) = spec.access.entries
+    return only.tables, spec.implicit
+
+
+def annotated(fields, annotation):
+    notes = {} if annotation is None else {KUBECTL_APPLIED: annotation}
+    return login(spec=custom({"schema": "app", **fields}), metadata={"annotations": notes})
+
+
+NULL = {"schema": "app", "tables": None}
+EMPTY, WHOLE = ((), Implicit(empty=("app",))), (None, Implicit(whole=("app",)))
+
+
+@rows(
+    ("fields", "annotation", "expected"),
+    {
+        "empty": ({"tables": []}, None, ((), Implicit())),
+        "null": ({"tables": None}, None, EMPTY),
+        "neither": ({}, None, WHOLE),
+        "neither, as applied": ({}, applied({"schema": "app"}), WHOLE),
+        "an applied null": ({}, applied(entry("app", "t"), NULL), EMPTY),
+        "an applied null for all": ({}, applied({"schema": "app", "allTables": None}), EMPTY),
+        "another schema's null": ({}, applied(NULL | {"schema": "App"}), WHOLE),
+        "a stale null and names": ({"tables": ["t"]}, applied(NULL), (("t",), Implicit())),
+        "a stale null and all": ({"allTables": True}, applied(NULL), (None, Implicit())),
+        "null and a stale all": ({"tables": None}, applied(entry("app")), EMPTY),
+        "all and empty": ({"allTables": True, "tables": []}, None, (None, Implicit())),
+    },
+)
+def test_tables_of_an_entry_also_after_local_admission(fields, annotation, expected):
+    found = annotated(fields, annotation)
+    assert resolved(found) == resolved(objects.admit(objects.new_cluster(NOW), found)) == expected
+
+
+def test_null_is_kept_by_an_update_in_the_simulated_api_server():
+    cluster = objects.new_cluster(NOW, [annotated({"tables": ["t"]}, None)])
+    assert resolved(cluster.apply(annotated({"tables": None}, None))) == EMPTY
+
+
+def test_null_for_all_tables_is_refused_by_the_crd_and_covers_no_table():
+    found = annotated({"allTables": None}, None)
+    SCHEMA.prepare(found)
+    assert (len(SCHEMA.problems(found)) > 0, resolved(found)) == (True, EMPTY)
+
+
+@pytest.mark.parametrize(
+    "annotation",
+    ["", "[" * 200_000, "9" * 5000, applied(NULL) + " " * 2**18],
+    ids=["empty", "deep", "a long number", "too large"],
+)
+def test_annotation_that_kubectl_cannot_have_written_is_ignored(annotation):
+    assert resolved(annotated({}, annotation)) == WHOLE
+
+
+def test_no_annotation_gives_more_access_or_makes_the_spec_invalid():
+    rng = random.Random(1)  # noqa: S311  reproducible
+
+    def damaged(value):
+        if rng.random() < 0.15:
+            return rng.choice([None, 1, True, "app", "spec", [], {}, [value], {"schema": value}])
+        if isinstance(value, dict):
+            return {key: damaged(each) for key, each in value.items() if rng.random() < 0.9}
+        return [damaged(each) for each in value] if isinstance(value, list) else value
+
+    explicit, outcomes = ({"tables": []}, {"tables": None}, {"tables": ["t"]}), set()
+    for _ in range(500):
+        text = json.dumps(damaged({"spec": custom(NULL, entry("app"), entry("app", "u"))}))
+        text, fields = text[: rng.choice([None, None, None, 30])], rng.choice(explicit)
+        assert resolved(annotated(fields, text)) == resolved(annotated(fields, None))
+        outcomes.add(resolved(annotated({}, text)))
+    assert outcomes == {EMPTY, WHOLE}
+
+
 def test_names_are_taken_literally():
     rng = random.Random(1)  # noqa: S311  reproducible
     for _ in range(100):
@@ -55,5 +141,5 @@ def test_names_are_taken_literally():
             for _ in range(rng.randint(1, 3))
         )
         found = login(spec=custom(entry(schema, *tables)))
-        expected = tuple(Entry("ReadOnly", schema, table) for table in tables or [None])
+        expected = (Entry("ReadOnly", schema, tuple(tables) or None),)
         assert (parse(found, CONFIG).access.entries, SCHEMA.problems(found)) == (expected, [])

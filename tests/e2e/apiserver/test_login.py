@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
+import psycopg
 import pytest
+import yaml
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
+from hooks_demo.servers.postgres import Credentials
 from tests.e2e.apiserver.refusals import refusals, rules
 from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import API, KEYS, create_ready_tenant, log_in, login
+from tests.support.docs.pages import DOCS, commands, fenced, section
 from tests.support.server.process import until
+from tests.support.tools.programs import program
 
 AGAIN = "restore the previous value, or create another PostgreSQLLogin"
 IMMUTABLE = {
@@ -30,6 +35,7 @@ UNPAIRED = (
     "spec.grants is required with access Custom, and not allowed otherwise: set both, or neither"
 )
 SYSTEM_SCHEMA = "system schemas are not allowed: remove the entry"
+ALL_AND_SOME = "allTables is not allowed with listed tables: remove either"
 
 
 @pytest.fixture(scope="module")
@@ -117,6 +123,8 @@ def test_grants_are_validated_and_applied(shared: Operation) -> None:
         ({"grants": grants}, UNPAIRED),
         ({"access": "Custom", "grants": [{"schema": "pg_catalog"}]}, SYSTEM_SCHEMA),
         ({"access": "Custom", "grants": [{"schema": "a\0"}]}, r"should match '^[^\x00]*$'"),
+        ({"access": "Custom", "grants": [grants[0] | {"allTables": True}]}, ALL_AND_SOME),
+        ({"access": "Custom", "grants": [{"schema": "a", "allTables": False}]}, 'values: "true"'),
     ):
         (refusal,) = refusals(shared, login(tenant, **spec))
         assert refusal.endswith(message)
@@ -127,10 +135,107 @@ def test_grants_are_validated_and_applied(shared: Operation) -> None:
     assert manifests.condition(found, "PrivilegesMatch")["message"].endswith('."É ""1"""')
 
 
+def test_all_tables_is_never_null_but_allows_a_list_without_names(shared: Operation) -> None:
+    def create(**fields: object) -> dict[str, str]:
+        tenant = {"metadata": {"name": "none", "namespace": "team-a"}}
+        wanted = login(tenant, access="Custom", grants=[{"schema": "a", **fields}])
+        return {"stdin": yaml.safe_dump(wanted)}
+
+    admin, command = shared.administrator, ("create", "--dry-run=server", "-f", "-")
+    assert "allTables: Unsupported value" in admin.is_refused(*command, **create(allTables=None))
+    for tables in ([], None):
+        assert "created" in admin.kubectl(*command, **create(allTables=True, tables=tables))
+
+
+APPLY, CREATE = "kubectl apply -f $FILE", "kubectl create -f $FILE"
+KUSTOMIZE, SERVER_SIDE = "kubectl apply -k $DIR", f"{APPLY} --server-side"
+HELM = "$HELM upgrade --install $NAME $DIR -n team-a"
+HELM_CLIENT_SIDE = f"{HELM} --server-side=false"
+NULL, LISTED, WHOLE = "a null, with a warning", "a list", "the whole schema"
+
+ROUTES = {
+    "client-side-create": (None, APPLY, NULL),
+    "client-side-update": (APPLY, APPLY, NULL),
+    "kustomize-create": (None, KUSTOMIZE, NULL),
+    "kustomize-update": (KUSTOMIZE, KUSTOMIZE, NULL),
+    "server-side": (SERVER_SIDE, SERVER_SIDE, NULL),
+    "helm": (HELM, HELM, NULL),
+    "create": (None, CREATE, NULL),
+    "helm-client-side-install": (None, HELM_CLIENT_SIDE, NULL),
+    "merge-patch": (CREATE, "kubectl patch -f $FILE --type=merge --patch-file=$FILE", WHOLE),
+    "helm-client-side-upgrade": (HELM_CLIENT_SIDE, HELM_CLIENT_SIDE, WHOLE),
+    "helm-safe-template": (HELM_CLIENT_SIDE, HELM_CLIENT_SIDE, LISTED),
+}
+"""The command that first lists a table, if any; the one that sends the null; and the outcome."""
+
+
+@pytest.fixture(scope="module")
+def tenant_with_table(shared: Operation) -> Manifest:
+    tenant = create_ready_tenant(shared)
+    name = manifests.name(tenant)
+    shared.installation.postgres.sql(f"SET ROLE {name}; CREATE TABLE pay ()", database=name)
+    return tenant
+
+
+def can_read(shared: Operation, name: str) -> bool:
+    secret = shared.secret("team-a", f"{name}-login")
+    role = Credentials(secret["username"], secret["password"])
+    try:
+        shared.installation.postgres.sql("TABLE pay", login=role, database=secret["database"])
+    except psycopg.errors.InsufficientPrivilege:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("route", ROUTES)
+def test_outcome_of_a_null_on_each_route(shared, tenant_with_table, tmp_path, route) -> None:
+    (first, then, outcome), admin = ROUTES[route], shared.administrator
+    (file := tmp_path / "templates" / "login.yaml").parent.mkdir()
+    (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: login, version: 1.0.0}")
+    (tmp_path / "kustomization.yaml").write_text("resources: [templates/login.yaml]")
+    wanted = login(tenant_with_table, access="Custom", grants="GRANTS")
+    wanted["metadata"]["name"] = route
+    (safe,) = fenced(section(DOCS / "guides/logins.md", "Keep an empty list empty"), "text")
+
+    def send(command: str, tables: str) -> Manifest:
+        values = f"tables: {tables}\n"
+        grants = safe.text if outcome == LISTED else f"grants:\n- schema: public\n  {values}"
+        file.write_text(
+            yaml.safe_dump(wanted).replace("grants: GRANTS", grants.replace("\n", "\n  ").rstrip())
+        )
+        (tmp_path / "values.yaml").write_text(values)
+        admin.run_shell(f"FILE={file} DIR={tmp_path} NAME={route} HELM={program('helm')}", command)
+        return shared.await_ready("pglogin", route, "team-a")  # kubectl awaits this generation
+
+    if first:
+        send(first, "[pay]")
+        assert can_read(shared, route)
+    found = send(then, "")
+    for_upgrade, for_rollback = (
+        f"team-a/{route}" in admin.run_shell(*commands(title)).split()
+        for title in ("From 0.4.0", "To 0.4.0")
+    )
+    assert {
+        "reads": can_read(shared, route),
+        "says so": "whole of schema" in manifests.condition(found, "PrivilegesMatch")["message"],
+        "warns": bool(manifests.condition(found, "Warning")),
+        "is listed for an upgrade": for_upgrade,
+        "is listed for a rollback": for_rollback,
+    } == {
+        "reads": outcome == WHOLE,
+        "says so": outcome == WHOLE,
+        "warns": outcome == NULL,
+        "is listed for an upgrade": then in (APPLY, KUSTOMIZE),
+        "is listed for a rollback": outcome != WHOLE,
+    }
+    admin.kubectl("delete", "pglogin", route, "-n", "team-a", "--wait=false")
+
+
 def test_crd_has_expected_validation_rules() -> None:
     assert set(rules("postgresqllogins")) == {
         *IMMUTABLE.values(),
         TOO_LONG,
         UNPAIRED,
         SYSTEM_SCHEMA,
+        ALL_AND_SOME,
     }

@@ -8,13 +8,14 @@ import pytest
 import yaml
 
 from hooks.core import manifests
+from hooks.login.grants import KUBECTL_APPLIED
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
 from metalocal.schema.validation import ObjectSchema
 from tests.support.accounts.controller import FINALIZERS, LOGINS, NAMESPACE
-from tests.support.accounts.privileges import DENIED, attempt, entry, set_access
+from tests.support.accounts.privileges import DENIED, attempt, empty_entry, entry, set_access
 from tests.support.accounts.rotation import INTERVAL, Account
-from tests.support.builders import login
+from tests.support.builders import login, merged
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import ROOT, sql_blocks
 
@@ -111,10 +112,19 @@ CUSTOM = {"access": "Custom", "grants": GRANTS}
 
 @pytest.fixture
 def sync_with_0_3_0(env, tmp_path):
-    """A function that calls 0.3.0 for the login, and returns Ready's reason and the response."""
+    return login_release(env, "da77a4e", tmp_path)
+
+
+@pytest.fixture
+def sync_with_0_4_0(env, tmp_path):
+    return login_release(env, "7d054369", tmp_path)
+
+
+def login_release(env, commit, directory):
+    """Return a function that calls a release for the login; it returns Ready's reason too."""
     env.create_ready_tenant()
     env.as_owner("CREATE TABLE outbox (); CREATE TABLE pay ()")
-    call = hooks_of(env, "da77a4e", tmp_path)
+    call = hooks_of(env, commit, directory)
 
     def sync():
         parent = env.get(LOGINS, "reader", NAMESPACE)
@@ -183,3 +193,27 @@ def test_0_3_0_can_change_a_custom_login_to_a_level_and_delete_one(env, sync_wit
     env.request_deletion()
     assert any(sync_with_0_3_0()[1].get("finalized") for _ in range(4))
     assert env.login_resources() == set()
+
+
+def test_0_4_0_grants_the_schema_for_an_applied_null_but_not_for_an_empty_list(
+    env, sync_with_0_4_0
+):
+    omitted = {"schema": "public", "access": "ReadWrite"}
+    env.create_ready_login(access="Custom", grants=[omitted | {"tables": None}])
+    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, DENIED))
+
+    applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
+    notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
+    env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
+    assert set_access(env, [empty_entry("public", "ReadWrite")])[0] == "Ready"
+    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, DENIED))
+
+    assert (set_access(env, [omitted])[0], abilities(env)) == ("Ready", (DENIED, DENIED))
+    assert (sync_with_0_4_0()[0], abilities(env)) == ("Ready", ("yes", "yes"))
+
+
+def test_0_4_0_maintains_a_whole_schema_once_all_tables_is_removed(env, sync_with_0_4_0):
+    env.create_ready_login(access="Custom", grants=[entry("public")])
+    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, "yes"))
+    assert set_access(env, [{"schema": "public"}])[0] == "Ready"
+    assert (sync_with_0_4_0()[0], abilities(env)) == ("Ready", (DENIED, "yes"))

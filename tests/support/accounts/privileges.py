@@ -21,8 +21,13 @@ def sync(env):
 
 
 def entry(schema, *tables, access="ReadOnly"):
-    """Return an entry of spec.grants."""
-    return {"schema": schema, "access": access} | ({"tables": list(tables)} if tables else {})
+    """Return an entry of spec.grants; without tables, for the whole schema."""
+    covered = {"tables": list(tables)} if tables else {"allTables": True}
+    return {"schema": schema, "access": access} | covered
+
+
+def empty_entry(schema, access="ReadOnly"):
+    return {"schema": schema, "access": access, "tables": []}
 
 
 def set_access(env, access):
@@ -67,24 +72,35 @@ def follow(env, message, database=""):
 
 
 def dump(env):
-    return _run(env, "pg_dump", "--format=custom")
+    return _as_superuser(env, "pg_dump", "--format=custom")
+
+
+def can_dump(env, table):
+    """Return whether the login can dump a table."""
+    done = _run(env, "pg_dump", f"--table={table}", login=env.credentials_of("reader"))
+    assert done.returncode == 0 or b"permission denied" in done.stderr, done.stderr
+    return done.returncode == 0
 
 
 def restore(env, archive, *options):
-    _run(env, "pg_restore", "--clean", "--if-exists", *options, stdin=archive)
+    _as_superuser(env, "pg_restore", "--clean", "--if-exists", *options, stdin=archive)
 
 
-def _run(env, program, *arguments, stdin=None):
-    parameters = env.postgres.parameters(env.postgres.superuser)
-    done = subprocess.run(
+def _as_superuser(env, program, *arguments, stdin=None):
+    done = _run(env, program, *arguments, login=env.postgres.superuser, stdin=stdin)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def _run(env, program, *arguments, login, stdin=None):
+    parameters = env.postgres.parameters(login)
+    return subprocess.run(
         [env.postgres.programs / program, f"--dbname={env.name}", *arguments],
         input=stdin,
         capture_output=True,
         check=False,
         env={f"PG{key.upper()}": value for key, value in parameters.items()},
     )
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 def close_public_schema(env):

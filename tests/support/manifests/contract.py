@@ -56,7 +56,7 @@ class Contract:
     plural: str
     short_names: tuple[str, ...]
     fields: dict[str, Field]
-    enums: dict[str, list[str]]
+    enums: dict[str, list[object]]
     columns: list[tuple[str, str, str]]
     selectable: list[str] = field(default_factory=list)
     open: frozenset[str] = frozenset()
@@ -168,6 +168,7 @@ LOGIN = Contract(
         "spec.grants[].schema": required("string"),
         "spec.grants[].tables": optional("array"),
         "spec.grants[].tables[]": optional("string"),
+        "spec.grants[].allTables": optional("boolean"),
         "spec.grants[].access": optional("string", "ReadOnly"),
         "spec.loginRole": optional("string"),
         "spec.credential": optional("object"),
@@ -188,6 +189,7 @@ LOGIN = Contract(
     enums=CONDITION_STATUS
     | {
         "spec.access": ["ReadOnly", "ReadWrite", "Custom"],
+        "spec.grants[].allTables": [True],
         "spec.grants[].access": ["ReadOnly", "ReadWrite"],
         "status.access": ["ReadOnly", "ReadWrite", "Custom"],
         "status.phase": [

@@ -33,11 +33,16 @@ INCLUDED: Mapping[Level | None, Mapping[str, frozenset[str]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """An access level on one relation, on one schema, or on all schemas. Names are not quoted."""
+    """An access level on relations. Names are not quoted.
+
+    Attributes:
+        schema: None for all schemas.
+        tables: None for all relations. If it is empty, the entry gives only USAGE on the schema.
+    """
 
     level: Level
     schema: str | None = None
-    table: str | None = None
+    tables: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +61,11 @@ class Access:
     def is_authoritative(self) -> bool:
         """Whether every sync undoes manual grants and revokes, instead of reporting them."""
         return self.name == "Custom"
+
+    @property
+    def has_named_tables(self) -> bool:
+        """Whether an entry lists tables, which lose their privileges when they are recreated."""
+        return any(entry.tables for entry in self.entries)
 
     def __str__(self) -> str:
         return "spec.grants" if self.name == "Custom" else self.name

@@ -49,7 +49,8 @@ _QUERY = """
             FROM pg_class c LEFT JOIN listed_schemas s ON s.oid = relnamespace
             WHERE c.oid >= %(first)s::oid AND relkind = ANY('{{r,p,v,m,f,S}}')
                 AND relpersistence <> 't' OFFSET 0) c
-    ), {used_by_inserts}, defaults (defaclrole, defaclnamespace, defaclobjtype, defaclacl) AS (
+    ), {sequences}, {extension_types},
+    defaults (defaclrole, defaclnamespace, defaclobjtype, defaclacl) AS (
         SELECT defaclrole, defaclnamespace, defaclobjtype, defaclacl FROM pg_default_acl
         UNION ALL  -- there is no row while the built-in defaults apply
         SELECT datdba, s.oid, objtype, NULL FROM db, unnest('{{r,S,n}}'::"char"[]) objtype,
@@ -72,8 +73,10 @@ _QUERY = """
         UNION ALL
         SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END, 'object', relnamespace,
             relnamespace::regnamespace::text || '.' || quote_ident(relname), '', relowner, relacl,
-            relkind = ANY('{{r,p}}'), expected, level,
-            relkind = 'S' AND level < 2 AND oid IN (TABLE used_by_inserts)
+            relkind = ANY('{{r,p}}'), expected,
+            CASE WHEN relkind = 'S' AND level = 0 AND oid IN (SELECT oid FROM owned_sequences)
+                THEN 1 ELSE level END,
+            relkind = 'S' AND level < 2 AND oid IN (TABLE used_by_writes)
         FROM relations
         UNION ALL
         SELECT 'TABLE', 'object', relnamespace, attrelid::regclass::text, quote_ident(attname),
@@ -110,6 +113,10 @@ _QUERY = """
             WHERE roleid < %(first)s::oid AND pg_has_role(login, roleid, 'MEMBER')),
         ARRAY(SELECT key FROM listed_schemas
             UNION ALL SELECT key FROM relations WHERE key IS NOT NULL),
+        ARRAY(SELECT DISTINCT nspname FROM of_extension_type
+            WHERE classid = 'pg_class'::regclass::oid
+                AND objid IN (SELECT oid FROM relations WHERE level > 0)
+            ORDER BY 1 LIMIT %(names)s),
         (SELECT json_agg(g) FROM (
             SELECT kind, scope, col AS "column", pg_get_userbyid(owner) AS owner, level, used,
                 lockable AS is_lockable, expected AS is_expected, visible AS is_visible,
@@ -126,33 +133,79 @@ _QUERY = """
     FROM db
 """
 
-# The sequences in the column defaults of writable relations. An insert into a view uses the
-# defaults of its base relation. Views on several relations are not followed, because few of them
-# are updatable, and pg_relation_is_updatable takes locks.
-_USED_BY_INSERTS = """
-    writable (oid, is_view) AS (
-        SELECT oid, relkind = 'v' FROM relations WHERE level = 2 AND relkind <> 'S'
+# A sequence is in the schema of the table that owns it, so only named tables need owned_sequences.
+# Writes use those, and the sequences in column defaults. An insert into a view uses the defaults
+# and identity columns of its base relation. Views on several relations are not followed, because
+# few of them are updatable, and pg_relation_is_updatable takes locks.
+_SEQUENCES = """
+    owned_sequences (oid, level) AS (  -- and indexes, which match no relation
+        SELECT objid, level FROM relations r, LATERAL (
+            SELECT objid FROM pg_depend
+            WHERE (refclassid, refobjid) = ('pg_class'::regclass::oid, r.oid)
+                AND classid = refclassid AND deptype = ANY('{a,i}') OFFSET 0) d
+        WHERE key IS NOT NULL
+    ), writable (oid, is_view, is_base) AS (
+        SELECT oid, relkind = 'v', false FROM relations WHERE level = 2 AND relkind <> 'S'
         UNION
-        SELECT bases[1], (SELECT relkind = 'v' FROM pg_class WHERE oid = bases[1])
+        SELECT bases[1], (SELECT relkind = 'v' FROM pg_class WHERE oid = bases[1]), true
         FROM writable w, LATERAL (
             SELECT array_agg(DISTINCT refobjid) AS bases
             FROM pg_rewrite r JOIN pg_depend ON (classid, objid) = (r.tableoid, r.oid)
             WHERE ev_class = w.oid AND ev_type = '1' AND refobjid <> w.oid
                 AND refclassid = 'pg_class'::regclass::oid) b
         WHERE is_view AND cardinality(bases) = 1
-    ), used_by_inserts AS (
+    ), used_by_writes AS (
         SELECT refobjid FROM writable w,
             LATERAL (SELECT tableoid, oid FROM pg_attrdef WHERE adrelid = w.oid OFFSET 0) a,
             LATERAL (SELECT refobjid FROM pg_depend WHERE (classid, objid) = (a.tableoid, a.oid)
                 AND refclassid = 'pg_class'::regclass::oid AND deptype = 'n' OFFSET 0) d
+        UNION ALL
+        SELECT objid FROM writable w, LATERAL (
+            SELECT objid FROM pg_depend
+            WHERE (refclassid, refobjid) = ('pg_class'::regclass::oid, w.oid)
+                AND classid = refclassid AND deptype = 'i' OFFSET 0) d
+        WHERE is_base
+        UNION ALL
+        SELECT oid FROM owned_sequences WHERE level = 2
+    )
+"""
+
+# The extension types in unlisted schemas that the login cannot use, and the arrays, domains,
+# ranges, row types and relations that contain them. Most databases have no such type to follow.
+_EXTENSION_TYPES = """
+    of_extension_type (classid, objid, nspname) AS (
+        SELECT classid, objid, nspname FROM db, pg_extension e
+            JOIN pg_namespace n ON n.oid = extnamespace, LATERAL (
+                SELECT classid, objid FROM pg_depend
+                WHERE (refclassid, refobjid) = (e.tableoid, e.oid)
+                    AND classid = 'pg_type'::regclass::oid AND deptype = 'e' OFFSET 0) d
+        WHERE %(everywhere)s::int = 0 AND NOT has_schema_privilege(login, n.oid, 'USAGE')
+            AND n.oid NOT IN (SELECT oid FROM listed_schemas)
+        UNION
+        SELECT d.classid, d.objid, nspname FROM of_extension_type t, LATERAL (
+            SELECT classid, objid FROM pg_depend
+            WHERE (refclassid, refobjid) = (t.classid, t.objid)
+                AND refclassid = 'pg_type'::regclass::oid
+                AND classid IN (refclassid, 'pg_class'::regclass::oid)
+            UNION ALL
+            SELECT 'pg_type'::regclass::oid, reltype FROM pg_class
+            WHERE (tableoid, oid) = (t.classid, t.objid) AND reltype <> 0::oid OFFSET 0) d
     )
 """
 
 # Other routines run with the caller's privileges, and trigger functions cannot be called.
+# The EXECUTE that PUBLIC has from an extension's script is left out; pg_init_privs has a row only
+# if the script changed the default. The database owner could add its own routines to an extension.
 _SECURITY_DEFINERS = """
     SELECT 'ROUTINE', 'object', pronamespace, oid::regprocedure::text, '', proowner,
-        coalesce(proacl, acldefault('f', proowner)), false, false, 0, false
-    FROM pg_proc WHERE oid >= %(first)s::oid AND prosecdef
+        array_remove(coalesce(proacl, acldefault('f', proowner)), (
+            SELECT of_public FROM db, makeaclitem(0::oid, proowner, 'EXECUTE', false) of_public,
+                pg_depend LEFT JOIN pg_init_privs i ON (classoid, objoid) = (classid, objid)
+            WHERE (classid, objid) = (p.tableoid, p.oid) AND deptype = 'e'
+                AND (initprivs IS NULL OR of_public = ANY(initprivs))
+                AND NOT pg_has_role(datdba, proowner, 'USAGE') LIMIT 1)),
+        false, false, 0, false
+    FROM pg_proc p WHERE oid >= %(first)s::oid AND prosecdef
         AND prorettype <> 'trigger'::regtype::oid AND prorettype <> 'event_trigger'::regtype::oid
 """
 
@@ -190,10 +243,11 @@ def read(
         exhaustive: include system objects, and the kinds that no access level covers.
     """
     others = _ALL_OTHER_KINDS if exhaustive else _SECURITY_DEFINERS
-    query = _QUERY.format(used_by_inserts=_USED_BY_INSERTS, others=others)
+    query = _QUERY.format(sequences=_SEQUENCES, extension_types=_EXTENSION_TYPES, others=others)
     first = 0 if exhaustive else _FIRST_USER_OID
     values = {"role": role, "names": names, "groups": MAX_GROUPS + 1, "first": str(first)}
-    ((owner, predefined, present, found),) = connection.rows(query, values | _levels(access))
+    (row,) = connection.rows(query, values | _levels(access))
+    owner, predefined, present, type_schemas, found = row
     database = connection.session_info.database
     if len(found) > MAX_GROUPS:
         raise Blocked(
@@ -204,8 +258,16 @@ def read(
         )
     groups = [_group(each) for each in found]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
-    roles, absent = sorted(set(predefined)), dict.fromkeys(_absent(access, set(present)))
-    return Privileges(role, database, owner, access, tuple(groups), tuple(roles), tuple(absent))
+    return Privileges(
+        role,
+        database,
+        owner,
+        access,
+        tuple(groups),
+        predefined_roles=tuple(sorted(set(predefined))),
+        absent=tuple(dict.fromkeys(_absent(access, set(present)))),
+        type_schemas=tuple(type_schemas),
+    )
 
 
 def _key(*names: str) -> str:
@@ -218,14 +280,15 @@ def _levels(access: Access) -> dict[str, object]:
     everywhere = highest = 0
     listed: dict[str, int] = {}
     for entry in sorted(access.entries, key=lambda each: _LEVELS.index(each.level)):
-        highest = _LEVELS.index(entry.level)
+        level = _LEVELS.index(entry.level)
+        highest = max(highest, 1 if entry.tables == () else level)
         if entry.schema is None:
-            everywhere = highest
-        elif entry.table is None:
-            listed[_key(entry.schema)] = highest
+            everywhere = level
+        elif entry.tables is None:
+            listed[_key(entry.schema)] = level
         else:
             listed.setdefault(_key(entry.schema), 0)
-            listed[_key(entry.schema, entry.table)] = highest
+            listed |= {_key(entry.schema, table): level for table in entry.tables}
     return {"everywhere": everywhere, "highest": highest, "listed": json.dumps(listed)}
 
 
@@ -235,8 +298,10 @@ def _absent(access: Access, present: set[str]) -> Iterator[str]:
             continue
         if _key(entry.schema) not in present:
             yield f"schema {quote(entry.schema)}"
-        elif entry.table is not None and _key(entry.schema, entry.table) not in present:
-            yield f"table {quote(entry.schema)}.{quote(entry.table)}"
+            continue
+        for table in entry.tables or ():
+            if _key(entry.schema, table) not in present:
+                yield f"table {quote(entry.schema)}.{quote(table)}"
 
 
 def _group(found: dict[str, Any]) -> ObjectGroup:

@@ -97,6 +97,8 @@ class Privileges:
         access: what the groups were compared with.
         predefined_roles: those that the role is a member of, directly or not.
         absent: the objects that `access` names and that do not exist, such as `schema "app"`.
+        type_schemas: the unlisted schemas, not quoted, that the role cannot use although listed
+            relations have columns of their extension types.
     """
 
     role: str
@@ -106,6 +108,7 @@ class Privileges:
     groups: tuple[ObjectGroup, ...]
     predefined_roles: tuple[str, ...] = ()
     absent: tuple[str, ...] = ()
+    type_schemas: tuple[str, ...] = ()
 
     def direct(self, group: ObjectGroup) -> list[Grant]:
         """Return the grants that name the role itself."""
