@@ -125,7 +125,20 @@ def test_upgraded_objects_are_ready_keep_passwords_and_can_be_deleted(sandbox: S
     }
 
 
-@pytest.mark.parametrize("sandbox", ["379ca2a", "da77a4e"], indirect=True)
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("sandbox", ["7d054369"], indirect=True)
+def test_custom_login_keeps_its_schema_and_gains_its_sequence(sandbox: Sandbox) -> None:
+    live = DemoEnvironment(sandbox)
+    live.settle(seconds=5)
+    password = base64.b64decode(live.get(SECRET, "team-a", "relay-login")["data"]["password"])
+    role = Credentials("orders_relay", password.decode())
+    statements = "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES RETURNING lastval()"
+    found = [sandbox.postgres.sql(each, login=role, database="orders") for each in statements]
+    assert found == [[], [(1,)]]
+    assert manifests.condition(live.get(LOGINS, "team-a", "relay"), "Warning") == {}
+
+
+@pytest.mark.parametrize("sandbox", ["379ca2a", "da77a4e", "7d054369"], indirect=True)
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
     live, server = DemoEnvironment(sandbox), sandbox.postgres
     state = "SELECT rotation FROM tenant_registry.tenant WHERE name = 'rotated'"

@@ -43,9 +43,7 @@ _ROTATION = """
     UPDATE tenant_registry.tenant SET rotation = rotation || jsonb_build_object(
         'slots', (SELECT jsonb_object_agg(rolname, oid::int8) FROM pg_roles
             WHERE rotation -> 'slots' ? rolname),
-        'since', extract(epoch FROM now()),
-        'stamp', %s::text,
-        'revoked_before', %s::text)
+        'since', extract(epoch FROM now())) || %s::jsonb
     WHERE kv_path = %s
 """
 
@@ -167,10 +165,9 @@ class Stored:
         )
         for path, state in rows:
             if state:
-                current = [
-                    stamps[path, state[key].split()[0]] for key in ("stamp", "revoked_before")
-                ]
-                server.sql(_ROTATION, [*current, path])
+                keys = state.keys() & {"stamp", "revoked_before", "accepted"}
+                current = {key: stamps[path, state[key].split()[0]] for key in keys}
+                server.sql(_ROTATION, [json.dumps(current), path])
 
     def _put_objects(self, sandbox: Sandbox, stamps: Stamps) -> None:
         """Load the objects, with the addresses, CA, OIDs and timestamps of this environment."""
