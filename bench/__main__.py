@@ -48,6 +48,7 @@ class Scale:
     tables: int = 10_000
     databases: int = 1_000
     adopted: int = 100
+    logins: int = 500
 
 
 QUICK = Scale(
@@ -61,25 +62,31 @@ QUICK = Scale(
     tables=500,
     databases=30,
     adopted=5,
+    logins=10,
 )
 
 
 def main() -> None:
-    """Run all measurements."""
-    scale = _scale()
+    """Run the measurements."""
+    arguments = _arguments()
+    scale = QUICK if arguments.quick else Scale()
+    scale = replace(scale, tenants=arguments.tenants) if arguments.tenants else scale
     started = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="bench-") as directory:
-        results = _measure(Path(directory), scale)
+        results = [] if arguments.only_logins else _measure(Path(directory), scale)
+        with _step(f"{scale.logins} logins"), start_testbed(Path(directory, "logins")) as testbed:
+            results += logins.measure_named(testbed, scale.logins)
     print(f"\nIn {time.monotonic() - started:.0f} s:\n\n{table(results)}")
 
 
-def _scale() -> Scale:
+def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m bench", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="finish within a minute")
     parser.add_argument("--tenants", type=int, help="Ready Tenants in the large environment")
-    arguments = parser.parse_args()
-    scale = QUICK if arguments.quick else Scale()
-    return replace(scale, tenants=arguments.tenants) if arguments.tenants else scale
+    parser.add_argument(
+        "--only-logins", action="store_true", help="only measure many logins with named tables"
+    )
+    return parser.parse_args()
 
 
 def _measure(directory: Path, scale: Scale) -> list[Result]:  # noqa: PLR0915  a flat list

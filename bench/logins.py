@@ -1,18 +1,23 @@
 """An idle sync of a PostgreSQLLogin, which reads its privileges, compared with its Tenant's.
 
-A Custom login is compared with a ReadOnly one.
+A Custom login is compared with a ReadOnly one, and many logins with named tables show the CPU that
+their frequent resyncs take.
 """
 
 from __future__ import annotations
 
+import math
+from collections.abc import Sequence
 from functools import partial
 
 from bench.client import Call, Client
+from bench.processes import cpu_by_program
 from bench.results import Result, Series, alternate, compare
-from bench.testbed import API_VERSION, Testbed, encode
+from bench.testbed import API_VERSION, Testbed, encode, is_ready
 from bench.write_counters import WriteCounters
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
+from hooks.login.privileges import NAMED_RECHECK
 from metalocal.cluster.kinds import Kind
 
 LOGINS = Kind(API_VERSION, "PostgreSQLLogin", "postgresqllogins", namespaced=True)
@@ -21,11 +26,15 @@ Key = tuple[Kind, str, str]
 FEW_TABLES = 100
 MAX_RATIO = 2.0
 MAX_SECONDS = 0.5
+MAX_CORES = 1 / 3
+PER_TENANT = 20
+NAMED_TABLES = 10
+ROUNDS = 2
 
 # The most work for the query: each table is looked up by name, and because there is a sequence
 # outside the list, the column defaults of each are read.
 GRANTS = [
-    {"schema": "public", "access": "ReadWrite"},
+    {"schema": "public", "allTables": True, "access": "ReadWrite"},
     {"schema": "public", "tables": [f"t{number + 1}" for number in range(FEW_TABLES)]},
 ]
 
@@ -58,6 +67,46 @@ def measure(testbed: Testbed, tenant: Manifest, times: int, many_tables: int) ->
     ]
 
 
+def measure_named(testbed: Testbed, count: int) -> list[Result]:
+    """Resync logins with named tables, and convert the CPU time to cores at their interval."""
+    tables = [f"t{number + 1}" for number in range(NAMED_TABLES)]
+    grants = [{"schema": "public", "tables": tables, "access": "ReadWrite"}]
+    tenants = testbed.populate(range(math.ceil(count / PER_TENANT)))
+    for tenant in tenants:
+        _create_tables(testbed, tenant, 0, FEW_TABLES)
+    logins = [
+        _apply_login(testbed, tenants[n // PER_TENANT], f"l{n}", access="Custom", grants=grants)
+        for n in range(count)
+    ]
+    _provision(testbed, logins)
+    calls = [_call(testbed, login) for login in logins]
+    client, counters = Client(testbed.sandbox.connection), WriteCounters.of(testbed)
+    before = cpu_by_program()
+    for call in calls * ROUNDS:
+        client.timed(call)
+    cores = {
+        program: (seconds - before.get(program, 0)) / ROUNDS / NAMED_RECHECK
+        for program, seconds in cpu_by_program().items()
+    }
+    client.close()
+    for login in logins:  # the runner writes any difference in a response
+        testbed.sandbox.runner.sync(*login)
+    written, own = WriteCounters.of(testbed).since(counters), cores.pop("controller")
+    others = ", ".join(f"{program} {used:.2f}" for program, used in sorted(cores.items()))
+    what = f"{count} logins with named tables"
+    return [
+        Result(
+            f"controller's cores for {what}, every {NAMED_RECHECK:g} s",
+            f"{own:.2f} ({others})",
+            target=f"<= {MAX_CORES:.2f}",
+            met=own <= MAX_CORES,
+        ),
+        Result(
+            f"writes anywhere in idle syncs of {what}", str(written), target="0", met=not written
+        ),
+    ]
+
+
 def _create_tables(testbed: Testbed, tenant: Manifest, existing: int, total: int) -> None:
     """Create tables with a sequence and an index each, as the owner."""
     name = manifests.name(tenant)
@@ -71,8 +120,14 @@ def _create_tables(testbed: Testbed, tenant: Manifest, existing: int, total: int
 
 def _create_login(testbed: Testbed, tenant: Manifest, name: str, **spec: object) -> Key:
     """Create a login, and sync it until it is Ready."""
-    sandbox, namespace = testbed.sandbox, manifests.namespace(tenant)
-    sandbox.cluster.create(
+    login = _apply_login(testbed, tenant, name, **spec)
+    _provision(testbed, [login])
+    return login
+
+
+def _apply_login(testbed: Testbed, tenant: Manifest, name: str, **spec: object) -> Key:
+    namespace = manifests.namespace(tenant)
+    testbed.sandbox.cluster.create(
         {
             "apiVersion": API_VERSION,
             "kind": LOGINS.kind,
@@ -80,10 +135,16 @@ def _create_login(testbed: Testbed, tenant: Manifest, name: str, **spec: object)
             "spec": {"tenantRef": manifests.name(tenant), **spec},
         }
     )
-    for _ in range(4):
-        sandbox.runner.sync(LOGINS, namespace, name)
-        sandbox.projector.reconcile_all()
     return LOGINS, namespace, name
+
+
+def _provision(testbed: Testbed, logins: Sequence[Key]) -> None:
+    sandbox = testbed.sandbox
+    for _ in range(4):
+        for login in logins:
+            if not is_ready(sandbox.cluster.get(*login) or {}):
+                sandbox.runner.sync(*login)
+        sandbox.projector.reconcile_all()
 
 
 def _call(testbed: Testbed, login: Key) -> Call:
