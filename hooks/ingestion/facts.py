@@ -10,7 +10,6 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from hooks.clients.druid.values import Document, Supervisor, Task
-from hooks.core.conditions import stamp
 from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.ingestion.connection.secrets import ResolvedConnection
@@ -22,7 +21,7 @@ from hooks.ingestion.reasons import Fault
 from hooks.ingestion.runs import Run, current, retry_in
 from hooks.ingestion.spec.masking import MASK, hide
 from hooks.ingestion.spec.model import Owner, Spec
-from hooks.ingestion.timing import VISIBILITY_SECONDS, retry_delay, seconds_since
+from hooks.ingestion.timing import retry_delay
 
 MAX_MESSAGE_BYTES = 4096
 """Bytes of a Druid message that the status keeps."""
@@ -86,11 +85,6 @@ class Facts:
     written: frozenset[PendingWrite] = frozenset()
 
     @property
-    def time(self) -> str:
-        """The time of this request, formatted for the status."""
-        return stamp(self.now)
-
-    @property
     def current(self) -> Run | None:
         """The run that has the spec's content; None if a new run is needed."""
         return current(self.runs, self.spec) if self.spec else None
@@ -123,7 +117,7 @@ class Facts:
     def obsolete(self) -> tuple[Run, ...]:
         """The other runs that may be active in Druid, and must be stopped."""
         current_run = self.current
-        return tuple(run for run in self.runs if run.is_active and run is not current_run)
+        return tuple(run for run in self.runs if run.is_active and run != current_run)
 
     @property
     def is_batch_suspended(self) -> bool:
@@ -173,7 +167,7 @@ class Facts:
 
     def with_run(self, old: Run, new: Run | None) -> Facts:
         """Return a copy in which a run is replaced, or removed if `new` is None."""
-        runs = (new if run is old else run for run in self.runs)
+        runs = (new if run == old else run for run in self.runs)
         return replace(self, runs=tuple(run for run in runs if run is not None))
 
     def owns(self, id_: str, document: Mapping[str, object]) -> bool:
@@ -187,17 +181,3 @@ class Facts:
             text = text.replace(self.connection.credentials.password, MASK)
         text = hide(text, self.spec.document) if self.spec else text
         return text.encode(errors="replace")[:MAX_MESSAGE_BYTES].decode(errors="ignore")
-
-
-def update_unlisted(run: Run, facts: Facts) -> Run | None:
-    """Update a run that Druid does not list; return None if it never reached Druid.
-
-    One failed lookup proves nothing: an obsolete run counts as ended only if it stays missing.
-    """
-    is_current, since = run is facts.current, run.ended_at or facts.time
-    has_ended = not is_current and seconds_since(since, facts.now) >= VISIBILITY_SECONDS
-    if run.state != "Submitting":
-        return replace(run, state="Stopped" if has_ended else "Lost", ended_at=since)
-    if is_current:
-        return run  # it has yet to be submitted
-    return None if has_ended else replace(run, ended_at=since)

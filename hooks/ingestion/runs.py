@@ -9,7 +9,7 @@ content; see `ownership.py`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, get_args
 
@@ -28,16 +28,17 @@ MAX_HISTORY_ENTRIES = 64
 MAX_RETRY_SECONDS = 3600.0
 
 State = Literal[
-    "Held",  # not submitted: the task with this ID ingested the same content before a rebuild
-    "Submitting",  # recorded; Druid may or may not have it
-    "Running",  # Druid accepted it
+    "Submitting",
+    "Held",
+    "Rejected",
+    "Running",
     "Succeeded",
     "Failed",
-    "Lost",  # Druid accepted it, but no longer lists it
-    "Rejected",  # the submission failed, permanently or transiently
-    "Stopping",  # the controller asked Druid to stop it
-    "Stopped",  # the controller observed that it stopped
+    "Lost",
+    "Stopping",
+    "Stopped",
 ]
+"""`transitions.py` explains the states, and how a run moves between them."""
 _NOT_IN_DRUID: frozenset[State] = frozenset({"Held", "Submitting", "Rejected"})
 _ACTIVE: frozenset[State] = frozenset({"Submitting", "Running", "Stopping", "Lost"})
 
@@ -98,15 +99,6 @@ class Run:
     def accepted(self) -> bool:
         """Whether Druid has accepted it at some point."""
         return self.state not in _NOT_IN_DRUID
-
-    def running(self) -> Run:
-        """Return it as running in Druid, without the traces of a rejection or an absence."""
-        return replace(self, state="Running", ended_at="", error="", rejected_with="", tried_at="")
-
-    def not_yet_stopped(self) -> Run:
-        """Return an obsolete run as still running; a pending stop request stays recorded."""
-        state: State = "Stopping" if self.state == "Stopping" else "Running"
-        return replace(self, state=state, ended_at="")
 
 
 _KEYS = {

@@ -10,14 +10,14 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.clients.druid.values import DruidUnavailable, WriteResult
+from hooks.clients.druid.values import DruidUnavailable
 from hooks.core import events
+from hooks.ingestion import transitions
 from hooks.ingestion.facts import Event, Facts
 from hooks.ingestion.observation import read_druid
 from hooks.ingestion.ownership import request_body
 from hooks.ingestion.policies import writes as policies
 from hooks.ingestion.policies.observation import PendingWrite
-from hooks.ingestion.runs import Run
 from hooks.ingestion.spec.document import write
 
 
@@ -112,7 +112,8 @@ def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
         reason = events.SUPERVISOR_SUBMITTED if spec.streaming else events.TASK_SUBMITTED
         record(events.Event(reason, f"Submitted {result.id or run.id} to Druid"))
         event = Event("Submit", ok=True, response=facts.redact(result.text))
-        facts = replace(facts.with_run(run, _accepted(run, result, facts)), event=event)
+        accepted = transitions.accepted(run, result.id, spec)
+        facts = replace(facts.with_run(run, accepted), event=event)
         observed = read_druid(replace(facts, generation_submitted=True), druid)
         # Druid may not list a task that it has just accepted.
         is_unlisted = observed.current is not None and observed.current.state == "Lost"
@@ -123,27 +124,14 @@ def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
     error = facts.redact(result.text)
     if run.accepted:  # a failed attempt to undo drift does not change the run's state
         return replace(facts, resubmit_error=error)
-    rejected = replace(run, state="Rejected", error=error, rejected_with=facts.fingerprint)
-    if result.transient:
-        facts = facts.with_run(run, replace(rejected, tried_at=facts.time))
-    else:
-        event = Event("Submit", ok=False, response=error)
-        facts = replace(facts.with_run(run, rejected), event=event)
+    rejected = transitions.rejected(
+        run, error, facts.fingerprint, facts.now, is_transient=result.transient
+    )
+    facts = facts.with_run(run, rejected)
+    if not result.transient:
+        facts = replace(facts, event=Event("Submit", ok=False, response=error))
     # A failed update may have stopped the running supervisor.
     return read_druid(facts, druid) if spec.streaming else facts
-
-
-def _accepted(run: Run, result: WriteResult, facts: Facts) -> Run:
-    """Return the run with the ID that Druid assigned, which older versions choose themselves."""
-    id_ = result.id or run.id
-    return replace(
-        run.running(),
-        id=id_,
-        requested_id=run.id if id_ != run.id else run.requested_id,
-        copy_hash="",
-        adopted=run.adopted or facts.desired.adopt_id == id_,
-        suspended=facts.desired.suspend if facts.desired.streaming else None,
-    )
 
 
 def _stop(action: Action, id_: str, facts: Facts, druid: Cluster, record: Record) -> Facts:
@@ -162,7 +150,6 @@ def _stop(action: Action, id_: str, facts: Facts, druid: Cluster, record: Record
     record(events.Event(reason, f"Asked Druid to stop {id_}", occurrence))
     run = next((run for run in facts.runs if run.id == id_), None)
     if run is not None:
-        stopping = replace(run, state="Stopping", stopping_at=facts.time)
-        facts = facts.with_run(run, stopping)
+        facts = facts.with_run(run, transitions.stop_requested(run, facts.now))
     event = Event("ShutDown", ok=True, response=f"ended: {id_}")
     return read_druid(replace(facts, event=facts.event or event), druid)

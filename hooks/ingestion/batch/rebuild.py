@@ -15,6 +15,7 @@ from hooks.clients.druid.values import NoLeader, Task, TooManyRequests
 from hooks.core import manifests
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.manifests import Manifest
+from hooks.ingestion import transitions
 from hooks.ingestion.ownership import Ownership
 from hooks.ingestion.runs import Run, task_prefix
 from hooks.ingestion.spec.model import Spec
@@ -41,7 +42,7 @@ def check(run: Run, spec: Spec, namespace: Manifest | None, druid: Cluster) -> R
             if ownership is None or not spec.has_hash(ownership.hash):
                 continue
             if _is_from_other_namespace(task, ownership, namespace):
-                return replace(run, id=task.id, number=0, state="Held", submitted_at="")
+                return transitions.held(run, task.id)
             return run
     except (NoLeader, TooManyRequests, OutOfTime):
         raise

@@ -11,8 +11,9 @@ from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Report, Task
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.manifests import Manifest
+from hooks.ingestion import transitions
 from hooks.ingestion.batch import rebuild
-from hooks.ingestion.facts import Facts, update_unlisted
+from hooks.ingestion.facts import Facts
 from hooks.ingestion.ownership import Ownership
 from hooks.ingestion.reasons import ID_CONFLICT, TASK_LOST, Fault
 from hooks.ingestion.runs import Run, next_number, next_run, task_id
@@ -42,16 +43,15 @@ def observe(facts: Facts, druid: Cluster) -> Facts:
 
 def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
     """Update a run from its task, after verifying that the task belongs to this object."""
-    task = druid.task(run.id)
+    task, is_current = druid.task(run.id), run == facts.current
     if task is None:
-        return facts.with_run(run, update_unlisted(run, facts))
+        return facts.with_run(run, transitions.unlisted(run, facts.now, is_current=is_current))
     # A derived ID includes the object's UID, so the task is ours. But while the run is Submitting,
     # Druid may have received other content under that ID, so the payload is read anyway.
     is_verified = run.id == task_id(facts.owner, run.number, run.type) and run.state != "Submitting"
     if not is_verified and run.id not in facts.owner.approved:
         payload = druid.payload(run.id) or {}
         ownership = Ownership.of(payload)
-        is_current = run is facts.current
         is_explicit = is_current and run.id == facts.desired.explicit_id
         has_other_content = is_explicit and ownership is not None and ownership.hash != run.hash
         if has_other_content or not facts.owns(run.id, payload):
@@ -60,22 +60,14 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
             return replace(facts.with_run(run, None), conflict=None)
         identified = replace(run, hash=ownership.hash if ownership else run.hash)
         facts, run = facts.with_run(run, identified), identified
-    if run is not facts.current:
-        return facts.with_run(run, _update_obsolete(run, task, facts))
+    if run != facts.current:  # its hash may have changed
+        return facts.with_run(run, transitions.obsolete_task_listed(run, task, facts.now))
     report = _report(task, druid)
     if isinstance(report, OutOfTime):  # a result is recorded only once, so wait for its report
         return facts
-    updated = _update_current(run, task, report, facts)
+    rows, error = _row_counts(report), _failure(run, task, report, facts)
+    updated = transitions.task_listed(run, task, facts.now, rows=rows, error=error)
     return replace(facts.with_run(run, updated), task=task)
-
-
-def _update_obsolete(run: Run, task: Task, facts: Facts) -> Run:
-    """Return an obsolete run with the state of its task."""
-    if task.state == "RUNNING":
-        return run.not_yet_stopped()
-    return replace(
-        run, state="Succeeded" if task.state == "SUCCESS" else "Stopped", ended_at=facts.time
-    )
 
 
 def _report(task: Task, druid: Cluster) -> Report | OutOfTime | None:
@@ -90,19 +82,15 @@ def _report(task: Task, druid: Cluster) -> Report | OutOfTime | None:
         return None
 
 
-def _update_current(run: Run, task: Task, report: Report | None, facts: Facts) -> Run:
-    """Return the current run with the state, row counts and error of its task."""
-    run = replace(run.running(), rows=_row_counts(report))
-    if task.state == "RUNNING":
-        return run
+def _failure(run: Run, task: Task, report: Report | None, facts: Facts) -> str:
+    """Return why a task failed, without secrets; empty if it has not."""
     is_select = run.type == "sql" and task.datasource == SELECT_DATASOURCE and not _is_export(facts)
-    if task.state == "SUCCESS" and not is_select:
-        return replace(run, state="Succeeded", ended_at=facts.time)
+    if task.state == "RUNNING" or (task.state == "SUCCESS" and not is_select):
+        return ""
     causes = [report.error or task.error, *report.parse_errors] if report else [task.error]
     if task.state == "SUCCESS":
         causes = [SELECT_DATASOURCE]  # it ingested nothing, which `permanent_failure` explains
-    error = "\n".join(filter(None, causes)).strip() or "Druid reported no cause"
-    return replace(run, state="Failed", ended_at=facts.time, error=facts.redact(error))
+    return facts.redact("\n".join(filter(None, causes)).strip() or "Druid reported no cause")
 
 
 def _is_export(facts: Facts) -> bool:
@@ -152,7 +140,7 @@ def _select_run(facts: Facts, druid: Cluster) -> Facts:
     if run.state == "Held" and facts.desired.adopt_id:
         return _adopt(run, facts, druid)
     if run.state == "Rejected" and facts.should_resubmit(run):
-        return facts.with_run(run, replace(run, state="Submitting", ended_at=""))
+        return facts.with_run(run, transitions.resubmitted(run))
     return _retry(run, facts, druid) if facts.retry_in == 0 else facts
 
 
@@ -160,7 +148,7 @@ def _retry(run: Run, facts: Facts, druid: Cluster) -> Facts:
     # While the Overlord restarts, a task can briefly appear as FAILED or missing: read it again.
     task = druid.task(run.id)
     if task is None and run.state == "Failed":
-        return facts.with_run(run, replace(run, state="Lost", ended_at=facts.time))
+        return facts.with_run(run, transitions.failed_task_unlisted(run, facts.now))
     if task is not None and task.state != "FAILED":
         return _observe_run(run, facts, druid)
     return _record_new_run(facts, druid, retries=run.retries + 1)
@@ -174,7 +162,7 @@ def _record_new_run(facts: Facts, druid: Cluster, *, retries: int = 0) -> Facts:
         return replace(facts, conflict=_id_conflict(spec.explicit_id))
     # An unconfirmed run with the same ID need not be waited for: Druid accepts only one of the two.
     reused = next((run for run in facts.runs if run.id == new.id), None)
-    if any(run is not reused for run in facts.obsolete):
+    if any(run != reused for run in facts.obsolete):
         return facts
     if not facts.runs and spec.adopt_id:
         return _adopt(new, facts, druid)
@@ -196,7 +184,7 @@ def _adopt(new: Run, facts: Facts, druid: Cluster) -> Facts:
             " druid.apache.org/adopt-id"
         )
         return replace(facts, conflict=Fault(TASK_LOST, text))
-    found = replace(new, id=id_, number=0, state="Submitting", adopted=True)
+    found = transitions.adopted(new, id_)
     return _observe_run(found, replace(facts, runs=(found,)), druid)
 
 

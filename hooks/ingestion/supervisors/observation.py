@@ -10,7 +10,8 @@ from dataclasses import replace
 
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Document, Supervisor
-from hooks.ingestion.facts import Facts, update_unlisted
+from hooks.ingestion import transitions
+from hooks.ingestion.facts import Facts
 from hooks.ingestion.ownership import Ownership
 from hooks.ingestion.reasons import ID_CONFLICT, Fault
 from hooks.ingestion.runs import Run, next_run
@@ -57,7 +58,7 @@ def _observe_current(facts: Facts, druid: Cluster) -> Facts:
     expected_id = next(assigned_ids, spec.supervisor_id)
     id_, copy = _find(expected_id, spec.datasource if spec.reads_stream else expected_id, druid)
     run = next((run for run in facts.runs if run.id == id_), None)
-    others = tuple(one for one in facts.runs if one is not run)
+    others = tuple(one for one in facts.runs if one != run)
     facts = replace(facts, runs=(run, *others) if run else others)  # this supervisor's run first
     if copy is not None and not facts.owns(id_, copy):
         if spec.adopt_id != id_ or (run is not None and run.adopted):
@@ -112,18 +113,12 @@ def _select_run(run: Run | None, id_: str, copy: Document | None, facts: Facts) 
         is_up_to_date = bool(copy) and is_same_content and run is not None and run.accepted
     if is_up_to_date:
         known = run if run is not None and is_same_content else _new_run(run, id_, facts)
-        known = replace(known, datasource=known.datasource or datasource_of(copy or {})[:MAX_ID])
-        return known.running()
+        return transitions.supervisor_in_sync(known, datasource_of(copy or {})[:MAX_ID])
     if run is None or not is_same_content or run.state in ("Stopping", "Stopped"):
         return _new_run(run, id_, facts)
-    if run.state == "Rejected":
-        return replace(run, state="Submitting") if facts.should_resubmit(run) else run
-    if run.state in ("Running", "Lost"):
-        if copy is None:
-            return replace(run, state="Lost", ended_at=run.ended_at or facts.time)
-        # An older submission arrived late or was restored in Druid: overwrite it.
-        return replace(run, state="Submitting", ended_at="")
-    return run
+    return transitions.supervisor_out_of_sync(
+        run, facts.now, exists=copy is not None, is_retry_due=facts.should_resubmit(run)
+    )
 
 
 def _new_run(run: Run | None, id_: str, facts: Facts) -> Run:
@@ -139,16 +134,10 @@ def _observe_obsolete(run: Run, facts: Facts, druid: Cluster) -> Facts:
     """Read a supervisor that must be terminated, and the tasks that it leaves behind."""
     copy = druid.supervisor_spec(run.id)
     if copy is not None:
-        return facts.with_run(run, run.not_yet_stopped() if facts.owns(run.id, copy) else None)
-    if run.state == "Rejected":
-        return facts.with_run(run, None)
-    if run.state == "Submitting":
-        return facts.with_run(run, update_unlisted(run, facts))
-    tasks = tuple(_leftover_tasks(run, facts, druid))
-    stopping = run.stopping_at or facts.time
-    ended = replace(run, state="Stopping" if tasks else "Stopped", stopping_at=stopping)
-    if not tasks:
-        ended = replace(ended, ended_at=facts.time)
+        is_owned = facts.owns(run.id, copy)
+        return facts.with_run(run, transitions.obsolete_supervisor_listed(run, is_owned=is_owned))
+    tasks = tuple(_leftover_tasks(run, facts, druid)) if run.accepted else ()
+    ended = transitions.obsolete_supervisor_missing(run, facts.now, has_tasks=bool(tasks))
     return replace(facts.with_run(run, ended), leftover_tasks=(*facts.leftover_tasks, *tasks))
 
 
