@@ -40,6 +40,7 @@ class Diagnosis:
         footer: a note on the diagnosis itself.
         details: further facts, by their key in the JSON output.
         commands: what to run before the kind's next steps.
+        needs_sync: an action is needed that the last sync did not know of, so none may be due.
     """
 
     ready: Condition
@@ -49,6 +50,7 @@ class Diagnosis:
     remedy: Remedy | None = None
     details: Mapping[str, str] = field(default_factory=dict)
     commands: tuple[str, ...] = ()
+    needs_sync: bool = False
 
     def next_step(self, *, conflict: Remedy = Remedy.EDIT) -> Remedy:
         """Return the verdict's remedy, or the reason's usual one if there is only a status."""
@@ -143,17 +145,31 @@ def of_decision(
     warning = decision.verdict.note if isinstance(decision.verdict, Met) else ""
     details = {"warning": warning} if warning else {}
     why = Diagnosis(ready, gate_steps(gates, decision), remedy=decision.remedy, details=details)
-    return with_next_attempt(why, decision)
+    return with_next_attempt(why, decision, found)
 
 
-def with_next_attempt(why: Diagnosis, decision: Decision[A]) -> Diagnosis:
-    """Add what the next sync does, where a failure of the last one is still shown."""
+def with_next_attempt(why: Diagnosis, decision: Decision[A], found: Manifest) -> Diagnosis:
+    """Add what the next sync does, where the status does not show that."""
     match decision.verdict:
+        case Act(message=doing) if why.ready.status != "False":
+            return with_pending_action(why, doing, found)
         case Act(message=doing) | Wait(reason="Reconciling", inconclusive=False, message=doing):
             shown = why.ready.reason == RECONCILING or doing in why.ready.message
             return why if shown else replace(why, notes=(f"The next sync tries again: {doing}",))
         case _:
             return why
+
+
+def with_pending_action(why: Diagnosis, doing: str, found: Manifest) -> Diagnosis:
+    """Report that an action has not begun, unless a condition of the last sync mentions it."""
+    conditions = (found.get("status") or {}).get("conditions") or ()
+    if any(doing in str(each.get("message")) for each in conditions):
+        return why
+    message = f"a sync is needed, which starts with: {doing}"
+    if why.ready.reason == RECONCILING and doing in why.ready.message:
+        return replace(why, ready=replace(why.ready, message=message), needs_sync=True)
+    note = f"{message[0].upper()}{message[1:]}"
+    return replace(why, notes=(*why.notes, note), needs_sync=True)
 
 
 def gate_steps(gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step, ...]:

@@ -204,6 +204,15 @@ class Provisioner(Generic[F]):
         """Diagnose an object without changing anything."""
         decision = evaluate(self.gates, facts).reworded(services.credentials.named)
         result = diagnosis.of_decision(self.gates, decision, found, services.now)
+        planned = self._decide(facts).reworded(services.credentials.named).verdict
+        if isinstance(planned, Act) and planned != decision.verdict:  # urgent, or a rotation
+            result = diagnosis.with_pending_action(result, planned.message, found)
+        if isinstance(planned, Act):
+            unmet = (each for each in self.conditions(facts) if each.status == "False")
+            differences = (
+                each.message for each in unmet if each.message not in result.ready.message
+            )
+            result = replace(result, notes=(*differences, *result.notes))
         if facts.row_if_read is None:
             return result
         details = rotation_status.summary(facts.row_if_read.rotation, found, services.now)

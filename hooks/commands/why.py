@@ -12,7 +12,7 @@ import json
 import shlex
 import sys
 import textwrap
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -26,6 +26,7 @@ from hooks.core.conditions import READY, Condition
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError
 from hooks.core.manifests import Manifest
+from hooks.core.report import SYNC_REQUEST
 from hooks.diagnosis import NOT_CALLED, Diagnosis, Kind, kubectl
 from hooks.ingestion.explain import KIND as INGESTION
 from hooks.initsql.explain import KIND as CLUSTER
@@ -94,17 +95,11 @@ def text(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str)
             lines.append(f"{'ok' if step.state == 'passed' else '  '} {step.name}")
     if not why.steps:
         lines += result
-    elif not why.unmet_gate and ready.reason != READY:
+    elif not why.unmet_gate and (ready.reason != READY or why.notes):
         lines += ["", *result]
-    if ready.status != "True":
-        lines += [
-            *([""] if lines[-1] else []),
-            "Next:",
-            *(
-                f"  {_printable(each)}"
-                for each in _commands(kind, found, why, controller_namespace)
-            ),
-        ]
+    if commands := _commands(kind, found, why, controller_namespace):
+        lines += [*([""] if lines[-1] else []), "Next:"]
+        lines += [f"  {_printable(each)}" for each in commands]
     lines += _details(why)
     observed = (found.get("status") or {}).get("observedGeneration")
     is_outdated = kind is not CLUSTER and observed != manifests.generation(found)
@@ -126,18 +121,22 @@ def _commands(
     kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str
 ) -> tuple[str, ...]:
     """Return the commands to run next, and the page to read."""
+    trigger = _trigger_sync(kind, found, why)
     if why.ready.status == "True":
+        return trigger
+    # Nothing is in progress yet, so the usual advice to watch would not help.
+    is_waiting = why.needs_sync and why.ready.status == "Unknown"
+    steps = () if is_waiting else kind.next_steps(found, why, controller_namespace)
+    return (*why.commands, *steps, *trigger, _page(kind, why))
+
+
+def _trigger_sync(kind: Kind, found: Manifest, why: Diagnosis) -> tuple[str, ...]:
+    """Return the command that triggers a sync, if that sync would do something."""
+    if PAUSED in why.details or not (why.notes or why.needs_sync):
         return ()
-    steps = kind.next_steps(found, why, controller_namespace)
-    return (*why.commands, *steps, *_trigger_sync(kind, found, why), _page(kind, why))
-
-
-def _trigger_sync(kind: Kind, found: Manifest, why: Diagnosis) -> Iterator[str]:
-    """Yield the command that triggers a sync, if that sync would do something."""
-    if why.notes:
-        here = kubectl(found) if kind.namespaced else "kubectl"
-        name = shlex.quote(manifests.name(found))
-        yield f"{here} annotate {kind.short} {name} sync-requested-at=$(date +%s) --overwrite"
+    here = kubectl(found) if kind.namespaced else "kubectl"
+    name = shlex.quote(manifests.name(found))
+    return (f"{here} annotate {kind.short} {name} {SYNC_REQUEST}=$(date +%s) --overwrite",)
 
 
 def _heading(kind: Kind, found: Manifest, ready: Condition, before: Manifest) -> str:
@@ -282,6 +281,7 @@ def _document(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace:
             for step in why.steps
         ],
         "next": list(_commands(kind, found, why, controller_namespace)),
+        "notes": list(why.notes),
         **why.details,
     }
 

@@ -67,7 +67,7 @@ def by_facts(found: Manifest, facts: Facts | Invalid) -> Diagnosis:
         steps = _steps_without_druid(facts)
     updated = {**found, "status": status.build(facts, decision, found)}
     return diagnosis.with_next_attempt(
-        replace(by_status(updated), steps=steps, remedy=decision.remedy), decision
+        replace(by_status(updated), steps=steps, remedy=decision.remedy), decision, found
     )
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import datetime
 
 from hooks import diagnosis
@@ -14,7 +15,7 @@ from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests
 from hooks.core.conditions import ready_from_status
 from hooks.core.contract import Request
-from hooks.core.decision import Met
+from hooks.core.decision import Act, Met
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import NOT_CALLED, Diagnosis, Kind, kubectl
 from hooks.initsql import facts, gates, status
@@ -27,6 +28,7 @@ ENABLED = {"database.ddupan.top/init-sql": "enabled"}
 """The label without which the controller ignores a PostgresCluster."""
 
 JOBS = Resource("batch", "v1", "jobs")
+_NEXT_ATTEMPT = "creating a Job that runs the SQL"
 
 
 def request(found: Manifest, kubernetes: Kubernetes) -> Request:
@@ -59,10 +61,16 @@ def diagnose(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosi
         )
     observed = facts.gather(spec, request(found, kubernetes), kubernetes, now)
     decision = gates.evaluate(observed)
-    state = status.state(decision, observed, manifests.annotations(found).get(status.STATE, ""))
+    before = manifests.annotations(found).get(status.STATE, "")
+    state = status.state(decision, observed, before)
     # Applied SQL stays applied, even if the gates would not allow a run now.
     steps = () if isinstance(decision.verdict, Met) else diagnosis.gate_steps(gates.GATES, decision)
-    return Diagnosis(ready_from_status(status.ready(state)), steps)
+    why = Diagnosis(ready_from_status(status.ready(state)), steps)
+    if isinstance(decision.verdict, Act) and decision.verdict.message not in before:
+        if why.ready.reason == gates.RECONCILING:
+            why = replace(why, ready=replace(why.ready, message=_NEXT_ATTEMPT))
+        return diagnosis.with_pending_action(why, _NEXT_ATTEMPT, found)
+    return why
 
 
 def _is_unlabelled(found: Manifest) -> bool:

@@ -19,6 +19,7 @@ from hooks.instance import connections, facts, gates, warnings
 from hooks.instance.gates import INVALID_SPEC
 from hooks.instance.spec import Config, Spec, parse
 
+_WRONG_LIMIT = "role {} does not have its connection limit: if this persists, see the status"
 _NO_SWEEP = 1e9
 """A sweep interval, in seconds, with which no sweep is ever due."""
 
@@ -35,24 +36,22 @@ def diagnose(found: Manifest, services: Services, config: Config, adopt: str) ->
         session.manifest = found
         observed, options = facts.gather(spec, session, _NO_SWEEP), InstanceOptions.of(found)
         decision = gates.evaluate(observed)
+        roles = ""
         if isinstance(gates.ignoring_maintenance(decision).verdict, Met):
-            notes = _connection_notes(observed, options, session)
-            observed = replace(observed, connection_notes=tuple(notes))
-        decision = warnings.with_warnings(decision, observed, options, adopt)
-        return diagnosis.of_decision(gates.GATES, decision, found, services.now)
-
-
-def _connection_notes(
-    observed: facts.Facts, options: InstanceOptions, session: InstanceSession
-) -> Iterator[str]:
-    spec, admin, services = observed.spec, session.admin(), session.services
-    accounts = connections.accounts(admin, spec.uid, options)
-    if roles := messages.few(
-        repr(each.role) for each in connections.corrections(accounts, options)
-    ):
-        yield f"role {roles} does not have its connection limit: if this persists, see the status"
-    yield from warnings.unknown_exceptions(accounts, options, spec.name, services)
-    yield from warnings.reachable_standby(observed, options, admin, services)
+            admin = session.admin()
+            accounts = connections.accounts(admin, spec.uid, options)
+            corrections = connections.corrections(accounts, options)
+            roles = messages.few(repr(each.role) for each in corrections)
+            notes = (
+                *([_WRONG_LIMIT.format(roles)] if roles else []),
+                *warnings.unknown_exceptions(accounts, options, spec.name, services),
+                *warnings.reachable_standby(observed, options, admin, services),
+            )
+            observed = replace(observed, connection_notes=notes)
+    decision = warnings.with_warnings(decision, observed, options, adopt)
+    why = diagnosis.of_decision(gates.GATES, decision, found, services.now)
+    doing = f"setting the connection limit of role {roles}"
+    return diagnosis.with_pending_action(why, doing, found) if roles else why
 
 
 def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:

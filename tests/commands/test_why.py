@@ -21,10 +21,10 @@ from hooks.tenant.gates import PROVISIONING_GATES
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import INSTANCES
-from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.environment import TenantEnvironment, set_policy
 from tests.support.docs.manual import Manual
 from tests.support.manifests.contracts import CONTRACTS
-from tests.support.server.process import restored_logging
+from tests.support.server.process import restored_logging, run_why
 
 HOME = "database-hooks"
 
@@ -190,6 +190,37 @@ def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment
     shown = explained(env, env.settle("monthly-reports"))
     assert "set database: monthly_reports and loginRole: monthly_reports" in shown
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
+
+
+def test_ready_objects_show_an_action_that_needs_a_sync(env):
+    env.create_ready_tenant()
+    set_policy(env, connection_limit="7")
+    for found, target in (
+        (env.tenant(), f"-n team-a annotate pgtenant {env.name}"),
+        (env.get(INSTANCES, "shared"), "annotate pginstance shared"),
+    ):
+        shown = explained(env, found)
+        assert "A sync is needed, which starts with: setting the connection limit of" in shown
+        assert (" is Ready" in shown, f"Next: kubectl {target} sync-req" in shown) == (True, True)
+    env.sync_instance()
+    assert "Next:" not in explained(env, env.tenant())
+
+
+def test_due_rotation_needs_a_sync(env):
+    env.create_ready_tenant()
+    env.annotate(rotate_every="30d")
+    env.settle()
+    assert "Next:" not in explained(env, env.tenant())
+    env.wait(31 * 86400)
+    assert "A sync is needed, which starts with: " in explained(env, env.tenant())
+
+
+def test_why_reports_a_pause_instead_of_suggesting_a_sync(env):
+    env.make_tenant()
+    settings = Manual(env, env.directory).settings() | {"PAUSED": "true"}
+    code, shown = run_why("pgtenant", f"team-a/{env.name}", settings)
+    assert (code, "Paused: the controller is paused" in shown) == (1, True)
+    assert "annotate" not in shown
 
 
 def test_why_is_read_only(env: TenantEnvironment) -> None:

@@ -136,6 +136,16 @@ def test_why_shows_pending_action_until_ready(env: IngestionEnvironment) -> None
     assert "SupervisorRunning: supervisor checkout_clicks is running" in shown
 
 
+def test_drift_that_no_sync_has_seen_shows_how_to_sync(env):
+    env.start(KAFKA, "kafka")
+    env.edit(drift="Restore")
+    env.settle()
+    env.suspend_by_hand(env.status()["taskId"])
+    shown = diagnose(env)
+    assert "sync is needed, which starts with: resuming supervisor" in shown
+    assert "Next: kubectl -n team-a annotate druidin load sync-requested-at=" in shown
+
+
 def test_name_in_suggested_command_is_quoted_and_sanitized(env: IngestionEnvironment) -> None:
     env.make(druidCluster="$(reboot); \x1b]0;")
     down = {"type": "Ready", "status": "False", "reason": "DruidUnavailable", "message": "down"}

@@ -88,6 +88,14 @@ def test_why_shows_failed_gate_cause_and_next_command(
     assert f"Next: kubectl -n {TEAM} {command}" in shown
 
 
+def test_sql_that_no_sync_has_seen_shows_how_to_sync(env, server):
+    env.member(server)
+    env.request_sql(SQL)
+    shown = explained(env)
+    assert "Reconciling: a sync is needed, which starts with: creating a Job" in shown
+    assert f"Next: kubectl -n {TEAM} annotate postgrescluster {HIPPO} sync-requested-at=" in shown
+
+
 def test_sql_changed_after_apply_shows_how_to_rerun(
     env: InitSqlEnvironment, server: MemberServer
 ) -> None:

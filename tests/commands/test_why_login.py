@@ -7,6 +7,7 @@ from hooks.login.deletion import DELETION_GATES
 from hooks.login.gates import PROVISIONING_GATES
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.privileges import entry
 
 
 def shown(env: TenantEnvironment, name: str) -> str:
@@ -43,3 +44,17 @@ def test_why_shows_remaining_gates_for_deleting_login(env: TenantEnvironment) ->
     output = shown(env, "reader")
     assert "-> DeletionRecorded" in output
     assert DELETION_GATES[-1].name in output
+
+
+def test_why_shows_what_differs_and_how_to_sync_after_a_table_is_recreated(env):
+    env.create_ready_tenant()
+    env.as_owner("CREATE TABLE pay ()")
+    env.create_ready_login(access="Custom", grants=[entry("public", "pay")])
+    env.as_owner("DROP TABLE pay; CREATE TABLE pay ()")
+    output = " ".join(shown(env, "reader").split())
+    assert "Reconciling: a sync is needed, which starts with: granting role" in output
+    assert "lacks SELECT on table public.pay" in output
+    assert "Next: kubectl -n team-a annotate pglogin reader sync-requested-at=" in output
+    assert "--watch" not in output
+    env.sync_login()
+    assert "Next:" not in shown(env, "reader")
