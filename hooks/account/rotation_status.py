@@ -52,7 +52,10 @@ def condition(facts: AccountFacts, verdict: Verdict[Provision]) -> Condition | N
 
 
 def _revoked(facts: AccountFacts) -> Condition:
-    message = "all previous passwords were revoked"
+    message = (
+        "all previous passwords were revoked, but other members of the role keep their own: see"
+        " docs/guides/rotation.md#members-of-the-role"
+    )
     if not _is_latest_token(facts):
         message = "this value of rotate-now was handled before: use a new one to revoke again"
     return Condition(ROTATED, "True", "Revoked", message)
