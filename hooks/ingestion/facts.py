@@ -15,7 +15,7 @@ from hooks.core.manifests import Manifest
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.ownership import Ownership
 from hooks.ingestion.policies.applied import Applied
-from hooks.ingestion.policies.observation import Finding, PendingWrite, is_managed
+from hooks.ingestion.policies.comparison import Finding, PendingWrite, is_managed
 from hooks.ingestion.policies.writes import next_write
 from hooks.ingestion.reasons import Fault
 from hooks.ingestion.runs import Run, current, retry_in

@@ -16,8 +16,9 @@ from hooks.ingestion.connection import secrets
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy import druid_operator, first_release
+from hooks.ingestion.policies import comparison
+from hooks.ingestion.policies import observation as policies
 from hooks.ingestion.policies.applied import Applied
-from hooks.ingestion.policies.observation import Observer
 from hooks.ingestion.policies.peers import Peers
 from hooks.ingestion.reasons import INVALID_SPEC, Fault
 from hooks.ingestion.runs import from_status, next_run
@@ -91,9 +92,10 @@ class Reader:
             return replace(facts, findings=(facts.druid_error,))
         kubernetes, url = self.services.kubernetes, facts.connection.router.url
         peers = Peers(self.request.parent, url, kubernetes, self.router_hosts)
-        observer = Observer(facts.spec, facts.applied, self.druid(facts), peers, facts.written)
-        findings = observer.observe()
-        return replace(facts, applied=observer.applied, findings=findings)
+        wanted = comparison.policies(facts.spec, facts.applied, facts.written)
+        readings = policies.read(wanted, self.druid(facts), peers)
+        applied, findings = comparison.compare(facts.applied, readings)
+        return replace(facts, applied=applied, findings=findings)
 
     def druid(self, facts: Facts) -> Cluster:
         """Return a client for the connection that the facts have resolved."""

@@ -15,7 +15,7 @@ from hooks.ingestion import reasons
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy.druid_operator import previous_fields, status_fields
-from hooks.ingestion.policies.observation import Unverified
+from hooks.ingestion.policies.comparison import Unverified
 from hooks.ingestion.runs import State, to_status
 from hooks.ingestion.spec.model import LET_GO, Invalid
 from hooks.ingestion.writes import Action

@@ -17,7 +17,7 @@ from hooks.ingestion.facts import Event, Facts
 from hooks.ingestion.observation import read_druid
 from hooks.ingestion.ownership import request_body
 from hooks.ingestion.policies import writes as policies
-from hooks.ingestion.policies.observation import PendingWrite
+from hooks.ingestion.policies.comparison import PendingWrite
 from hooks.ingestion.spec.document import write
 
 

@@ -13,7 +13,7 @@ from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.gates import BATCH, DELETION, STREAM, evaluate
 from hooks.ingestion.policies.applied import Applied, Refusal
-from hooks.ingestion.policies.observation import PendingWrite
+from hooks.ingestion.policies.comparison import PendingWrite
 from hooks.ingestion.reasons import Fault
 from hooks.ingestion.runs import Run, State
 from hooks.ingestion.spec.model import Owner

@@ -6,7 +6,7 @@ from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import reasons
 from hooks.ingestion.facts import Facts
-from hooks.ingestion.policies.observation import Drift, InvalidCompaction
+from hooks.ingestion.policies.comparison import Drift, InvalidCompaction
 from hooks.ingestion.policies.writes import refusal_delay
 from hooks.ingestion.timing import IMMEDIATE_RECHECK
 from hooks.ingestion.writes import Action, WritePolicy

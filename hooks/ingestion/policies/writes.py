@@ -9,7 +9,7 @@ from datetime import datetime
 from hooks.clients.druid.cluster import Cluster
 from hooks.core.conditions import stamp
 from hooks.ingestion.policies.applied import Applied, Refusal
-from hooks.ingestion.policies.observation import Finding, PendingWrite
+from hooks.ingestion.policies.comparison import Finding, PendingWrite
 from hooks.ingestion.spec.document import digest
 from hooks.ingestion.spec.model import Spec
 from hooks.ingestion.timing import retry_delay

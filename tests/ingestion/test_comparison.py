@@ -1,0 +1,49 @@
+"""What the comparison of policies finds and records, for given readings."""
+
+from dataclasses import replace
+
+from hooks.clients.druid.values import DruidUnavailable
+from hooks.ingestion.policies.applied import Applied
+from hooks.ingestion.policies.comparison import Drift, Policy, Reading, compare
+from tests.support.tables import rows
+
+OURS, THEIRS = {"taskPriority": 1}, {"taskPriority": 2}
+DOWN = DruidUnavailable("Druid", "it does not answer")
+NOTHING = Applied("clicks")
+APPLIED = NOTHING.record("compaction", OURS)
+NEW, KEPT = Policy("compaction", OURS, NOTHING), Policy("compaction", OURS, APPLIED)
+RESTORED, REMOVED = replace(KEPT, restore_drift=True), replace(KEPT, desired=None)
+DRIFT = Drift("compaction", "compaction.taskPriority")
+
+
+@rows(
+    ("reading", "finding"),
+    {
+        "new": (Reading(NEW), NEW.write),
+        "new, but a peer holds it": (Reading(NEW, THEIRS, "b"), replace(DRIFT, holder="b")),
+        "unreadable": (Reading(KEPT, DOWN), DOWN),
+        "removed in Druid": (Reading(KEPT), KEPT.write),
+        "changed in Druid": (Reading(KEPT, THEIRS), DRIFT),
+        "changed in Druid, with Restore": (Reading(RESTORED, THEIRS), KEPT.write),
+        "still different after a write": (
+            Reading(replace(RESTORED, written=frozenset({KEPT.write})), THEIRS),
+            replace(DRIFT, after_write=True),
+        ),
+        "removed from the spec": (Reading(REMOVED, OURS), REMOVED.write),
+    },
+)
+def test_mismatch_leaves_the_record_unchanged(reading, finding):
+    assert compare(reading.policy.applied, [reading]) == (reading.policy.applied, (finding,))
+
+
+@rows(
+    "reading",
+    {"a peer needs it": Reading(REMOVED, OURS, "b"), "it was changed": Reading(REMOVED, THEIRS)},
+)
+def test_value_that_must_stay_in_druid_is_forgotten(reading):
+    assert compare(APPLIED, [reading]) == (Applied().record("compaction", None), ())
+
+
+def test_compactor_is_recorded_even_if_its_status_cannot_be_read():
+    reading = Reading(KEPT, OURS, compactor="Supervisor", supervisor=DOWN)
+    assert compare(APPLIED, [reading]) == (replace(APPLIED, compactor="Supervisor"), (DOWN,))
