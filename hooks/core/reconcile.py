@@ -2,7 +2,8 @@
 
 The first observation takes no lock, so an idle sync writes nothing and never waits. If an action is
 needed, the object's lock is taken and everything is read again. Actions run only under the lock, on
-facts that were read under it.
+facts that were read under it. A resource whose actions are safe to run concurrently has no lock,
+and acts on its first observation.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class Reconciliation(Generic[F, A]):
 
     Attributes:
         act: performs an action and returns the updated facts, or None to have them gathered again.
-        lock: tries to take the object's lock until the request ends.
+        lock: tries to take the object's lock until the request ends; None if it needs none.
         on_effect: receives each action and its outcome ("ok" or the class name of an error).
         refresh: reads, after the last action, what others may have changed meanwhile.
         writes_expected: take the lock first, which saves one observation.
@@ -48,7 +49,7 @@ class Reconciliation(Generic[F, A]):
     gather: Callable[[], F]
     decide: Callable[[F], Decision[A]]
     act: Callable[[A, F], F | None]
-    lock: Callable[[], bool]
+    lock: Callable[[], bool] | None
     on_effect: Callable[[A, str], None]
     refresh: Callable[[F], F] = lambda facts: facts
     writes_expected: bool = False
@@ -56,15 +57,17 @@ class Reconciliation(Generic[F, A]):
 
 def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     """Run the loop until no action is needed, one fails or repeats, or time runs out."""
+    if parts.lock is None:
+        return _converge(parts)
     if parts.writes_expected:
         with suppress(EffectError):  # the observation below reports the error
-            return _under_lock(parts) if parts.lock() else _busy(parts, parts.gather())
+            return _converge(parts) if parts.lock() else _busy(parts, parts.gather())
     facts = parts.gather()
     decision = parts.decide(facts)
     if not isinstance(decision.verdict, Act):
         return ReconcileResult(facts, decision)
     try:
-        return _under_lock(parts) if parts.lock() else _busy(parts, facts)
+        return _converge(parts) if parts.lock() else _busy(parts, facts)
     except EffectError as error:
         return ReconcileResult(facts, replace(decision, verdict=failed(error, decision.verdict)))
 
@@ -75,7 +78,7 @@ def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
     return ReconcileResult(facts, replace(parts.decide(facts), verdict=held), busy=True)
 
 
-def _under_lock(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
+def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     done: list[A] = []
     seen: F | None = None
     refreshed = False

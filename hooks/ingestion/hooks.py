@@ -1,23 +1,23 @@
 """The hooks of a DruidIngestion. A sync observes, decides, acts and reports.
 
-Unlike the PostgreSQL resources, it takes no lock and so does not use `hooks.core.reconcile`: Druid
-accepts each task ID only once, which makes concurrent syncs safe.
+Unlike the PostgreSQL resources, it takes no lock: Druid accepts each task ID only once, which makes
+concurrent syncs safe.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Container
-from dataclasses import replace
 
 from hooks.clients import Services
 from hooks.clients.parents import ParentUnreadable, live
 from hooks.core import contract, manifests
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, READY
 from hooks.core.contract import Request, Response
-from hooks.core.decision import Act, Decision, Met, Stuck, failed
-from hooks.core.errors import EffectError, OutOfTime, read_or_error
+from hooks.core.decision import Met
+from hooks.core.errors import EffectError, read_or_error
 from hooks.core.events import Events
 from hooks.core.manifests import Manifest
+from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import recheck
 from hooks.diagnosis import Diagnosis
 from hooks.ingestion import explain, gates, reasons, status, writes
@@ -87,14 +87,13 @@ class IngestionHooks:
             return Response(final | previous_fields(final))
         request = live(request, INGESTIONS, services)
         reader = Reader(request, services, self._router_hosts)
-        facts = read_or_error(reader.observe)
-        if isinstance(facts, EffectError):
-            raise ParentUnreadable(str(facts))
-        if isinstance(facts, Invalid):
-            invalid = status.invalid(facts, request.parent, services.now)
+        recorded = read_or_error(reader.recorded)
+        if isinstance(recorded, EffectError):
+            raise ParentUnreadable(str(recorded))
+        if isinstance(recorded, Invalid):
+            invalid = status.invalid(recorded, request.parent, services.now)
             return Response(invalid, recheck=MAX_BACKOFF_MANUAL)
-        facts, decision = self._decide_and_act(facts, reader, services.events)
-        return _report(facts, decision, request.parent)
+        return _report(self._reconcile(recorded, reader, services.events), request.parent)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Stop the tasks and supervisors that the object owns, and wait until they have stopped."""
@@ -104,16 +103,15 @@ class IngestionHooks:
         if not contract.must_finalize(request) or has_orphan_policy(parent):
             return Response(parent.get("status") or {}, finalized=True)
         reader = Reader(request, services, self._router_hosts)
-        facts = read_or_error(reader.recorded_for_deletion)
-        if isinstance(facts, EffectError):
-            raise ParentUnreadable(str(facts))
+        recorded = read_or_error(reader.recorded_for_deletion)
+        if isinstance(recorded, EffectError):
+            raise ParentUnreadable(str(recorded))
         if has_let_go_annotation(parent):
-            return self._skip_cleanup(facts, parent)
-        facts = reader.with_live_state(facts)
-        if _is_permanently_unreachable(facts, parent, services):
-            return self._skip_cleanup(facts, parent)
-        facts, decision = self._decide_and_act(facts, reader, services.events)
-        return _report(facts, decision, parent)
+            return self._skip_cleanup(recorded, parent)
+        result = self._reconcile(recorded, reader, services.events)
+        if _is_permanently_unreachable(result.facts, parent, services):
+            return self._skip_cleanup(result.facts, parent)
+        return _report(result, parent)
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose an object without writing anything."""
@@ -125,28 +123,23 @@ class IngestionHooks:
             return explain.by_facts(found, reader.with_live_state(reader.recorded_for_deletion()))
         return explain.by_facts(found, reader.observe())
 
-    def _decide_and_act(
-        self, facts: Facts, reader: Reader, events: Events
-    ) -> tuple[Facts, Decision[Action]]:
-        """Perform the gates' actions until none is needed, one fails or repeats, or time is up."""
-        done: list[Action] = []
-        while True:
-            decision = gates.evaluate(facts)
-            verdict = decision.verdict
-            if not isinstance(verdict, Act):
-                return facts, decision
-            if verdict.action in done:  # it had no effect
-                return facts, replace(decision, verdict=Stuck(verdict.reason, verdict.message))
-            try:
-                written = writes.act(verdict.action, facts, reader.druid(facts), events.add)
-                facts = reader.with_policies(written)
-            except OutOfTime:
-                return facts, decision
-            except EffectError as error:
-                self._on_effect(verdict.action, type(error).__name__)
-                return facts, replace(decision, verdict=failed(error, verdict))
-            self._on_effect(verdict.action, "ok")
-            done.append(verdict.action)
+    def _reconcile(
+        self, recorded: Facts, reader: Reader, events: Events
+    ) -> ReconcileResult[Facts, Action]:
+        """Run the loop. Each action returns the new facts, so everything is gathered only once."""
+
+        def act(action: Action, facts: Facts) -> Facts:
+            return reader.with_policies(writes.act(action, facts, reader.druid(facts), events.add))
+
+        return reconcile(
+            Reconciliation(
+                gather=lambda: reader.with_live_state(recorded),
+                decide=gates.evaluate,
+                act=act,
+                lock=None,
+                on_effect=self._on_effect,
+            )
+        )
 
     def _skip_cleanup(self, facts: Facts, parent: Manifest) -> Response:
         """Complete a deletion, and log what may still be running in Druid."""
@@ -155,7 +148,8 @@ class IngestionHooks:
         return Response(parent.get("status") or {}, finalized=True)
 
 
-def _report(facts: Facts, decision: Decision[Action], parent: Manifest) -> Response:
+def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Response:
+    facts, decision = result.facts, result.decision
     updated = status.build(facts, decision, parent)
     if isinstance(decision.verdict, Met):
         return Response(updated, finalized=facts.spec is None)

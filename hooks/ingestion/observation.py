@@ -44,14 +44,19 @@ class Reader:
     router_hosts: Container[str]
 
     def observe(self) -> Facts | Invalid:
-        """Return the facts of an object, or why its spec is invalid.
+        """Return the recorded facts with the live state, or why the spec is invalid."""
+        facts = self.recorded()
+        return facts if isinstance(facts, Invalid) else self.with_live_state(facts)
+
+    def recorded(self) -> Facts | Invalid:
+        """Return what an object records, or why its spec is invalid.
 
         Raises:
             EffectError: the ConfigMap with the ingestion spec could not be read.
         """
         parent = self.request.parent
         spec = parse(parent, configmap.read(parent, self.services.kubernetes))
-        return spec if isinstance(spec, Invalid) else self.with_live_state(self._recorded(spec))
+        return spec if isinstance(spec, Invalid) else self._recorded(spec)
 
     def recorded_for_deletion(self) -> Facts:
         """Return what an object that is being deleted records; its facts have no spec.

@@ -32,6 +32,7 @@ class FakeSystem:
     observations: list[bool] = field(default_factory=list)
     """For each observation, whether the lock was held."""
     lasting: bool = True
+    has_lock: bool = True
 
     def run(self) -> ReconcileResult[tuple[str, ...], str]:
         return reconcile(
@@ -39,7 +40,7 @@ class FakeSystem:
                 gather=self.gather,
                 decide=lambda facts: decide(GATES, facts),
                 act=self.act,
-                lock=self.lock,
+                lock=self.lock if self.has_lock else None,
                 on_effect=lambda action, outcome: self.effects.append((action, outcome)),
             )
         )
@@ -185,3 +186,9 @@ def test_lock_error_is_reported_as_dependency_unavailable() -> None:
 )
 def test_failed_read_yields_inconclusive_wait(error: EffectError, expected: Wait) -> None:
     assert Wait.on(error) == expected
+
+
+def test_without_a_lock_the_first_observation_is_acted_on() -> None:
+    system = FakeSystem(created=list(STEPS[:-1]), has_lock=False)
+    assert system.run().facts == STEPS
+    assert system.observations == [False, False]
