@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
+from hooks.core import manifests
 from hooks.core.backoff import backoff
 from hooks.core.conditions import (
     MIN_RECHECK,
@@ -19,7 +20,7 @@ from hooks.core.conditions import (
     set_conditions,
 )
 from hooks.core.decision import A, Act, Decision, Met, Stuck, Wait
-from hooks.core.manifests import Manifest, annotations, condition, generation
+from hooks.core.manifests import Manifest, condition, generation
 
 WARNING = "Warning"
 """`True`, with the reason `NeedsAttention`, while a Ready object has a problem. The message gives
@@ -79,7 +80,7 @@ def is_result(decision: Decision[A]) -> bool:
 
 def acknowledged(reported: Manifest, parent: Manifest) -> Manifest:
     """Return the status of a sync that reached a result, with the request that the sync saw."""
-    request = annotations(parent).get(SYNC_REQUEST)
+    request = manifests.annotations(parent).get(SYNC_REQUEST)
     # A new object reports some failures as progress at first.
     is_decided = condition({"status": reported}, READY).get("status") != "Unknown"
     if request and len(request) <= _MAX_SYNC_REQUEST and is_decided:
