@@ -120,7 +120,7 @@ def is_password_rejected(facts: AccountFacts) -> bool:
 
 
 def password_change(facts: Observed) -> Iterator[Act[Provision]]:
-    """Yield a pending password change. It is urgent, because the Secret refreshes regardless."""
+    """Yield a pending password change. It is urgent, because the Secret may already have it."""
     if facts.row_if_read is None or facts.account.is_revoked:
         return
     if facts.account.verified_credential and is_password_rejected(facts.account):

@@ -18,10 +18,10 @@ from hooks.core.contract import Request, Response
 from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis
-from hooks.login import facts, privileges, status
+from hooks.login import facts
 from hooks.login.deletion import DELETION_GATES, KEEPS_CHILD
 from hooks.login.explain import KIND
-from hooks.login.gates import PROVISIONING_GATES, owns_database
+from hooks.login.provisioning import LoginProvisioning
 from hooks.login.spec import LOGIN, parse
 
 
@@ -35,17 +35,7 @@ class LoginHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
-        self._provisioner = Provisioner(
-            gates=PROVISIONING_GATES,
-            refresh=facts.refresh,
-            fields=status.fields,
-            owns_database=owns_database,
-            kv_path=self._kv_path,
-            on_effect=on_effect,
-            urgent=privileges.urgent,
-            conditions=privileges.conditions,
-            recheck=privileges.recheck,
-        )
+        self._provisioner = Provisioner(LoginProvisioning(config), on_effect)
         self._finalizer = Finalizer(
             gates=DELETION_GATES,
             evaluate=partial(decide, DELETION_GATES),
@@ -94,7 +84,3 @@ class LoginHooks:
                 return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, found, session)
             return self._provisioner.explain(observed, found, services)
-
-    def _kv_path(self, parent: Manifest) -> str:
-        tenant = manifests.spec_text(parent, "tenantRef") or ""
-        return self._config.kv_path(manifests.namespace(parent), tenant, manifests.name(parent))

@@ -22,8 +22,7 @@ from hooks.diagnosis import Diagnosis
 from hooks.tenant import deletion, facts, status
 from hooks.tenant.deletion import DELETION_GATES, KEEPS_CHILD, evaluate_removal
 from hooks.tenant.explain import KIND
-from hooks.tenant.gates import PROVISIONING_GATES
-from hooks.tenant.ownership import owns_database
+from hooks.tenant.provisioning import TenantProvisioning
 from hooks.tenant.spec import TENANT, TenantSpec, parse
 
 
@@ -37,14 +36,7 @@ class TenantHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
-        self._provisioner = Provisioner(
-            gates=PROVISIONING_GATES,
-            refresh=facts.refresh,
-            fields=status.fields,
-            owns_database=owns_database,
-            kv_path=self._kv_path,
-            on_effect=on_effect,
-        )
+        self._provisioner = Provisioner(TenantProvisioning(config), on_effect)
         self._finalizer = Finalizer(
             gates=DELETION_GATES,
             evaluate=evaluate_removal,
@@ -94,9 +86,6 @@ class TenantHooks:
                 return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, status.previous(found), session)
             return self._provisioner.explain(observed, found, services)
-
-    def _kv_path(self, parent: Manifest) -> str:
-        return self._config.kv_path(manifests.namespace(parent), manifests.name(parent))
 
 
 def _is_provisioning(spec: TenantSpec, previous: Previous, session: AccountSession) -> bool:

@@ -1,0 +1,173 @@
+"""Build the response to a sync of an account: its status, its ExternalSecret and its next sync."""
+
+from __future__ import annotations
+
+import zlib
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+from typing import Generic
+
+from hooks.account import client_endpoint, projection, rotation, rotation_status, secret, status
+from hooks.account.facts import (
+    CLIENT_ENDPOINT_VERIFIED,
+    PROJECTED,
+    AccountFacts,
+    Previous,
+    Provision,
+)
+from hooks.account.gates import F, evaluate
+from hooks.account.projection import Projection
+from hooks.account.provisioning import Provisioning
+from hooks.account.reasons import INVALID_SPEC
+from hooks.account.rotation_status import ROTATED
+from hooks.account.spec import PENDING
+from hooks.clients import Services
+from hooks.core import contract, manifests, report
+from hooks.core.conditions import (
+    MAX_BACKOFF_MANUAL,
+    MAX_BACKOFF_TRANSIENT,
+    MIN_RECHECK,
+    READY,
+    Condition,
+    recheck_after,
+)
+from hooks.core.contract import Request, Response
+from hooks.core.decision import Decision, Met, Stuck, Verdict
+from hooks.core.errors import read_or_error
+from hooks.core.manifests import Manifest
+from hooks.core.reconcile import ReconcileResult
+
+READY_RECHECK = 600
+READY_SPREAD = 120
+
+_ROTATION_GATES = frozenset(gate.name for gate in rotation.GATES)
+_CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
+"""If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
+
+Conditions = dict[str, Condition | None]
+"""By type. None removes a condition, and a type that is left out stays as it is."""
+
+
+@dataclass(frozen=True, slots=True)
+class Responder(Generic[F]):
+    """Responds to one sync request."""
+
+    kind: Provisioning[F]
+    request: Request
+    services: Services
+
+    def to_invalid_spec(self, problems: list[str]) -> Response:
+        """Report an invalid spec, and leave the Secret as it is."""
+        parent = self.request.parent
+        decision: Decision[Provision] = Decision(
+            PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems))
+        )
+        kept = self._keep(None)
+        others = {PROJECTED: kept.condition, **rotation_status.unobserved(parent)}
+        reported = report.acknowledged(self._status({}, decision, others), parent)
+        return _response(reported, kept.children, MAX_BACKOFF_MANUAL)
+
+    def to_result(self, result: ReconcileResult[F, Provision]) -> Response:
+        """Report the result of a reconciliation."""
+        if result.busy and report.is_current(self.request.parent):
+            return busy(self.request, self.services.now)
+        facts, own = result.facts, self.kind.status(result.facts)
+        last = result.decision.reworded(self.services.credentials.named)
+        # Rotation never affects Ready.
+        decision = evaluate(self.kind.gates, facts) if last.gate in _ROTATION_GATES else last
+        rotation_fields, of_rotation = self._rotation(result, last.verdict)
+        children, of_secret = self._secret(result, decision)
+        others = {each.type: each for each in own.conditions} | of_rotation | of_secret
+        reported = self._status(own.fields | rotation_fields, decision, others)
+        if report.is_result(decision) and not result.busy:
+            reported = report.acknowledged(reported, self.request.parent)
+        if isinstance(decision.verdict, Met):
+            recheck = min(_ready_recheck(facts.account, last.verdict), own.recheck)
+        else:
+            recheck = report.recheck(decision, reported, self.services.now)
+        return _response(reported, children, recheck)
+
+    def _status(
+        self, fields: Manifest, decision: Decision[Provision], others: Conditions
+    ) -> Manifest:
+        parent, now = self.request.parent, self.services.now
+        phases = [gate.phase for gate in self.kind.gates]
+        reported = status.present(fields, decision, parent, phases, now)
+        others = others | report.warning(decision, reported)
+        if report.is_ready(reported) and PROJECTED in others:  # Ready covers the Secret
+            others[PROJECTED] = None
+        reported["conditions"] += report.others(others, parent, now)
+        return reported
+
+    def _rotation(
+        self, result: ReconcileResult[F, Provision], verdict: Verdict[Provision]
+    ) -> tuple[Manifest, Conditions]:
+        """Return the status fields and the condition of rotation."""
+        parent, row = self.request.parent, result.facts.row_if_read
+        if row is None or not row.opened or result.busy:
+            return {}, {**rotation_status.unobserved(parent)}
+        account = result.facts.account
+        condition = rotation_status.condition(account, verdict)
+        return rotation_status.fields(account, parent), {ROTATED: condition}
+
+    def _secret(
+        self, result: ReconcileResult[F, Provision], decision: Decision[Provision]
+    ) -> tuple[tuple[Manifest, ...], Conditions]:
+        """Return the children, and the conditions about the Secret."""
+        if result.busy:
+            return contract.unchanged_children(self.request), {}
+        projected, previous = (
+            self._project(result.facts, decision),
+            Previous.of(self.request.parent),
+        )
+        return projected.children, {
+            PROJECTED: projected.condition,
+            CLIENT_ENDPOINT_VERIFIED: client_endpoint.condition(result.facts.observation, previous),
+        }
+
+    def _project(self, facts: F, decision: Decision[Provision]) -> Projection:
+        if decision.gate in _CHILD_GATES:  # Ready reports on the Secret
+            child = projection.desired(facts.account)
+            kept = (child,) if child else self._keep(facts.account).children
+            return Projection(kept, projection.restoring(facts.account))
+        row, parent = facts.row_if_read, self.request.parent
+        is_owned = row is not None and row.opened and self.kind.owns_database(facts)
+        maintained = is_owned and projection.maintain(facts.account, parent, self.services.now)
+        return maintained or self._keep(facts.observation)
+
+    def _keep(self, observation: object) -> Projection:
+        parent = self.request.parent
+        children, previous = contract.unchanged_children(self.request), Previous.of(parent)
+        if isinstance(observation, AccountFacts):
+            credential, is_accepted = observation.credential, observation.is_accepted
+            return projection.keep(children, credential, previous, is_accepted=is_accepted)
+        # The server was not read, so no new password can be set. A Secret can still be refreshed.
+        read = partial(self.services.credentials.read, self.kind.kv_path(parent))
+        newest = read_or_error(read) if children else None
+        return projection.keep(children, newest, previous, is_accepted=False)
+
+
+def _ready_recheck(facts: AccountFacts, verdict: Verdict[Provision]) -> float:
+    """Return the seconds until the next sync of a Ready object; its UID spreads them over time."""
+    offset = zlib.crc32(facts.spec.identity.uid.encode()) % (2 * READY_SPREAD + 1) - READY_SPREAD
+    recheck = float(READY_RECHECK + offset)
+    if client_endpoint.is_move_postponed(facts):
+        recheck = client_endpoint.POSTPONED_RECHECK * (1 + offset / (2 * READY_SPREAD))
+    if facts.is_rotating:
+        recheck = min(recheck, rotation_status.recheck(facts, verdict))
+    return recheck
+
+
+def _response(reported: Manifest, children: tuple[Manifest, ...], recheck: float) -> Response:
+    rotated = manifests.condition({"status": reported}, ROTATED)
+    logged = {"rotation": rotated.get("reason")} if rotated else {}
+    return Response(reported, children, recheck, logged=logged)
+
+
+def busy(request: Request, now: datetime) -> Response:
+    """Change nothing while another request holds the object's lock."""
+    ready = manifests.condition(request.parent, READY)
+    later = recheck_after(ready, now=now, cap=MAX_BACKOFF_TRANSIENT)
+    recheck = MIN_RECHECK if ready.get("status") == "True" else later
+    return _response(request.parent["status"], contract.unchanged_children(request), recheck)
