@@ -84,7 +84,7 @@ def test_first_release_leaves_rotated_credential_unchanged(env, account, tmp_pat
 def test_documented_sql_rolls_back_to_0_2_0_and_upgrades_again(env, account, tmp_path):
     sync, current = release(env, "379ca2a", tmp_path), account.rotate_twice()
     assert sync() == ("ProvisioningFailed", env.child()["spec"])
-    run_as_admin(env, *sql_blocks("Roll back"))
+    run_as_admin(env, *sql_blocks("To 0.2.0"))
     assert (sync()[0], account.works(current)) == ("Ready", True)
 
     account.next_interval()
@@ -100,7 +100,7 @@ def test_documented_sql_rolls_back_to_0_2_0_and_upgrades_again(env, account, tmp
 
 def test_turning_off_enables_role_that_0_2_0_retired(env, account):
     account.rotate_twice()
-    run_as_admin(env, *sql_blocks("Roll back"))
+    run_as_admin(env, *sql_blocks("To 0.2.0"))
     account.annotate(rotate_now="leak")
     current = account.annotate(rotate_every=None)
     assert (current.name, account.works(current)) == (env.name, True)
