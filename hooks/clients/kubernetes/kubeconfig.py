@@ -73,7 +73,7 @@ def select(paths: str, name: str = "") -> Context:
     files = [Path(each).absolute() for each in paths.split(os.pathsep) if each]
     documents = [(file, yaml.safe_load(file.read_bytes()) or {}) for file in files if file.exists()]
     for _, document in documents:
-        name = name or document.get("current-context")
+        name = name or document.get("current-context") or ""
     context = _entry(documents, "context", name)
     cluster = _entry(documents, "cluster", context["cluster"])
     if "server" not in cluster:
