@@ -50,7 +50,8 @@ _CREDENTIAL_KEY = re.compile(
     r"(?i).*(passw(or)?d|passphrase|secret|token|api_?key|private_?key)s?$"
 )
 _CREDENTIALS = (
-    re.compile(r"://[^/\s:@]*:([^/\s@]+)@"),
+    # Not a query that contains an @: without its name, Masker would not find the parameter.
+    re.compile(r"://[^/\s:@=]*:(?!\d+[?#;][^/\s@=]*=)([^/\s@]+)@"),
     re.compile(r"Bearer ([\w.~+/-]+=*)"),
     re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----(.+?)-----END", re.DOTALL),
 )

@@ -161,3 +161,8 @@ def test_request_differing_only_in_age_is_recorded_once(tmp_path: Path) -> None:
         parent = thing(status={"startTime": ago(minutes=age)})
         recorder.write("thing", "/sync", {"parent": parent}, 200, b"{}")
     assert [path.name for path in tmp_path.iterdir()] == ["thing-1.call.json"]
+
+
+@pytest.mark.parametrize("start", ["https://h:1?token=a@", "https://h?token=a:b@"])
+def test_url_parameter_with_an_at_sign_is_not_taken_for_user_info(start: str) -> None:
+    assert "its-tail" not in recorded({"parent": thing(spec={"url": f"{start}its-tail"})}).text()
