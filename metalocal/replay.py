@@ -121,7 +121,9 @@ def compare(
         f"{len(paths) - broken} calls",
         f"{differ} {'updated' if update else 'different'}",
     ]
-    log(", ".join(counts + [f"{broken} cannot be replayed"] * bool(broken)))
+    if broken:
+        counts.append(f"{broken} cannot be replayed")
+    log(", ".join(counts))
     return 1 if broken or (differ and not update) else 0
 
 

@@ -79,8 +79,9 @@ class View:
         subject = f"{sync.item}: {hooks or 'no call'}"
         reasons = self._why.pop(sync.item, ())
         why = f", because {' and '.join(reasons)}" if reasons else ""
-        error = [f"then {shorten(sync.error)}" if writes else shorten(sync.error)]
-        outcome = ", ".join(writes + error * bool(sync.error)) or "nothing to change"
+        outcome = ", ".join(writes) or "nothing to change"
+        if sync.error:
+            outcome = f"{outcome}, then {shorten(sync.error)}" if writes else shorten(sync.error)
         status = summary(returned_status(calls)) if "status" in writes else ""
         self._log(f"{subject}{why}: {outcome}{f' ({status})' if status else ''}")
         for text in unlisted_kinds(calls[-1]) if calls and not sync.error else ():

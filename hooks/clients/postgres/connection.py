@@ -254,12 +254,16 @@ def explain(
         return of_login(failure.code, failure.raised_by)
     if failure.timed_out:
         return Unavailable(SYSTEM, "timed out while logging in")
-    if failure.method_refused or failure.no_channel_binding:
-        refused = (
-            NotByPassword(SYSTEM, NO_SCRAM),
-            Refused(SYSTEM, NO_CHANNEL_BINDING, remedy=Remedy.INSPECT_CERTIFICATE),
-        )
-        return refused[failure.no_channel_binding]
+    if failure.no_channel_binding:
+        return Refused(SYSTEM, NO_CHANNEL_BINDING, remedy=Remedy.INSPECT_CERTIFICATE)
+    if failure.method_refused:
+        return NotByPassword(SYSTEM, NO_SCRAM)
+    return _explain_lost_connection(failure, endpoint, deadline, ca_file)
+
+
+def _explain_lost_connection(
+    failure: HandshakeFailed, endpoint: Endpoint, deadline: Deadline, ca_file: Path | None
+) -> EffectError:
     if endpoint.ssl_mode != "disable" and not failure.encrypted:
         try:
             names = certificate.read(endpoint, deadline, ca_file=ca_file)
