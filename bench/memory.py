@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import json
-import threading
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -126,7 +126,7 @@ def large(testbed: Testbed, tenant: Manifest, times: int) -> list[Result]:
 
 def _timed_within_rate_limit(client: Client, call: Call) -> float:
     """Wait until the rate limit on request bytes admits the call, then time it."""
-    threading.Event().wait(len(call.body) / BYTES_PER_SECOND)
+    time.sleep(len(call.body) / BYTES_PER_SECOND)  # noqa: TID251  paces the load
     return client.timed(call)
 
 

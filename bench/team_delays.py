@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import time
 
 from bench.cluster import create, create_ready, tenants
 from tests.support.cluster.installation import Installation
@@ -14,7 +14,7 @@ _SETTLE_SECONDS = 2
 
 def measure(cluster: Installation) -> dict[str, float]:
     """Return the seconds until one Tenant is Ready, in each situation."""
-    threading.Event().wait(_SETTLE_SECONDS)
+    time.sleep(_SETTLE_SECONDS)  # noqa: TID251  no event marks the end
     return {
         "seconds for a new Tenant: alone": create_ready(cluster, tenants(1)),
         f"- while the server of {ON_HUNG_SERVER} others hangs": _beside_hung_server(cluster),

@@ -169,7 +169,6 @@ class Process:
             ServerFailed: The child exited first, or the timeout expired.
         """
         deadline = time.monotonic() + timeout
-        pause = threading.Event()
         while True:
             with contextlib.suppress(*despite):
                 if ready():
@@ -179,7 +178,7 @@ class Process:
                 raise ServerFailed(f"{self.name} exited before it was ready\n{self.tail()}")
             if time.monotonic() > deadline:
                 raise ServerFailed(f"{self.name} is not ready after {timeout:g} s\n{self.tail()}")
-            pause.wait(0.01)
+            time.sleep(0.01)  # noqa: TID251  polls
 
     def send(self, number: signal.Signals) -> None:
         """Send a signal, unless the process has exited."""

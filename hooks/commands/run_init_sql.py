@@ -9,7 +9,7 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-import threading
+import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -108,4 +108,4 @@ def _retry_while_starting(run_attempt: Callable[[], None]) -> None:
         except (Denied, Unavailable) as error:
             if isinstance(error, NotExecuted) or deadline.left() < _RETRY_INTERVAL_SECONDS:
                 raise
-        threading.Event().wait(_RETRY_INTERVAL_SECONDS)
+        time.sleep(_RETRY_INTERVAL_SECONDS)  # noqa: TID251  polls

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -181,7 +181,7 @@ class Lifecycle:
         for minute in range(_DELETION_MINUTES + self._setup.finalize_pauses):
             if minute >= _DELETION_MINUTES:
                 self._setup.log("waiting until finalize returns finalized: true")
-                threading.Event().wait(self._setup.pause)
+                time.sleep(self._setup.pause)  # noqa: TID251  the hook needs real time
             self.settle()
             if not self._existing_parents():
                 return

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import sys
 import tempfile
-import threading
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -188,7 +188,7 @@ class _StrategyTest:
             lifecycle.settle()
             lifecycle.resync()
             converged = lifecycle.last_calls("sync")
-            threading.Event().wait(self.setup.pause)
+            time.sleep(self.setup.pause)  # noqa: TID251  the hook needs real time
             lifecycle.resync()
             for item, later in lifecycle.last_calls("sync").items():
                 if item in converged and (found := difference(converged[item], later)):

@@ -133,13 +133,13 @@ class KubeCluster:
         return applied
 
     def _await_served(self, crd: Manifest) -> None:
-        pause, deadline = threading.Event(), time.monotonic() + _SERVED_SECONDS
+        deadline = time.monotonic() + _SERVED_SECONDS
         wanted = {(kind.api_version, kind.kind) for kind in kinds_of(crd)}
         while not wanted <= {(kind.api_version, kind.kind) for kind in self.kinds}:
             if time.monotonic() > deadline:
                 text = f"{manifests.name(crd)} is not served after {_SERVED_SECONDS:g} s"
                 raise ApiError(504, "Timeout", text)
-            pause.wait(_POLL_SECONDS)
+            time.sleep(_POLL_SECONDS)  # noqa: TID251  polls
             del self._served
 
     def delete(

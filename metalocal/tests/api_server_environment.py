@@ -6,7 +6,6 @@ They use the real Metacontroller if METACONTROLLER_BIN is set, and the simulator
 from __future__ import annotations
 
 import os
-import threading
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -88,12 +87,11 @@ class ApiServerEnvironment(ScenarioEnvironment):
     def settle(self, *, calls: bool = True) -> None:
         if calls:
             until(lambda: len(self.hooks.requests) > self._answered)
-        pause = threading.Event()
         before, since = -1, time.monotonic()
         while time.monotonic() - since < QUIET:
             if len(self.hooks.requests) != before or self._is_writing():
                 before, since = len(self.hooks.requests), time.monotonic()
-            pause.wait(0.05)
+            time.sleep(0.05)  # noqa: TID251  polls
         self._answered = before
 
     def _is_writing(self) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import time
 import uuid
 
 import pytest
@@ -134,7 +134,7 @@ def test_new_default_status_applies_without_changing_generation(cluster, kind):
     for _ in range(600):  # a real API server reloads the CRD asynchronously
         if status := cluster.get(kind, "default", "t").get("status"):
             break
-        threading.Event().wait(0.1)
+        time.sleep(0.1)  # noqa: TID251  polls
     assert status == INITIAL
     assert cluster.apply(thing(kind, labels={"a": "b"}))["metadata"]["generation"] == 1
 

@@ -7,7 +7,6 @@ import itertools
 import json
 import os
 import shutil
-import threading
 import time
 from pathlib import Path
 from typing import Any, Self
@@ -66,11 +65,11 @@ class Chromium:
 
     def until(self, expression: str) -> Any:
         """Wait until an expression is true in the page, and return it."""
-        end, pause = time.monotonic() + _SECONDS, threading.Event()
+        end = time.monotonic() + _SECONDS
         while not (found := self.evaluate(expression)):
             if time.monotonic() > end:
                 raise TimeoutError(expression, self.evaluate("document.body.innerText"))
-            pause.wait(0.05)
+            time.sleep(0.05)  # noqa: TID251  polls
         return found
 
     def press(self, key: str) -> None:

@@ -11,7 +11,7 @@ import json
 import os
 import shutil
 import signal
-import threading
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict, dataclass
@@ -150,7 +150,6 @@ def _kill() -> None:
     Raises:
         Occupied: A process does not exit.
     """
-    pause = threading.Event()
     for _ in range(200):
         # Kill the shims first, or they would record the exit of their containers.
         remaining = [*_shims(), *_in_pods()]
@@ -159,7 +158,7 @@ def _kill() -> None:
         for pid in remaining:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        pause.wait(0.05)
+        time.sleep(0.05)  # noqa: TID251  polls
     raise Occupied(f"these Pod processes did not exit: {remaining}")
 
 

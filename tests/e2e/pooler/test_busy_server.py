@@ -4,7 +4,7 @@ It waits for the recipe's server_idle_timeout many times, so CI does not run it.
 """
 
 import base64
-import threading
+import time
 from contextlib import contextmanager
 
 import psycopg
@@ -83,7 +83,7 @@ def test_every_secret_moves_and_no_direct_login_is_refused(installation, postgre
     ):
 
         def moved():
-            threading.Event().wait(2)
+            time.sleep(2)  # noqa: TID251  polls
             ports = [each["data"].get("port", "") for each in cluster.list(SECRET, "team-a")]
             return ports.count(base64.b64encode(str(pooler.port).encode()).decode())
 

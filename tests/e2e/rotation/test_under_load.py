@@ -6,7 +6,6 @@ tests/support/cluster/third_party.py.
 
 import base64
 import random
-import threading
 import time
 
 import psycopg
@@ -81,7 +80,7 @@ def system(installation, authority, tmp_path):
 def restart_one(running):
     """Kill a random replica at a random time, start it again, and return it."""
     rng = random.SystemRandom()
-    threading.Event().wait(rng.uniform(0, 3))
+    time.sleep(rng.uniform(0, 3))  # noqa: TID251  the random time
     replica = rng.choice(running)
     replica.kill()
     replica.start()

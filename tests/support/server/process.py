@@ -30,12 +30,12 @@ ROOT = Path(__file__).parents[3]
 
 def until(condition: Callable[[], object], *, seconds: float = 120.0) -> None:
     """Poll until a condition holds, or raise TimeoutError; a long wait polls less often."""
-    start, pause = time.monotonic(), threading.Event()
+    start = time.monotonic()
     while not condition():
         waited = time.monotonic() - start
         if waited > seconds:
             raise TimeoutError(f"the condition did not hold within {seconds:g} s")
-        pause.wait(min(0.01 + waited / 50, 0.2))
+        time.sleep(min(0.01 + waited / 50, 0.2))  # noqa: TID251  polls
 
 
 def records(log: Path, containing: str = "") -> list[dict[str, Any]]:
