@@ -71,7 +71,8 @@ def resolve(
     if access != "Custom":
         return Access.everywhere(access), Implicit()
     applied_nulls = _applied_nulls(parent)
-    entries, empty, whole = [], set(), set()
+    entries = []
+    empty, whole = set[str](), set[str]()
     for grant in grants or ():
         schema, is_whole = grant.schema_name, bool(grant.all_tables)
         if grant.tables is None and grant.all_tables is None:
