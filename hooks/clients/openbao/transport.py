@@ -6,6 +6,7 @@ The meaning of 400, 403 and 404 depends on the request, so those are returned to
 from __future__ import annotations
 
 import json
+import re
 import ssl
 from collections.abc import Mapping
 from contextlib import suppress
@@ -28,6 +29,8 @@ _FORWARD_TO_ACTIVE = {"X-Vault-Wrap-TTL": "1s"}
 
 OpenBao has no header to force forwarding, and Vault rejects its own unless the server enables it.
 """
+_NOT_FORWARDING = re.compile(r"2\.(5\.\d+|6\.[01])\b")
+"""The OpenBao versions whose standbys handle such a request: they return 500, or their own 404."""
 _HEALTH = "sys/health"
 _ALWAYS_OK_QUERY = "standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
 _FIRST_REDIRECT, _FIRST_CLIENT_ERROR, _FIRST_SERVER_ERROR = 300, 400, 500
@@ -84,6 +87,8 @@ class Transport:
         call = Call(request.method, target, headers, content)
         response = self._server.send(call, deadline.timeout(SYSTEM))
         self._has_responded = True
+        if request.active and response.status == _FIRST_SERVER_ERROR:
+            self.is_vault(deadline, active=True)  # raises a better error if the cause is a standby
         if response.status not in _CALLER_STATUSES:
             raise _status_error(response)
         return response
@@ -94,7 +99,7 @@ class Transport:
         Args:
             deadline: the request's deadline.
             active: require the active node, because a performance standby wraps its own stale
-                responses.
+                responses, and a standby of some OpenBao versions does not forward either.
 
         Raises:
             EffectError: it is not the required active node, or is a Vault that would ignore the
@@ -103,9 +108,15 @@ class Transport:
         if self._vault is None or (active and self._has_standbys):
             request = OpenBaoRequest("GET", _HEALTH, query=_ALWAYS_OK_QUERY)
             found = body(self.send(request, deadline))
-            self._has_standbys = "+ent" in str(found.get("version"))
-            self._vault = "performance_standby" in found  # OpenBao lacks this field
-            if active and found.get("performance_standby"):
+            is_vault = "performance_standby" in found  # OpenBao lacks this field
+            version = str(found.get("version"))
+            if is_vault:
+                self._has_standbys, is_standby = "+ent" in version, found["performance_standby"]
+            else:
+                self._has_standbys = _NOT_FORWARDING.match(version) is not None
+                is_standby = self._has_standbys and found.get("standby")
+            self._vault = is_vault
+            if active and is_standby:
                 raise self.stale_read_error("a standby responded")
         if self._vault and self._namespace and not self._has_standbys:
             raise Misconfigured(

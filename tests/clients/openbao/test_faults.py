@@ -12,7 +12,7 @@ from hooks.clients.openbao import AppRole, OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Taken, Unavailable
 from hooks_demo.servers.openbao import MOUNT
-from metalocal.http_server import Fault, HttpServer
+from metalocal.http_server import Fault, HttpServer, Request, Response
 from tests.support.tables import rows
 
 LOGIN = Credentials("orders", "a-password-in-no-text")
@@ -141,3 +141,26 @@ def test_errors_and_reprs_contain_no_secrets(
         texts += traceback.format_exception(raised.value)
     output = "\n".join(texts)
     assert [secret for secret in echo.split() if secret in output] == []
+
+
+@pytest.mark.parametrize("server", ["openbao"], indirect=True)
+def test_standby_that_does_not_forward_cannot_confirm_version_or_absence(
+    proxy: HttpServer, fronted: CredentialStore, path: str
+) -> None:
+    """The responses are those of a real standby of OpenBao 2.6.1."""
+    health, forward = {"standby": False, "version": "2.6.1"}, proxy.respond
+
+    def respond(request: Request) -> Response:
+        if request.path == "/v1/sys/health":
+            return Response.of(health)
+        real = forward(request)
+        fails = health["standby"] and "X-Vault-Wrap-Ttl" in request.headers and real.status == 200
+        return Response.of({"errors": ["internal error"]}, 500) if fails else real
+
+    proxy.respond = respond
+    fronted.store(path, LOGIN, after=0)
+    assert fronted.read(path, confirmed=True).version == 1
+    health["standby"] = True
+    for wanted in (path, f"{path}-missing"):
+        with pytest.raises(Unavailable, match="a standby responded: point OPENBAO_ADDRESS at"):
+            fronted.read(wanted, confirmed=True)

@@ -16,6 +16,7 @@ from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.processes import free_port
 from tests.support.openbao import BASE, RULES
 from tests.support.postgres.relay import Relay
+from tests.support.server.process import until
 
 OWNER = {"tenant-uid": "4f1c"}
 KNOWN, REWRITTEN = f"{BASE}/shop/known", f"{BASE}/shop/remade"
@@ -65,8 +66,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> I
             created.active.reserve(path, OWNER)
             created.active.store(path, FIRST, after=0)
         created.active.store(REWRITTEN, SECOND, after=1)
-        while not _up_to_date(created):
-            pass
+        until(lambda: _up_to_date(created))
         relay.go_silent()
         yield created
 
