@@ -127,7 +127,7 @@ def _root_fields(value: Manifest) -> Manifest:
 
 
 def _cel_value(value: object, schema: Manifest) -> object:
-    """Return a value as a rule sees it: only declared fields, and numbers as doubles."""
+    """Return a value as a rule sees it: declared fields that are not null; numbers as doubles."""
     if schema.get("type") == "number" and type(value) is int:
         return float(value)
     if isinstance(value, list):
@@ -139,6 +139,7 @@ def _cel_value(value: object, schema: Manifest) -> object:
         _escaped(key) if key in declared else key: _cel_value(item, child)
         for key, item in value.items()
         if (child := child_schema(schema, key)) is not None
+        and (item is not None or key not in declared)
     }
 
 

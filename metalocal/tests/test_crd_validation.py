@@ -147,3 +147,12 @@ def test_commands_report_why_crd_is_rejected(tmp_path, capsys, command):
     output = "".join(capsys.readouterr())
     assert f"{ABOUT} was rejected: CustomResourceDefinition" in output
     assert "spec.versions[0].schema: Required value" in output
+
+
+@pytest.mark.parametrize(("size", "code"), [(None, 0), (1, 1)])
+def test_rule_does_not_see_a_field_that_is_null(tmp_path, size, code):
+    fields = {"size": {"type": "integer", "nullable": True}}
+    spec = {"type": "object", "properties": fields, RULES: [{"rule": "!has(self.size)"}]}
+    definition = edited(lambda _, schema: schema.update(properties={"spec": spec}))
+    thing = {"apiVersion": THING.api_version, "kind": THING.kind, "metadata": {"name": "t"}}
+    assert main(["check", written(tmp_path, definition, thing | {"spec": {"size": size}})]) == code
