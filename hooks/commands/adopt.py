@@ -6,17 +6,19 @@ import argparse
 import getpass
 import json
 import sys
-from collections.abc import Callable
+from collections.abc import Iterator
 
 from hooks import wiring
 from hooks.clients import TENANTS
-from hooks.commands import EXIT_FAILURE, adopt_instance, print_errors
+from hooks.commands import EXIT_FAILURE, adopt_instance, adopt_text, print_errors
+from hooks.commands.adopt_document import Describer
 from hooks.core import manifests
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import STEP_NAMES, Choices, LoginPlan, Plan, StepName, adopt, failure
+from hooks.tenant.adopt import STEP_NAMES, Choices, Plan, StepName, adopt, failure
 
 MAX_PASSWORD_BYTES = 1024
 
@@ -51,29 +53,41 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--instance",
         help="instead of a target: all Tenants and PostgreSQLLogins of this PostgreSQLInstance",
     )
+    parser.add_argument(
+        "-o", "--output", choices=("text", "json"), default="text", help="format (default: text)"
+    )
 
 
 def main(arguments: argparse.Namespace) -> int:
     """List the adoption steps, and apply them if all are approved."""
+    code, document = _run(arguments)
+    if arguments.output == "json":  # also after an error, which tells it from an older release
+        empty = {"tenants": [], "complete": False, "toReview": [], "toApply": None}
+        sys.stdout.write(f"{json.dumps(empty | document, indent=2)}\n")
+    return code
+
+
+def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
     requested = _split(arguments.apply)
     approved = frozenset(step for step in STEP_NAMES if step in requested)
     if requested - approved:
-        return print_errors(f"--apply takes {', '.join(STEP_NAMES)}")
+        return print_errors(f"--apply takes {', '.join(STEP_NAMES)}"), {}
     if problem := _target_problem(arguments, approved):
-        return print_errors(problem)
+        return print_errors(problem), {}
     settings = Settings.from_process()
     try:
         choices = _choices(arguments)
     except ValueError as error:
-        return print_errors(str(error))
+        return print_errors(str(error)), {}
     telemetry.setup(settings.log_level, stream=sys.stderr)
+    run = _adopt_instance if arguments.instance else _adopt_each
     try:
-        if arguments.instance:
-            return adopt_instance.run(settings, arguments.instance, approved, choices)
-        namespace, _, name = arguments.target.partition("/")
-        return _adopt_each(settings, namespace, name, approved, choices)
+        code, document = run(settings, arguments, approved, choices)
     except EffectError as error:
-        return print_errors(str(error), code=EXIT_FAILURE)
+        return print_errors(str(error), code=EXIT_FAILURE), {}
+    if arguments.output == "json":
+        document["paused"] = settings.paused
+    return code, document
 
 
 def _target_problem(arguments: argparse.Namespace, approved: frozenset[StepName]) -> str | None:
@@ -120,31 +134,53 @@ def parse_password(data: bytes) -> str:
     return password
 
 
+def _adopt_instance(
+    settings: Settings,
+    arguments: argparse.Namespace,
+    approved: frozenset[StepName],
+    choices: Choices,
+) -> tuple[int, Manifest]:
+    instance, namespace = arguments.instance, wiring.tenant_config(settings).controller_namespace
+    document = adopt_instance.run(settings, instance, approved, choices)
+    if arguments.output == "text":
+        sys.stdout.write(adopt_instance.text(document, instance, namespace, applied=bool(approved)))
+    return 0 if document["complete"] else EXIT_FAILURE, document
+
+
 def _adopt_each(
-    settings: Settings, namespace: str, name: str, approved: frozenset[StepName], choices: Choices
-) -> int:
+    settings: Settings,
+    arguments: argparse.Namespace,
+    approved: frozenset[StepName],
+    choices: Choices,
+) -> tuple[int, Manifest]:
     bind, config = wiring.services(settings, records_events=True), wiring.tenant_config(settings)
-    names, plans = [name], []
+    namespace, _, name = arguments.target.partition("/")
+    names, plans, tenants, is_text = [name], [], [], arguments.output == "text"
     if not name:
         found = bind(Deadline(settings.request_seconds)).kubernetes.list(TENANTS)
         names = sorted(manifests.name(t) for t in found if manifests.namespace(t) == namespace)
-        if not names:
-            sys.stdout.write(f"{namespace}: this namespace has no PostgreSQLTenant\n")
+        if is_text and not names:
+            sys.stdout.write(f"{adopt_text.no_tenant(namespace)}\n")
     for each in names:
         services = bind(Deadline(settings.request_seconds))
         try:
             plan = adopt(services, config, (namespace, each), approved, choices)
         except EffectError as error:
             plan = failure(bind(Deadline(settings.request_seconds)), (namespace, each), error)
-        _report(namespace, each, plan, approved, services.credentials.named)
+        tenant = Describer(approved, services.credentials.named).tenant(namespace, each, plan)
+        print_errors(*(f"{namespace}/{each}: {text}" for text in _problems(tenant)))
+        if is_text:
+            sys.stdout.writelines(f"{line}\n" for line in adopt_text.step_lines(tenant))
         plans.append(plan)
-    if not all(plan.is_complete(approved) for plan in plans):
-        return EXIT_FAILURE
-    if approved and not any(plan.required or _repeats_import(plan, approved) for plan in plans):
-        return print_errors(
-            "--apply changed nothing: no adoption step is required", code=EXIT_FAILURE
-        )
-    return 0
+        tenants.append(tenant)
+    document = {"tenants": tenants, "complete": all(plan.is_complete(approved) for plan in plans)}
+    if not document["complete"]:
+        return EXIT_FAILURE, document
+    is_needed = any(plan.required or _repeats_import(plan, approved) for plan in plans)
+    if approved and not is_needed and is_text:  # a program can see that in the document
+        problem = "--apply changed nothing: no adoption step is required"
+        return print_errors(problem, code=EXIT_FAILURE), document
+    return 0, document
 
 
 def _repeats_import(plan: Plan, approved: frozenset[StepName]) -> bool:
@@ -152,27 +188,7 @@ def _repeats_import(plan: Plan, approved: frozenset[StepName]) -> bool:
     return "imported" in approved and plan.former is not None and plan.former.salt is not None
 
 
-def _report(
-    namespace: str,
-    name: str,
-    plan: Plan,
-    approved: frozenset[StepName],
-    name_vault: Callable[[str], str],
-) -> None:
-    tenant = f"{namespace}/{name}"
-    print_errors(*(f"{tenant}: {name_vault(text)}" for text in (*plan.problems, *plan.notes)))
-
-    def steps(part: Plan | LoginPlan, subject: str = "") -> list[str]:
-        missing = ",".join(dict.fromkeys([*plan.unapproved(approved), *part.unapproved(approved)]))
-        outcome = f"not done, --apply lacks {missing}" if missing else "done"
-        return [f"{step.name}: {subject}{step.description} ({outcome})" for step in part.steps]
-
-    lines = steps(plan)
-    if not plan.required and plan.is_complete(approved):
-        lines = ["nothing to adopt"]
-    for login in plan.logins:
-        subject = f"PostgreSQLLogin {login.name}: "
-        print_errors(*(f"{tenant}: {subject}{name_vault(text)}" for text in login.problems))
-        if not login.problems:
-            lines += steps(login, subject) or [f"{subject}{login.state}"]
-    sys.stdout.writelines(f"{tenant}: {line}\n" for line in lines)
+def _problems(tenant: Manifest) -> Iterator[str]:
+    yield from (*tenant["problems"], *tenant["notes"])
+    for login in tenant["logins"]:
+        yield from (f"PostgreSQLLogin {login['name']}: {text}" for text in login["problems"])

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import shlex
-import sys
-import threading
+import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 from hooks import wiring
 from hooks.clients import TENANTS
-from hooks.commands import EXIT_FAILURE, print_errors
+from hooks.commands import adopt_text, print_errors
+from hooks.commands.adopt_document import Describer
 from hooks.commands.inventory import database_sizes
-from hooks.commands.tables import size, table
 from hooks.core import manifests, messages
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
 from hooks.settings import Settings
 from hooks.tenant.adopt import STEP_NAMES, Busy, Choices, LoginPlan, Plan, StepName, adopt, failure
 
@@ -34,14 +34,16 @@ kubectl get externalsecret -A -l app.kubernetes.io/managed-by=database-hooks -o 
 Target = tuple[str, str]
 
 
-def run(settings: Settings, instance: str, approved: frozenset[StepName], choices: Choices) -> int:
-    """Apply the approved steps, and print the table and the commands to run next."""
+def run(
+    settings: Settings, instance: str, approved: frozenset[StepName], choices: Choices
+) -> Manifest:
+    """Apply the approved steps, print the problems, and return the adoption's document."""
     bind, config = wiring.services(settings, records_events=True), wiring.tenant_config(settings)
     services = bind(Deadline(_LIST_SECONDS))
     sizes = database_sizes(services, config.controller_namespace, instance)
-    tenants = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
+    found = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
     plans = _adopt_each(
-        sorted((manifests.namespace(each), manifests.name(each)) for each in tenants),
+        sorted((manifests.namespace(each), manifests.name(each)) for each in found),
         lambda target: adopt(
             bind(Deadline(settings.request_seconds)), config, target, approved, choices
         ),
@@ -49,12 +51,29 @@ def run(settings: Settings, instance: str, approved: frozenset[StepName], choice
     )
     name_vault = bind(Deadline(settings.request_seconds)).credentials.named
     print_errors(*map(name_vault, _problems(plans)))
-    lines = [table(list(_rows(plans, sizes, approved)))]
-    if approved:
-        lines += ["", *_syncs(instance, has_logins=any(plan.logins for plan in plans.values()))]
-    lines += _remaining(plans, instance, approved, config.controller_namespace)
-    sys.stdout.writelines(f"{line}\n" for line in lines)
-    return 0 if all(plan.is_complete(approved) for plan in plans.values()) else EXIT_FAILURE
+    describer = Describer(approved, name_vault, sizes)
+    return {
+        "tenants": [describer.tenant(*target, plan) for target, plan in plans.items()],
+        "complete": all(plan.is_complete(approved) for plan in plans.values()),
+        "toReview": list(_to_review(plans)),
+        "toApply": _to_apply(plans, instance, approved),
+    }
+
+
+def text(document: Manifest, instance: str, controller_namespace: str, *, applied: bool) -> str:
+    """Return the table, and the commands to run next."""
+
+    def command(arguments: Sequence[str]) -> str:
+        reads = "--password-stdin" in arguments
+        program = messages.PROGRAM_WITH_STDIN if reads else messages.PROGRAM
+        return f"{program.format(controller_namespace)} {shlex.join(arguments)}"
+
+    tenants = document["tenants"]
+    lines = [adopt_text.overview(tenants)]
+    if applied:
+        lines += ["", *_syncs(instance, has_logins=any(each["logins"] for each in tenants))]
+    lines += adopt_text.remaining(document, command)
+    return "".join(f"{line}\n" for line in lines)
 
 
 def _adopt_each(
@@ -66,7 +85,7 @@ def _adopt_each(
     plans: dict[Target, Plan] = {}
     for attempt in range(_ATTEMPTS):
         if attempt and targets:
-            threading.Event().wait(_PAUSE_SECONDS)
+            time.sleep(_PAUSE_SECONDS)  # noqa: TID251  nothing signals the release of a lock
         busy = []
         for target in targets:
             try:
@@ -88,33 +107,6 @@ def _problems(plans: Mapping[Target, Plan]) -> Iterator[str]:
             yield from (f"pglogin {namespace}/{login.name}: {text}" for text in login.problems)
 
 
-def _rows(
-    plans: Mapping[Target, Plan], sizes: Mapping[str, int], approved: frozenset[StepName]
-) -> Iterator[Sequence[str]]:
-    yield "KIND", "NAME", "DATABASE", "SIZE", "STEPS", "RESULT"
-    for (namespace, name), plan in plans.items():
-        database = plan.row.database if plan.row else "-"
-        shown = size(sizes.get(database)) if plan.row and plan.row.database_oid else "-"
-        is_held = bool(plan.unapproved(approved))
-        outcome = _outcome(plan, approved, is_held=is_held)
-        yield "pgtenant", f"{namespace}/{name}", database, shown, *outcome
-        for login in plan.logins:
-            outcome = _outcome(login, approved, is_held=is_held)
-            yield "pglogin", f"{namespace}/{login.name}", database, "-", *outcome
-
-
-def _outcome(
-    plan: Plan | LoginPlan, approved: frozenset[StepName], *, is_held: bool
-) -> tuple[str, str]:
-    """Return the steps and the result; `is_held` if a step of the Tenant was not approved."""
-    if plan.problems:
-        return "-", "failed"
-    if not plan.steps:
-        return "-", plan.state if isinstance(plan, LoginPlan) else "nothing to adopt"
-    result = "not done" if is_held or plan.unapproved(approved) else "done"
-    return _joined({step.name for step in plan.steps}), result
-
-
 def _syncs(instance: str, *, has_logins: bool) -> Iterator[str]:
     """Yield the commands for what the controller has no permission to do."""
     name, trigger = shlex.quote(instance), "sync-requested-at=$(date +%s) --overwrite"
@@ -126,26 +118,28 @@ def _syncs(instance: str, *, has_logins: bool) -> Iterator[str]:
         yield f"kubectl annotate pglogin -A --all {trigger}"
 
 
-def _remaining(
-    plans: Mapping[Target, Plan], instance: str, approved: frozenset[StepName], namespace: str
-) -> Iterator[str]:
-    """Yield the commands that apply the steps that were not approved."""
-    single = {target: plan for target, plan in plans.items() if not plan.required <= STEPS}
-    if single:
-        yield "\n# These Tenants need other steps. Review each without --apply first:"
-    for target, plan in single.items():
-        command, steps = messages.adopt_command(namespace, *target), plan.required
+def _to_review(plans: Mapping[Target, Plan]) -> Iterator[list[str]]:
+    """Yield the arguments for each Tenant that needs a step that --instance cannot apply."""
+    for target, plan in plans.items():
+        if plan.required <= STEPS:
+            continue
+        steps, options = plan.required, []
         if plan.has_step("imported"):  # keep the password of its current clients
-            command, steps = command.replace(" exec ", " exec -i "), steps - {"credential"}
-            command += " --password-stdin"
-        yield f"{command} --apply {_joined(steps)}"
+            steps, options = steps - {"credential"}, ["--password-stdin"]
+        yield ["adopt", "/".join(target), *options, "--apply", _joined(steps)]
+
+
+def _to_apply(
+    plans: Mapping[Target, Plan], instance: str, approved: frozenset[StepName]
+) -> list[str] | None:
+    """Return the arguments that apply the remaining steps that --instance can apply."""
     eligible = [plan for plan in plans.values() if not plan.unapproved(STEPS)]
     parts: list[Plan | LoginPlan] = [*eligible]
     parts += (each for plan in eligible for each in plan.logins if not each.unapproved(STEPS))
     steps = frozenset(step.name for part in parts for step in part.steps)
-    if not steps <= approved:
-        command = messages.adopt_command(namespace, "--instance")
-        yield f"\n# To apply the steps in the table:\n{command} {instance} --apply {_joined(steps)}"
+    if steps <= approved:
+        return None
+    return ["adopt", "--instance", instance, "--apply", _joined(steps)]
 
 
 def _joined(steps: Collection[StepName]) -> str:

@@ -6,6 +6,8 @@ from collections.abc import Iterable
 
 PROGRAM = "kubectl -n {} exec deploy/database-hooks -- python -m hooks"
 """Runs the CLI in the controller's pod, given the controller's namespace."""
+PROGRAM_WITH_STDIN = "kubectl -n {} exec -i deploy/database-hooks -- python -m hooks"
+"""The same, for a command that reads its standard input."""
 
 PAUSED = (
     "the controller is paused, so nothing is reconciled, deleted, revoked or rotated until PAUSED"

@@ -11,6 +11,7 @@ from hooks.clients import Credentials, Role, Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.adoption import Dependent, Owner
 from hooks.clients.postgres.challenge import Challenge
 from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
 
 LoginState = Literal[
     "nothing to adopt", "no object", "new", "being deleted", "waits for its Tenant"
@@ -105,6 +106,7 @@ class LoginPlan(Approvable):
         state: reported if it has neither steps nor problems.
         stored, owner: what OpenBao holds, and the ownership metadata to write there.
         verified: existing credentials to store in OpenBao.
+        uid, restored_external_secret: as for a Tenant.
     """
 
     name: str
@@ -116,6 +118,8 @@ class LoginPlan(Approvable):
     stored: StoredCredential | None = None
     owner: Mapping[str, str] = field(default_factory=dict)
     verified: Credentials | None = None
+    uid: str = ""
+    restored_external_secret: Manifest | None = None
 
     def failed(self, *problems: str) -> LoginPlan:
         """Return the plan with these problems instead of its steps."""
@@ -135,6 +139,8 @@ class Plan(Approvable):
         keep: the roles that are granted the database privileges that PUBLIC loses.
         verified: existing credentials to store in OpenBao.
         notes: side effects to report.
+        uid: that of the object; empty if it does not exist or was not observed.
+        restored_external_secret: its ExternalSecret, if that came from a backup and has no owner.
     """
 
     problems: tuple[str, ...] = ()
@@ -145,6 +151,8 @@ class Plan(Approvable):
     keep: tuple[str, ...] = ()
     verified: Credentials | None = None
     notes: tuple[str, ...] = ()
+    uid: str = ""
+    restored_external_secret: Manifest | None = None
 
     @property
     def required(self) -> frozenset[StepName]:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from hooks.account import secret
 from hooks.account.adoption import StepName
 from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession, connect
-from hooks.account.spec import Config, logins_lock
-from hooks.clients import INSTANCES, TENANTS, Admin, Services
+from hooks.account.spec import Config, login_child_name, logins_lock
+from hooks.clients import EXTERNAL_SECRETS, INSTANCES, TENANTS, Admin, Kubernetes, Services
 from hooks.core import events, manifests
 from hooks.core.errors import EffectError, Misconfigured, Unavailable, read_or_error
 from hooks.core.events import Event
@@ -45,7 +46,7 @@ def adopt(
     choices = replace(choices or Choices(), new_password=new_password)
     with connect(TENANT, config, services) as session:
         if parent is None:
-            orphans = _plan_orphans(session, target, found.values())
+            orphans = _with_uids(_plan_orphans(session, target, found.values()), {}, found)
             return _apply_to_logins(orphans, found, approved, session)
         spec = parse(parent, config)
         if isinstance(spec, list):
@@ -57,6 +58,9 @@ def adopt(
         if manifests.deleting(parent) and plan.has_step("retained", "moved", "imported"):
             problem = "the Tenant is being deleted: create it again first"
             return Plan((problem,), logins=logins.waiting(found))
+        plan = _with_uids(plan, parent, found)
+        if not manifests.deleting(parent):
+            plan = _with_restored_external_secrets(plan, tenant, services.kubernetes)
         if plan.unapproved(approved):
             return plan
         if plan.steps:
@@ -106,6 +110,30 @@ def _plan(
     if plan.row is None or not (plan.former or plan.steps):
         return replace(plan, logins=logins.waiting(found))
     return replace(plan, logins=planned)
+
+
+def _with_uids(plan: Plan, parent: Manifest, found: Mapping[str, Manifest]) -> Plan:
+    known = (replace(each, uid=manifests.uid(found.get(each.name, {}))) for each in plan.logins)
+    return replace(plan, uid=manifests.uid(parent), logins=tuple(known))
+
+
+def _with_restored_external_secrets(plan: Plan, tenant: facts.TenantFacts, api: Kubernetes) -> Plan:
+    """Identify the ExternalSecrets that must be replaced. One that cannot be read is left alone."""
+
+    def if_restored(child: object) -> Manifest | None:
+        return child if secret.is_restored(child) else None
+
+    def of_login(login: LoginPlan) -> LoginPlan:
+        if login.state not in ("nothing to adopt", "new"):  # its password was not checked
+            return login
+        name, namespace = login_child_name(login.name), tenant.account.spec.identity.namespace
+        child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, name, namespace))
+        return replace(login, restored_external_secret=if_restored(child))
+
+    if plan.problems:
+        return plan
+    own = if_restored(tenant.account.external_secret)
+    return replace(plan, restored_external_secret=own, logins=tuple(map(of_login, plan.logins)))
 
 
 def _with_restored_slots(plan: Plan, admin: Admin) -> Plan:
