@@ -14,6 +14,7 @@ from hooks import __main__ as hooks_cli
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.options import MAX_VALUE, PREFIX, Options
 from hooks.login.spec import LoginOptions
+from hooks.plugin import __main__ as plugin_cli
 from hooks.serving.telemetry import Metrics
 from hooks.settings import SETTINGS
 from hooks.tenant.options import TenantOptions
@@ -195,6 +196,8 @@ def cli() -> Iterator[str]:
         _, parser = hooks_cli._parsers(name)  # noqa: SLF001  what --help prints
         if command.summary and parser:
             yield from _command(parser, command.summary)
+    for name, parser in plugin_cli.parsers()[1].items():
+        yield from _command(parser, plugin_cli.COMMANDS[name].summary)
     top, parsers = metalocal_cli._parsers()  # noqa: SLF001  as above
     commands: Any = top._actions[-1]  # noqa: SLF001  argparse has no public accessor
     for each in commands._choices_actions:  # noqa: SLF001  as above

@@ -90,6 +90,11 @@ COMMANDS = {
         " container)",
         "hooks make-secrets database-hooks",
     ),
+    "paused": Command(
+        "paused",
+        "print the setting PAUSED, as true or false (used by kubectl hooks)",
+        "hooks paused",
+    ),
     "run-init-sql": Command(
         "run_init_sql",
         "run the init SQL of a PostgresCluster (used by its Job)",

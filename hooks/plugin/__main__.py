@@ -1,0 +1,130 @@
+"""The command line of the plugin: `kubectl hooks COMMAND`."""
+
+from __future__ import annotations
+
+import argparse
+import io
+import sys
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from hooks import __version__
+from hooks.commands import EXIT_FAILURE, print_errors
+from hooks.plugin import adopt, arguments, in_pod, pause, sync
+from hooks.plugin.kubectl import Failure, Kubectl, Usage
+
+_INTERRUPTED = 130
+
+
+@dataclass(frozen=True, slots=True)
+class Command:
+    """A subcommand."""
+
+    run: Callable[[Kubectl, argparse.Namespace], int]
+    add_arguments: Callable[[argparse.ArgumentParser], None]
+    summary: str
+    example: str
+
+
+COMMANDS = {
+    "why": Command(
+        in_pod.why,
+        arguments.why,
+        "explain why an object is not Ready and how to fix it",
+        "pgtenant orders -n team-a",
+    ),
+    "sync": Command(
+        sync.main,
+        arguments.sync,
+        "sync objects now and wait for the result; fail if one is not Ready, or if a login's"
+        " privileges are missing or unverified",
+        "pglogin/reader -n team-a",
+    ),
+    "list": Command(
+        in_pod.list_databases,
+        arguments.list_databases,
+        "list all databases on an Instance's server, with their Tenants, sizes and connections",
+        "shared",
+    ),
+    "onboard": Command(
+        in_pod.onboard,
+        arguments.onboard,
+        "print a shell script that sets up OpenBao for the controller and all namespaces, or a"
+        " SecretStore for one namespace",
+        "--all-namespaces | sh",
+    ),
+    "adopt": Command(
+        adopt.main,
+        arguments.adopt,
+        "list the adoption steps; with --apply, apply them, replace restored ExternalSecrets and"
+        " wait until the objects are Ready",
+        "team-a/orders --apply retained",
+    ),
+    "pause": Command(
+        pause.pause,
+        arguments.rollout,
+        "set PAUSED, which holds all objects, and wait until no unpaused Pod is left",
+        "--timeout 10m",
+    ),
+    "resume": Command(
+        pause.resume,
+        arguments.rollout,
+        "remove PAUSED, and wait until no paused Pod is left",
+        "--timeout 10m",
+    ),
+}
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run a command and return the exit code."""
+    if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal may lack a character of a message
+        sys.stdout.reconfigure(errors="backslashreplace")
+    command, given = _parse(list(sys.argv[1:] if argv is None else argv))
+    options = {"--kubeconfig": given.kubeconfig, "--context": given.context}
+    kubectl = Kubectl(tuple(f"{name}={value}" for name, value in options.items() if value))
+    try:
+        return command.run(kubectl, given)
+    except Usage as error:
+        return print_errors(str(error))
+    except Failure as error:
+        return print_errors(str(error), code=EXIT_FAILURE)
+    except KeyboardInterrupt:
+        return print_errors("interrupted: you can repeat the command", code=_INTERRUPTED)
+
+
+def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
+    """Parse the command line. As with kubectl, options can also precede the command."""
+    top, of_commands = parsers()
+    index = 0
+    while index < len(words) and words[index].startswith("-"):
+        index += 2 if words[index] in arguments.COMMON else 1
+    if index >= len(words) or words[index] not in COMMANDS:
+        top.parse_args([word for word in words[:index] if word in _OWN] + words[index:])
+        top.error("specify a command")
+    name = words.pop(index)
+    return COMMANDS[name], of_commands[name].parse_intermixed_args(words)
+
+
+_OWN = ("-h", "--help", "--version")
+
+
+def parsers() -> tuple[argparse.ArgumentParser, dict[str, argparse.ArgumentParser]]:
+    """Return the top-level parser and that of each command."""
+    top = argparse.ArgumentParser(
+        prog="kubectl hooks", description="Operate database-hooks with your kubectl."
+    )
+    top.add_argument("--version", action="version", version=f"database-hooks {__version__}")
+    commands, found = top.add_subparsers(metavar="COMMAND"), {}
+    for name, command in COMMANDS.items():
+        found[name] = commands.add_parser(
+            name,
+            help=command.summary,
+            description=f"{command.summary[0].upper()}{command.summary[1:]}.",
+            epilog=f"example: kubectl hooks {name} {command.example}",
+        )
+        command.add_arguments(found[name])
+    return top, found
+
+
+if __name__ == "__main__":
+    sys.exit(main())

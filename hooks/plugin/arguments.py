@@ -1,0 +1,150 @@
+"""The arguments of the plugin's commands.
+
+Those of `hooks` are repeated here, because importing its commands takes a second.
+"""
+
+from __future__ import annotations
+
+from argparse import ArgumentParser, ArgumentTypeError
+
+from hooks.core import durations
+
+COMMON = ("-n", "--namespace", "--context", "--kubeconfig", "--controller-namespace")
+"""The options that can precede the command. Each takes a value."""
+
+
+def why(parser: ArgumentParser) -> None:
+    """Add the arguments of `why`."""
+    kinds = "pginstance, pgtenant, pglogin, druidin or postgrescluster"
+    parser.add_argument("kind", metavar="KIND", help=kinds)
+    parser.add_argument("target", nargs="?", metavar="[NAMESPACE/]NAME", help="name of the object")
+    _namespace(parser, "namespace of the object (default: that of the context)")
+    _output(parser)
+    _controller(parser)
+
+
+def sync(parser: ArgumentParser) -> None:
+    """Add the arguments of `sync`."""
+    parser.add_argument(
+        "objects", nargs="*", metavar="KIND/NAME", help="KIND is pginstance, pgtenant or pglogin"
+    )
+    parser.add_argument(
+        "--all", action="store_true", help="all Tenants and PostgreSQLLogins of the namespace"
+    )
+    _namespace(parser, "namespace of the objects (default: that of the context)")
+    _timeout(parser, "5m")
+    _cluster(parser)
+
+
+def list_databases(parser: ArgumentParser) -> None:
+    """Add the arguments of `list`."""
+    parser.add_argument(
+        "instance", nargs="?", metavar="INSTANCE", help="optional if there is only one"
+    )
+    _output(parser)
+    _controller(parser)
+
+
+def onboard(parser: ArgumentParser) -> None:
+    """Add the arguments of `onboard`."""
+    parser.add_argument(
+        "target",
+        nargs="?",
+        metavar="NAMESPACE",
+        help="application namespace; omit it to set up OpenBao for the controller",
+    )
+    parser.add_argument(
+        "--all-namespaces",
+        action="store_true",
+        help="set up OpenBao for the controller and for the ClusterSecretStore",
+    )
+    _namespace(parser, "the same as NAMESPACE")
+    _controller(parser)
+
+
+def adopt(parser: ArgumentParser) -> None:
+    """Add the arguments of `adopt`."""
+    parser.add_argument(
+        "target",
+        nargs="?",
+        metavar="NAMESPACE[/NAME]",
+        help="a Tenant, or all Tenants of a namespace; with -n, the name of a Tenant",
+    )
+    parser.add_argument(
+        "--apply",
+        default="",
+        metavar="STEPS",
+        help="apply these comma-separated steps; the default is a dry run, which lists them",
+    )
+    parser.add_argument(
+        "--password-stdin",
+        action="store_true",
+        help="read the current password of an imported database's owner from stdin, and keep it",
+    )
+    parser.add_argument(
+        "--keep-connect",
+        metavar="ROLES",
+        help="the roles that keep the database privileges that they have through PUBLIC:"
+        " comma-separated names, all or none; a dry run shows the default",
+    )
+    parser.add_argument(
+        "--instance",
+        help="instead of a target: all Tenants and PostgreSQLLogins of this PostgreSQLInstance",
+    )
+    _namespace(parser, "namespace of the Tenants")
+    _output(parser)
+    _timeout(parser, "15m")
+    _controller(parser)
+
+
+def rollout(parser: ArgumentParser) -> None:
+    """Add the arguments of `pause` and `resume`."""
+    _timeout(parser, "5m")
+    _controller(parser)
+
+
+def _namespace(parser: ArgumentParser, text: str) -> None:
+    parser.add_argument("-n", "--namespace", type=_not_empty, help=text)
+
+
+def _output(parser: ArgumentParser) -> None:
+    parser.add_argument(
+        "-o", "--output", choices=("text", "json"), default="text", help="format (default: text)"
+    )
+
+
+def _timeout(parser: ArgumentParser, default: str) -> None:
+    parser.add_argument(
+        "--timeout",
+        type=_seconds,
+        default=default,
+        metavar="DURATION",
+        help="how long to wait, such as 90s or 1h30m (default: %(default)s)",
+    )
+
+
+def _controller(parser: ArgumentParser) -> None:
+    _cluster(parser)
+    parser.add_argument(
+        "--controller-namespace",
+        metavar="NAMESPACE",
+        help="the controller's namespace (default: that of the Service that Metacontroller calls)",
+    )
+
+
+def _cluster(parser: ArgumentParser) -> None:
+    parser.add_argument("--context", help="kubeconfig context (default: the current context)")
+    parser.add_argument("--kubeconfig", metavar="FILE", help="kubeconfig file, as for kubectl")
+
+
+def _not_empty(text: str) -> str:
+    if not text:  # a script's variable may have been empty
+        raise ArgumentTypeError("must not be empty")
+    return text
+
+
+def _seconds(text: str) -> int:
+    seconds = durations.parse(text)
+    if seconds is None:
+        raise ArgumentTypeError("must be a duration such as 90s or 1h30m")
+    return seconds

@@ -1,0 +1,74 @@
+"""The three PostgreSQL kinds, and references to their objects."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from hooks.core import manifests
+from hooks.core.manifests import Manifest
+from hooks.plugin.kubectl import Kubectl
+
+GROUP = "database.ddupan.top"
+API_VERSION = f"{GROUP}/v1alpha1"
+INSTANCE, TENANT, LOGIN = "PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"
+SHORT_NAMES = {INSTANCE: "pginstance", TENANT: "pgtenant", LOGIN: "pglogin"}
+"""Each kind depends on the one before it."""
+
+
+def kind_of(word: str) -> str | None:
+    """Return the kind that a word names, as for `hooks why`."""
+    word = word.lower().removesuffix(f".{GROUP}").removesuffix("s")
+    for kind, short in SHORT_NAMES.items():
+        if word in (kind.lower(), short, short.removeprefix("pg")):
+            return kind
+    return None
+
+
+def resource(kind: str) -> str:
+    """Return the unambiguous name of a kind for kubectl."""
+    return f"{kind.lower()}s.{GROUP}"
+
+
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """An object. One that is recreated with the same name is another object."""
+
+    kind: str
+    namespace: str
+    name: str
+    uid: str
+
+    @classmethod
+    def of(cls, found: Manifest) -> Reference:
+        """Return the reference to an object that was read."""
+        names = manifests.namespace(found), manifests.name(found)
+        return cls(found["kind"], *names, manifests.uid(found))
+
+    def __str__(self) -> str:
+        return f"{SHORT_NAMES[self.kind]} {self.namespace}{'/' * bool(self.namespace)}{self.name}"
+
+
+def as_input(references: Collection[Reference], api_version: str = API_VERSION) -> str:
+    """Return the input of `kubectl --filename=-` that selects objects of any namespaces."""
+    items = [
+        {
+            "apiVersion": api_version,
+            "kind": each.kind,
+            "metadata": {"namespace": each.namespace, "name": each.name},
+        }
+        for each in references
+    ]
+    return json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+
+
+def read(
+    kubectl: Kubectl, references: Collection[Reference], api_version: str = API_VERSION
+) -> dict[Reference, Manifest]:
+    """Read those of the objects that still exist."""
+    if not references:
+        return {}
+    found = kubectl.get("--filename=-", stdin=as_input(references, api_version))
+    current = {Reference.of(each): each for each in found}
+    return {each: current[each] for each in references if each in current}

@@ -1,0 +1,177 @@
+"""Request syncs with an annotation, and wait until the status echoes the request."""
+
+from __future__ import annotations
+
+import json
+import secrets
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from hooks.core import manifests
+from hooks.core.conditions import READY
+from hooks.core.manifests import Manifest
+from hooks.plugin import objects
+from hooks.plugin.kubectl import Failure, Kubectl
+from hooks.plugin.objects import Reference
+from hooks.plugin.waiting import Waiter
+
+ANNOTATION = "sync-requested-at"
+ECHO = "lastHandledSyncRequest"
+_MAX_ECHO = 253
+_FIELD_MANAGER = "flux-client-side-apply"
+"""Flux removes the fields of kubectl's own managers, and keeps those of this one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """What became of a request, and the object as it was last read."""
+
+    state: Literal["synced", "timed out", "deleted", "being deleted", "waits for its Tenant"]
+    found: Manifest = field(default_factory=dict)
+
+    @property
+    def problem(self) -> str | None:
+        """Why the object is not known to be Ready; None if it is."""
+        if self.state not in ("synced", "timed out"):
+            return self.state
+        ready = manifests.condition(self.found, READY)
+        reported = f"{ready['reason']}: {ready.get('message')}" if ready else "no status"
+        if self.state == "synced":
+            return None if ready.get("status") == "True" else reported
+        older = "" if _echo(self.found) else ", or too old to report syncs"
+        return (
+            f"timed out before a sync reached a result. The last status is {reported}. If that does"
+            f" not explain it, the controller is paused, busy or unreachable{older}"
+        )
+
+
+@dataclass(slots=True)
+class Request:
+    """Tracks which values of one object's annotation were written at or after our own write.
+
+    Another caller can overwrite our value before a sync sees it. Any value that we read later was
+    written later, so its echo counts too.
+
+    Attributes:
+        earlier: the values from before our write, which never count, even if they are rewritten.
+    """
+
+    earlier: frozenset[str | None]
+    later: set[str] = field(default_factory=set)
+
+    @classmethod
+    def before_write(cls, found: Manifest) -> Request:
+        """Start a request for an object that has just been read."""
+        return cls(frozenset({manifests.annotations(found).get(ANNOTATION), _echo(found)}))
+
+    def observe(self, found: Manifest) -> Literal["answered", "pending", "lost"]:
+        """Take in a read after our write. A lost request must be written again."""
+        value = manifests.annotations(found).get(ANNOTATION, "")
+        is_usable = 0 < len(value) <= _MAX_ECHO and value not in self.earlier
+        if is_usable:
+            self.later.add(value)
+        # A later sync keeps the echo while it reports work in progress.
+        is_concluded = manifests.condition(found, READY).get("status") in ("True", "False")
+        if _echo(found) in self.later and is_concluded:
+            return "answered"
+        return "pending" if is_usable else "lost"
+
+
+def _echo(found: Manifest) -> str | None:
+    return (found.get("status") or {}).get(ECHO)
+
+
+def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:
+    """Raise Failure if the API server would drop the echo. Any user can read its schemas."""
+    document = json.loads(kubectl.run("get", f"--raw=/openapi/v3/apis/{objects.API_VERSION}"))
+    for name, schema in document["components"]["schemas"].items():
+        kind = name.rpartition(".")[2]
+        if kind in kinds and ECHO not in schema["properties"]["status"]["properties"]:
+            raise Failure(
+                f"the CRD of {kind} is too old to report syncs, because it has no status.{ECHO}:"
+                " upgrade the CRDs and the controller, as in docs/operate/upgrade.md"
+            )
+
+
+def trigger(kubectl: Kubectl, references: Collection[Reference]) -> str:
+    """Write a unique value to those of the objects that exist, and return it."""
+    value = secrets.token_hex(16)
+    args = ("--filename=-", "--overwrite", f"--field-manager={_FIELD_MANAGER}")
+    while references:
+        try:
+            stdin = objects.as_input(references)
+            kubectl.run("annotate", *args, f"{ANNOTATION}={value}", stdin=stdin)
+            break
+        except Failure:
+            remaining = objects.read(kubectl, references)
+            if len(remaining) == len(references):
+                raise
+            references = remaining.keys()
+    return value
+
+
+def synchronize(
+    kubectl: Kubectl, references: Collection[Reference], waiter: Waiter
+) -> dict[Reference, Result]:
+    """Request a sync of each object, and wait for the results. Tenants precede their logins."""
+    results: dict[Reference, Result] = {}
+    for kind in objects.SHORT_NAMES:
+        selected = [each for each in references if each.kind == kind]
+        found = objects.read(kubectl, selected)
+        results |= {each: Result("deleted") for each in selected if each not in found}
+        # The sync of such a login would be inconclusive until the timeout.
+        held = list(_with_failed_tenant(found, results))
+        trigger(kubectl, held)
+        results |= dict.fromkeys(held, Result("waits for its Tenant"))
+        found = {each: found[each] for each in found if each not in results}
+        for current in _polls(kubectl, found, results, waiter):
+            done = f"{len(results)} of {len(references)} done"
+            waiter.show(f"Waiting for syncs: {', '.join([done, *_reasons(current)])}")
+    return {each: results[each] for each in references}
+
+
+def _with_failed_tenant(
+    found: Mapping[Reference, Manifest], results: Mapping[Reference, Result]
+) -> Iterator[Reference]:
+    tenants = (each for each in results if each.kind == objects.TENANT)
+    failed = {(each.namespace, each.name) for each in tenants if results[each].problem}
+    for each, manifest in found.items():
+        if (each.namespace, manifests.spec_text(manifest, "tenantRef")) in failed:
+            yield each
+
+
+def _reasons(pending: Iterable[Manifest]) -> list[str]:
+    """Count the failures that the objects reported last."""
+    conditions = (manifests.condition(each, READY) for each in pending)
+    counts = Counter(each["reason"] for each in conditions if each.get("status") == "False")
+    return [f"{count} {reason}" for reason, count in sorted(counts.items())]
+
+
+def _polls(
+    kubectl: Kubectl,
+    found: Mapping[Reference, Manifest],
+    results: dict[Reference, Result],
+    waiter: Waiter,
+) -> Iterator[list[Manifest]]:
+    """Request the syncs and add their results. After each poll, yield the objects without one."""
+    pending = {each: Request.before_write(manifest) for each, manifest in found.items()}
+    lost = list(pending)
+    for _ in waiter.polls():
+        value = trigger(kubectl, lost)
+        for each in lost:
+            pending[each].later.add(value)
+        found, lost = objects.read(kubectl, pending), []
+        for each, request in pending.items():
+            if each not in found or manifests.deleting(found[each]):
+                results[each] = Result("being deleted" if each in found else "deleted")
+            elif (state := request.observe(found[each])) == "answered":
+                results[each] = Result("synced", found[each])
+            elif state == "lost":
+                lost.append(each)
+        pending = {each: request for each, request in pending.items() if each not in results}
+        if not pending:
+            return
+        yield [found[each] for each in pending]
+    results |= {each: Result("timed out", found[each]) for each in pending}
