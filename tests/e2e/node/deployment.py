@@ -89,7 +89,7 @@ def deployed(
 ) -> Iterator[Deployed]:
     """Run the installation guide from start to finish, then enable init SQL."""
     control_plane = ControlPlane(API, node.ca_file, node.kubeconfig, LOGS / "audit.log")
-    admin = administrator(directory, control_plane, openbao, "helm")
+    admin = administrator(directory, control_plane, openbao, "helm", has_node=True)
     installation = Installation(directory, control_plane, admin, postgres, openbao, "")
     supply(installation)
     admin.apply(*_dns_objects(postgres))

@@ -1,6 +1,6 @@
 """Installs database-hooks without Helm, following docs/start/install.md.
 
-Without a node there are no Pods and no `kubectl exec`, so their commands run locally.
+Without a node no Pod runs, so the commands of `kubectl exec` run locally.
 tests/e2e/node runs the guide verbatim.
 """
 

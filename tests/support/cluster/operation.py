@@ -11,7 +11,7 @@ import base64
 import shlex
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
@@ -19,7 +19,7 @@ from tempfile import mkdtemp
 
 from hooks.core.manifests import Manifest
 from hooks.core.messages import PROGRAM
-from tests.support.cluster import pod, third_party
+from tests.support.cluster import kubelet, pod, third_party
 from tests.support.cluster.administrator import Administrator
 from tests.support.cluster.installation import NAMESPACE, Installation
 from tests.support.server.process import records, until
@@ -34,6 +34,7 @@ class Operation:
 
     installation: Installation
     pod: pod.Pod
+    external_secrets: third_party.Stoppable | None = None
 
     @property
     def administrator(self) -> Administrator:
@@ -46,6 +47,10 @@ class Operation:
         local = shlex.join(("env", "-i", *variables, sys.executable, "-m", "hooks"))
         in_pod = PROGRAM.format(NAMESPACE)
         return self.administrator.run_shell(*(block.replace(in_pod, local) for block in blocks))
+
+    def rollouts(self) -> AbstractContextManager[None]:
+        """Complete the Deployment's rollouts during a block, as `pause` and `resume` need."""
+        return kubelet.running(self.installation, self.pod)
 
     def secret(self, namespace: str, name: str) -> dict[str, str]:
         """Return the decoded values of a Secret."""
@@ -102,6 +107,6 @@ def run_installation(installation: Installation) -> Iterator[Operation]:
     with (
         pod.running(deployment, directory, installation) as controller,
         third_party.metacontroller(installation, directory),
-        third_party.external_secrets(installation, directory),
+        third_party.Stoppable(lambda: third_party.external_secrets(installation, directory)) as eso,
     ):
-        yield Operation(installation, controller)
+        yield Operation(installation, controller, eso)

@@ -10,12 +10,13 @@ no probes or resource limits.
 from __future__ import annotations
 
 import base64
+import json
 import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,8 +26,9 @@ from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks_demo.servers.certificates import Authority, CertificateFiles
 from metalocal.processes import Process
+from tests.support.cluster import plugin
 from tests.support.cluster.administrator import Administrator
-from tests.support.cluster.control_plane import ControlPlane
+from tests.support.cluster.control_plane import ControlPlane, write_private
 from tests.support.cluster.installation import Installation
 from tests.support.docs.pages import ROOT
 
@@ -40,6 +42,8 @@ class Pod:
     environment: Mapping[str, str]
     druid: CertificateFiles
     """A server certificate for Druid that the controller trusts."""
+    update: Callable[[Manifest], None]
+    """Restarts the process if this container has other variables."""
 
     def lines(self) -> str:
         """Return the controller's log."""
@@ -69,20 +73,42 @@ def running(
     mounts = _write_volumes(spec, container, directory, admin, namespace)
     shutil.copy(mounts["/etc/database-hooks/tls"] / "ca.crt", installation.ca_file)
     authority = Authority(directory / "druid")
-    environment = _variables(container, namespace, mounts) | {
+    local = {
         "LISTEN_ADDRESS": installation.address,
         "DRUID_ROUTER_HOSTS": "localhost",
         "DRUID_CA_FILE": str(authority.ca_file),
         **identity,
     }
     log, url = directory / "app.log", f"https://{installation.address}"
-    process = Process([sys.executable, "-m", "hooks", *container["args"]], log=log, env=environment)
+    environment: dict[str, str] = {}
+    with ExitStack() as stack:
+
+        def update(container: Manifest) -> None:
+            wanted = _variables(container, namespace, mounts) | local
+            if wanted == environment:
+                return
+            stack.close()
+            environment.clear()
+            environment.update(wanted)
+            write_private(installation.directory / plugin.POD_ENVIRONMENT, json.dumps(wanted))
+            stack.enter_context(_serving(container["args"], wanted, log, installation))
+
+        update(container)
+        yield Pod(url, log, environment, authority.issue("druid", dns=["localhost"]), update)
+
+
+@contextmanager
+def _serving(
+    args: list[str], environment: Mapping[str, str], log: Path, installation: Installation
+) -> Iterator[None]:
+    process = Process([sys.executable, "-m", "hooks", *args], log=log, env=environment)
+    ready, ca_file = f"https://{installation.address}/readyz", str(installation.ca_file)
     try:
         process.wait_until(
-            lambda: requests.get(f"{url}/readyz", verify=str(installation.ca_file), timeout=5).ok,
+            lambda: requests.get(ready, verify=ca_file, timeout=5).ok,
             despite=(requests.RequestException,),
         )
-        yield Pod(url, log, environment, authority.issue("druid", dns=["localhost"]))
+        yield
     finally:
         process.stop(timeout=60)
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Self
 
 import yaml
 
@@ -59,14 +59,9 @@ def patches(checkout: Path, address: str) -> list[Manifest]:
 
 def _redirected(path: Path, address: str) -> Manifest:
     found = yaml.safe_load(path.read_text())
+    # The URL takes precedence. The Service stays, because the plugin finds the controller by it.
     hooks = {
-        name: {
-            "webhook": {
-                "service": None,
-                "path": None,
-                "url": f"https://{address}{hook['webhook']['path']}",
-            }
-        }
+        name: {"webhook": {"url": f"https://{address}{hook['webhook']['path']}"}}
         for name, hook in found["spec"]["hooks"].items()
     }
     named = {key: found[key] for key in ("apiVersion", "kind")}
@@ -111,7 +106,7 @@ def external_secrets(installation: Installation, directory: Path) -> Iterator[No
     )
     if program is not None:
         flags = ["--metrics-addr=0", "--live-addr=0", "--enable-leader-election=false"]
-        command = [program, *flags, "--enable-vault-token-cache"]
+        command = [program, *flags, "--experimental-enable-vault-token-cache"]
         with process(command, kubeconfig, directory / "external-secrets.log"):
             yield
         return
@@ -121,6 +116,27 @@ def external_secrets(installation: Installation, directory: Path) -> Iterator[No
     store = KvStore(installation.openbao.address, MOUNT, token, installation.openbao.ca_file)
     with KubeCluster(kubeconfig, now) as cluster, in_background(Projector(cluster, store, now)):
         yield
+
+
+class Stoppable(ExitStack):
+    """Runs a component for the duration of the block; a test can stop it and start it again."""
+
+    def __init__(self, run: Callable[[], AbstractContextManager[None]]) -> None:
+        super().__init__()
+        self._run = run
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def start(self) -> None:
+        """Start the component, or restart it."""
+        self.stop()
+        self.enter_context(self._run())
+
+    def stop(self) -> None:
+        """Stop the component, if it runs."""
+        self.close()
 
 
 @contextmanager

@@ -1,0 +1,50 @@
+"""Installs the kubectl plugin for an administrator, with a stand-in for `kubectl exec`."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+import tomllib
+from pathlib import Path
+
+from tests.support.docs.pages import ROOT
+from tests.support.tools.programs import program
+
+POD_ENVIRONMENT = "pod-environment.json"
+"""The file, in the administrator's directory, with the variables of the running Pod."""
+
+_PLUGIN = """\
+#!/bin/sh
+PYTHONPATH={root} exec {python} -P -c 'import sys, {module}; sys.exit({module}.{function}())' "$@"
+"""
+_KUBECTL = """\
+#!/bin/sh
+for word; do
+  case $word in
+    exec) exec {python} -IS {stand_in} {kubectl} {environment} "$@" ;;
+    hooks) break ;;
+  esac
+done
+exec {kubectl} "$@"
+"""
+
+
+def install(directory: Path, *, has_node: bool) -> Path:
+    """Write the programs, and return the directory that must come first in PATH."""
+    scripts = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["scripts"]
+    module, _, function = scripts["kubectl-hooks"].partition(":")
+    paths = {
+        "root": ROOT,
+        "python": sys.executable,
+        "kubectl": program("kubectl"),
+        "stand_in": Path(__file__).with_name("exec_stand_in.py"),
+        "environment": directory / POD_ENVIRONMENT,
+    }
+    values = {name: shlex.quote(str(path)) for name, path in paths.items()}
+    programs = directory / "bin"
+    programs.mkdir(exist_ok=True)
+    texts = {"kubectl-hooks": _PLUGIN} | ({} if has_node else {"kubectl": _KUBECTL})
+    for name, text in texts.items():
+        (programs / name).write_text(text.format(module=module, function=function, **values))
+        (programs / name).chmod(0o755)
+    return programs
