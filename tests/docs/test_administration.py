@@ -65,9 +65,9 @@ def test_diagnostic_commands_show_unready_object_and_reason(
     shown = {line.split()[0]: line for line in manual.follow(lists).splitlines()}
     assert shown.keys() == {"shared", "lost", env.name}
     assert "PostgreSQLInstance shraed does not exist" in shown["lost"]
-    manual.follow(one, *commands("A sync"))
+    manual.follow(one, *commands("A sync"), *commands("Sync from a pipeline"))
     assert "is Ready" in manual.output[0]
-    assert env.name in manual.follow(*commands("The CLI"))
+    assert env.name in manual.follow(*commands("Without the plugin"))
 
 
 def test_hooks_why_shows_blocking_check_for_ingestion(
@@ -85,8 +85,7 @@ def test_hooks_why_shows_blocking_check_for_init_sql(
 ) -> None:
     manifest = yaml.safe_load(blocks(INIT_SQL, "yaml")[0].text)
     env.cluster.create(merged(manifest, {"metadata": {"namespace": NAMESPACE}}))
-    _, command = commands("When it fails", INIT_SQL)[0].splitlines()
-    *words, kind, target = command.split()
+    *words, kind, target = commands("When it fails", INIT_SQL)[0].split()
     name = target.partition("/")[2]
     _, shown = run_why(kind, f"{NAMESPACE}/{name}", {"KUBECONFIG": str(manual.home / "kubeconfig")})
     assert (words, "-> SQLReadable" in shown) == (["hooks", "why"], True)
