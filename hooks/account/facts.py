@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from hooks.account.history import NotReusable
 from hooks.account.session import AccountSession
 from hooks.account.spec import AccountSpec
 from hooks.clients import (
@@ -165,7 +166,7 @@ class AccountFacts:
     client_probe: SessionInfo | EffectError | None = None
     is_secret_stale: bool = False
     is_revoked: bool = False
-    original_password: Credentials | str = ""
+    original_password: Credentials | NotReusable | None = None
     refill: Credentials | EffectError | None = None
 
     @property

@@ -2,9 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from hooks.clients import Credentials, CredentialStore, Endpoint, Row, Services, StoredCredential
 from hooks.clients.postgres.errors import NOT_AUTHORIZED, LimitReached
 from hooks.core.errors import EffectError, Refused
+
+
+@dataclass(frozen=True, slots=True)
+class NotReusable:
+    """The previous password of the original role cannot be published again."""
+
+    reason: str
 
 
 def is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> bool:
@@ -22,22 +31,22 @@ def is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> b
 
 def original_password(
     current: StoredCredential, row: Row, endpoint: Endpoint, services: Services
-) -> Credentials | str:
+) -> Credentials | NotReusable:
     """Return the last credentials of the original role if they still log in, or else why not."""
     try:
         for version in services.credentials.history(row.kv_path, before=current.stamp):
             if version.precedes(row.rotation.revoked_before):
-                return "its previous password was revoked"
+                return NotReusable("its previous password was revoked")
             if version.credentials and version.credentials.username == row.role:
                 return _verified(version.credentials, row, endpoint, services)
     except EffectError as error:
-        return f"its previous password could not be checked ({error})"
-    return "its previous password is no longer among the versions in OpenBao"
+        return NotReusable(f"its previous password could not be checked ({error})")
+    return NotReusable("its previous password is no longer among the versions in OpenBao")
 
 
 def _verified(
     found: Credentials, row: Row, endpoint: Endpoint, services: Services
-) -> Credentials | str:
+) -> Credentials | NotReusable:
     try:
         services.postgres.log_in(endpoint, row.credentials(found))
     except LimitReached:
@@ -45,5 +54,5 @@ def _verified(
     except Refused as error:
         if error.code == NOT_AUTHORIZED:  # NOLOGIN or pg_hba.conf, whatever the password
             raise
-        return "its previous password does not log in"
+        return NotReusable("its previous password does not log in")
     return found

@@ -207,12 +207,13 @@ def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     role = facts.row.role
     if facts.schedule is not None or role not in _previous(facts):
         return Met()
-    if isinstance(facts.original_password, Credentials):
+    password = facts.original_password
+    if isinstance(password, Credentials):
         return _act(RepublishCredential(role), f"returning to role {role!r}")
     if is_due(facts):
         return Met()
     waiting = f"returning to role {role!r} when the current interval ends"
-    return Wait(RECONCILING, f"{waiting}, because {facts.original_password}")
+    return Wait(RECONCILING, f"{waiting}, because {password.reason}" if password else waiting)
 
 
 def published(facts: AccountFacts) -> Verdict[Provision]:
