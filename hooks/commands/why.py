@@ -188,7 +188,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "target", nargs="?", default="", metavar="[NAMESPACE/]NAME", help="name of the object"
     )
-    parser.add_argument("-n", "--namespace", default="", help="namespace of the object")
+    parser.add_argument(
+        "-n",
+        "--namespace",
+        default="",
+        help="namespace of the object (default: that of the context)",
+    )
     parser.add_argument(
         "--context", default="", help="kubeconfig context (default: the current context)"
     )
@@ -224,10 +229,14 @@ def _parse_target(word: str, target: str, namespace: str) -> tuple[Kind, str, st
         )
     before, slash, name = target.rpartition("/")
     namespace = before if slash else namespace
-    if bool(namespace) != kind.namespaced or not name:
-        wanted = "NAME -n NAMESPACE" if kind.namespaced else "NAME, without a namespace"
-        raise NoSuchObject(f"name the {kind.name} as {wanted}")
+    if (namespace and not kind.namespaced) or not name:
+        raise _wrongly_named(kind)
     return kind, namespace, name
+
+
+def _wrongly_named(kind: Kind) -> NoSuchObject:
+    wanted = "NAME -n NAMESPACE" if kind.namespaced else "NAME, without a namespace"
+    return NoSuchObject(f"name the {kind.name} as {wanted}")
 
 
 def _diagnose(
@@ -242,10 +251,15 @@ def _diagnose(
     try:
         settings = Settings.from_process()
     except SettingsError:  # not in the controller's pod
-        kubernetes = connect_as_user(context).bind(Deadline())
+        server = connect_as_user(context)
+        kubernetes = server.bind(Deadline())
+        if kind.namespaced:
+            namespace = namespace or server.account.namespace
         found = _read(kubernetes, kind, namespace, name)
         why = with_store(from_outside(kind, found, kubernetes), found, kubernetes, None)
         return found, why, DEFAULT_NAMESPACE
+    if kind.namespaced and not namespace:
+        raise _wrongly_named(kind)
     found, why = _diagnose_in_pod(kind, namespace, name, settings)
     if settings.paused:
         why = replace(why, details={**why.details, PAUSED: messages.PAUSED})

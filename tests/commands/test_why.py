@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 import yaml
@@ -241,13 +242,16 @@ def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: TenantEnvironme
 
 
 def test_why_outside_pod_uses_conditions_and_suggests_exec(
-    env: TenantEnvironment, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    env: TenantEnvironment,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     env.make_tenant("far", instanceRef="nowhere")
     env.settle("far")
     env.wait(APPLY_SECONDS)
     env.settle("far")
-    monkeypatch.setenv("KUBECONFIG", str(env.reader.with_name("kubeconfig")))
+    monkeypatch.setenv("KUBECONFIG", f"{tmp_path / 'config'}:{env.reader.with_name('kubeconfig')}")
     with restored_logging():
         assert main(["why", "pgtenant", "team-a/far"]) == 1
         first, _, *lines = capsys.readouterr().out.splitlines()
@@ -267,8 +271,12 @@ def test_why_outside_pod_uses_conditions_and_suggests_exec(
             assert main(["why", *typed.split()]) == 1
             assert capsys.readouterr().out.splitlines()[0] == first
         config = yaml.safe_load(env.reader.with_name("kubeconfig").read_text())
-        context = f"--context={config['current-context']}"
-        assert main(["why", "pgtenant", "far", "-n", "team-a", "-o", "json", context]) == 1
+        config["contexts"][0]["context"]["namespace"] = "team-a"
+        (tmp_path / "config").write_text(yaml.safe_dump(config))
+        assert (
+            main(["why", "pgtenant", "far", "-o", "json", f"--context={config['current-context']}"])
+            == 1
+        )
         expected = json.loads(capsys.readouterr().out)
         assert (expected["name"], expected["reason"]) == ("far", "InstanceNotReady")
         assert expected["next"] == [line.strip() for line in lines[4:6]]
