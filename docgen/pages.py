@@ -53,7 +53,8 @@ def api() -> Iterator[str]:
 
 def _fields(schema: Mapping[str, Any], path: str) -> Iterator[tuple[str, str]]:
     for name, field in schema.get("properties", {}).items():
-        traits = [", ".join(map(code, field.get("enum", ()))) or field.get("type", "any")]
+        values = (code(json.dumps(each).strip('"')) for each in field.get("enum", ()))
+        traits = [", ".join(values) or field.get("type", "any")]
         if "default" in field:
             traits.append("default " + code(json.dumps(field["default"]).strip('"')))
         elif name in schema.get("required", ()):
