@@ -327,7 +327,8 @@ spec:
                     with the spec, and CredentialRotated the state of credential rotation.
                     Warning reports problems that leave the object Ready. CredentialProjected
                     reports the state of the Secret while it is not Ready. ClientEndpointVerified is
-                    present while the login through a pooler is pending.
+                    present while the login through a pooler is pending, and PrivilegesMissing while
+                    the role lacks privileges.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

@@ -94,10 +94,9 @@ class Provisioner(Generic[F]):
         if isinstance(planned, Act) and planned != decision.verdict:  # urgent, or a rotation
             result = diagnosis.with_pending_action(result, planned.message, found)
         if isinstance(planned, Act):
-            unmet = (each for each in self.kind.status(facts).conditions if each.status == "False")
-            differences = (
-                each.message for each in unmet if each.message not in result.ready.message
-            )
+            conditions = filter(None, self.kind.status(facts).conditions.values())
+            unmet = (each.message for each in conditions if each.status == "False")
+            differences = (each for each in unmet if each not in result.ready.message)
             result = replace(result, notes=(*differences, *result.notes))
         if facts.row_if_read is None:
             return result

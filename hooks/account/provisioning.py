@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from hooks.account.facts import Provision
@@ -13,6 +13,9 @@ from hooks.account.session import AccountSession
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Gate
 from hooks.core.manifests import Manifest
+
+Conditions = dict[str, Condition | None]
+"""By type. None removes a condition, and a type that is left out stays as it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +29,7 @@ class KindStatus:
     """
 
     fields: Manifest
-    conditions: Sequence[Condition] = ()
+    conditions: Conditions = field(default_factory=dict)
     recheck: float = math.inf
 
 

@@ -18,7 +18,7 @@ from hooks.account.facts import (
 )
 from hooks.account.gates import F, evaluate
 from hooks.account.projection import Projection
-from hooks.account.provisioning import Provisioning
+from hooks.account.provisioning import Conditions, Provisioning
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.rotation_status import ROTATED
 from hooks.account.spec import PENDING
@@ -29,7 +29,6 @@ from hooks.core.conditions import (
     MAX_BACKOFF_TRANSIENT,
     MIN_RECHECK,
     READY,
-    Condition,
     recheck_after,
 )
 from hooks.core.contract import Request, Response
@@ -44,9 +43,6 @@ READY_SPREAD = 120
 _ROTATION_GATES = frozenset(gate.name for gate in rotation.GATES)
 _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
-
-Conditions = dict[str, Condition | None]
-"""By type. None removes a condition, and a type that is left out stays as it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +74,7 @@ class Responder(Generic[F]):
         decision = evaluate(self.kind.gates, facts) if last.gate in _ROTATION_GATES else last
         rotation_fields, of_rotation = self._rotation(result, last.verdict)
         children, of_secret = self._secret(result, decision)
-        others = {each.type: each for each in own.conditions} | of_rotation | of_secret
+        others = own.conditions | of_rotation | of_secret
         reported = self._status(own.fields | rotation_fields, decision, others)
         if report.is_result(decision) and not result.busy:
             reported = report.acknowledged(reported, self.request.parent)

@@ -39,6 +39,11 @@ schema without `allTables`.
 - `NotVerified` (`Unknown`): the catalog could not be read, for example with no free connection.
 """
 
+PRIVILEGES_MISSING = "PrivilegesMissing"
+"""`True`, with the reason `MissingPrivileges`, while `PrivilegesMatch` reports missing privileges,
+also if its own reason is `ExcessPrivileges`. Otherwise it is absent.
+"""
+
 ABSENT_RECHECK = 30.0
 """Seconds between syncs while an object in spec.grants does not exist."""
 
@@ -157,7 +162,8 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     # The database is closed to the login and to its owner, whose error has the fix.
     if isinstance(found, EffectError) and account.secret and isinstance(probe, Denied | None):
         return Wait.on(found, reason=PROVISIONING_FAILED)
-    note = "".join(each.message for each in conditions(facts) if each.status != "True")
+    match = conditions(facts).get(PRIVILEGES_MATCH)
+    note = match.message if match and match.status != "True" else ""
     if isinstance(found, Privileges) and account.secret is not None:
         if problem := drift.open_schema(found):
             return Stuck(PROVISIONING_FAILED, problem)
@@ -167,18 +173,30 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     return Met(note)
 
 
-def conditions(facts: LoginFacts) -> list[Condition]:
-    """Return the PrivilegesMatch condition, unless this sync did not get to read the privileges."""
-    found, access = facts.privileges, facts.spec.access
+def conditions(facts: LoginFacts) -> dict[str, Condition | None]:
+    """Return the conditions on the privileges, unless this sync did not get to read them."""
+    found = facts.privileges
     if found is None:
-        return []
+        return {}
     if isinstance(found, EffectError):
         message = f"the privileges were not verified: {found}"
-        return [Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)]
+        unknown = Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)
+        return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
+    message = f"see the condition {PRIVILEGES_MATCH}"
+    missing = Condition(PRIVILEGES_MISSING, "True", "MissingPrivileges", message)
+    is_missing = any(drift.missing(found)) or found.absent or found.type_schemas
+    return {
+        PRIVILEGES_MATCH: _match(facts, found),
+        PRIVILEGES_MISSING: missing if is_missing else None,
+    }
+
+
+def _match(facts: LoginFacts, found: Privileges) -> Condition:
+    access = facts.spec.access
     excess, missing = list(drift.excess(found)), list(drift.missing(found))
     if not (excess or missing or found.absent or found.type_schemas):
         message = f"the role has the privileges of {access}{_whole_schemas(facts)}"
-        return [Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)]
+        return Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)
     parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
     parts += [f"lacks {drift.describe(missing)}"] if missing else []
     if found.absent:
@@ -199,7 +217,7 @@ def conditions(facts: LoginFacts) -> list[Condition]:
             f" pglogin {login.name} {REAPPLY}={facts.revision}"
         )
     reason = "ExcessPrivileges" if excess else "MissingPrivileges"
-    return [Condition(PRIVILEGES_MATCH, "False", reason, message)]
+    return Condition(PRIVILEGES_MATCH, "False", reason, message)
 
 
 def _whole_schemas(facts: LoginFacts) -> str:

@@ -103,6 +103,18 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
     assert env.sync_login().recheck > 5 * NAMED_RECHECK
 
 
+def test_missing_privileges_have_a_condition_that_excess_does_not_hide(env):
+    def reported():
+        match, found = sync(env)[1], env.get(LOGINS, "reader", NAMESPACE)
+        return match, manifests.condition(found, "PrivilegesMissing").get("status")
+
+    env.as_owner("CREATE TABLE pay (); GRANT SELECT ON pay TO PUBLIC")
+    env.create_ready_login(access="Custom", grants=[entry("public", "outbox")])
+    assert reported() == ("ExcessPrivileges", "True")
+    env.as_owner("CREATE TABLE outbox ()")
+    assert reported() == ("ExcessPrivileges", None)
+
+
 def warning_of(env):
     return manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Warning").get("message")
 
