@@ -111,9 +111,10 @@ class Reader:
         """Return the facts in the object itself, with legacy formats converted."""
         parent = self.request.parent
         status, is_foreign = parent.get("status") or {}, is_operator_managed(parent)
-        runs, has_history = from_status(status), "history" in status
+        runs, applied, has_history = from_status(status), Applied.of(status), "history" in status
         if not has_history and not is_foreign:
             runs = druid_operator.submitted_runs(parent, spec)
+            applied = druid_operator.applied_policies(status, spec)
         owner, runs = first_release.upgrade(runs, Owner.of(parent))
         if spec is not None and not any(run.hash == spec.hash for run in runs):
             spec = replace(spec, legacy_hash=first_release.digest(spec.content))
@@ -122,7 +123,7 @@ class Reader:
             spec=spec,
             now=self.services.now,
             runs=runs,
-            applied=Applied.of(status, spec.datasource if spec and not is_foreign else ""),
+            applied=applied,
             has_history=has_history,
             generation_submitted=is_generation_submitted(parent),
         )

@@ -70,7 +70,7 @@ def resubmitted(run: Run) -> Run:
 # After a write
 
 
-def accepted(run: Run, assigned_id: str, spec: Spec) -> Run:
+def accepted(run: Run, assigned_id: str | None, spec: Spec) -> Run:
     """Return the run with the ID that Druid assigned, which older versions choose themselves."""
     id_ = assigned_id or run.id
     return replace(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 
 from hooks.core.errors import Denied
@@ -124,6 +126,15 @@ def test_policy_change_in_druid_is_drift(env: IngestionEnvironment, *, legacy: b
     env.edit(drift="Restore")
     env.sync()
     assert (in_druid(env), env.condition()) == ((FOREVER, "P1D"), READY)
+
+
+def test_refusal_in_the_legacy_format_is_not_retried(env: IngestionEnvironment) -> None:
+    env.start(BATCH, ingestion={"rules": [{"type": "nonsense"}]})
+    expected = deepcopy(env.status()["applied"])
+    (refusal,) = env.status()["applied"].pop("refusals")
+    legacy = {"refused": f"rules/{refusal['digest']}", "error": f"rules: {refusal['error']}"}
+    env.status()["applied"] |= legacy
+    assert (writes(env, "load"), env.status()["applied"]) == ([], expected)
 
 
 def test_values_set_by_an_administrator_are_not_removed(env: IngestionEnvironment) -> None:

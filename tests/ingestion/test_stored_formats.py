@@ -23,7 +23,7 @@ STORED = {
 }
 
 
-def opened(env: IngestionEnvironment, name: str) -> dict[str, Any]:
+def load_stored(env: IngestionEnvironment, name: str) -> dict[str, Any]:
     """Load a stored object and its submissions into the environment; return its status."""
     entry = deepcopy(STORED[name])
     env.parents["load"] = entry["object"]
@@ -53,7 +53,7 @@ def restarts(env: IngestionEnvironment) -> list[int]:
 
 @pytest.mark.parametrize("name", [name for name in STORED if "written down" not in name])
 def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, name: str) -> None:
-    before = opened(env, name)
+    before = load_stored(env, name)
     restarted = restarts(env)
     env.wait(60)
     env.settle()
@@ -70,7 +70,7 @@ def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, n
 def test_retry_policy_edit_after_upgrade_reruns_nothing(
     env: IngestionEnvironment, name: str
 ) -> None:
-    opened(env, name)
+    load_stored(env, name)
     restarted = restarts(env)
     env.edit(retryPolicy={"maxRetries": 0, "backoffSeconds": 30})
     env.settle()
@@ -84,7 +84,7 @@ def test_retry_policy_edit_after_upgrade_reruns_nothing(
 def test_spec_change_after_upgrade_replaces_running_task(
     env: IngestionEnvironment, name: str
 ) -> None:
-    opened(env, name)
+    load_stored(env, name)
     before = env.running
     env.edit(batch("2026-05-01/2026-05-02"))
     env.settle()
@@ -96,7 +96,7 @@ def test_spec_change_after_upgrade_replaces_running_task(
 def test_deletion_after_upgrade_stops_tasks_and_supervisors(
     env: IngestionEnvironment, name: str
 ) -> None:
-    opened(env, name)
+    load_stored(env, name)
     env.delete()
     for _ in range(10):
         if "load" in env.parents:
@@ -106,7 +106,7 @@ def test_deletion_after_upgrade_stops_tasks_and_supervisors(
 
 
 def test_drift_is_detected_after_upgrade(env: IngestionEnvironment) -> None:
-    opened(env, "3fb8a7e: kafka, running")
+    load_stored(env, "3fb8a7e: kafka, running")
     (supervisor,) = env.druid.supervisors.values()
     supervisor.spec["spec"]["ioConfig"]["taskCount"] = 9
     env.settle()

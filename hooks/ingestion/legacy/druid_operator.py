@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
+from dataclasses import replace
 
 from hooks.clients.druid.values import Document
 from hooks.core.decision import Decision, Wait
 from hooks.core.manifests import Manifest
 from hooks.ingestion.facts import Facts
+from hooks.ingestion.policies.applied import Applied, content_digest
 from hooks.ingestion.reasons import SUSPENDED
 from hooks.ingestion.runs import Run
 from hooks.ingestion.spec import document
@@ -51,6 +53,16 @@ def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
         suspended=spec.suspend if spec.type in STREAMING else None,
     )
     return (run,)
+
+
+def applied_policies(status: Manifest, spec: Spec | None) -> Applied:
+    """Return what druid-operator applied: it recorded only the rules, without their datasource."""
+    applied, rules = Applied.of(status), status.get("rules")
+    if isinstance(status.get("applied"), dict) or spec is None or not spec.datasource:
+        return applied
+    if not isinstance(rules, list) or not rules:
+        return applied
+    return replace(applied, datasource=spec.datasource, rules=content_digest(rules))
 
 
 def _is_copy_of(stored: Document, spec: Spec) -> bool:

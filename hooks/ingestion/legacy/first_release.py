@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 
+from hooks.core.manifests import Manifest
 from hooks.ingestion.runs import Run
 from hooks.ingestion.spec import document
 from hooks.ingestion.spec.model import Owner
@@ -31,6 +32,27 @@ def upgrade(runs: Sequence[Run], owner: Owner) -> tuple[Owner, tuple[Run, ...]]:
 
 def _has_legacy_id(run: Run, owner: Owner) -> bool:
     return run.id.endswith(f"_{document.digest(owner.uid, run.hash, str(run.number))[:32]}")
+
+
+def upgrade_applied(entry: Manifest) -> Manifest:
+    """Return status.applied in today's format.
+
+    That release kept a single refusal, as "rules/<digest>" and "rules: <error>".
+    """
+    kind, _, inputs = str(entry.get("refused") or "").partition("/")
+    if kind not in ("compaction", "rules"):
+        return entry
+    error = str(entry.get("error") or "").removeprefix(f"{kind}: ")
+    refusal = {"kind": kind, "digest": inputs, "error": error}
+    return entry | {"refusals": [*(entry.get("refusals") or ()), refusal]}
+
+
+def is_digest_of(recorded: str, value: object, *, current: str) -> bool:
+    """Return whether a stored hash is a value's current one, or that of the first release.
+
+    A hash cannot be converted when it is read, because the value behind it is not stored.
+    """
+    return recorded == current or recorded == digest(value)
 
 
 def digest(value: object) -> str:

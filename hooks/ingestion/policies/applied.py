@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, Literal
@@ -51,7 +51,7 @@ class Applied:
     Attributes:
         datasource: the datasource that the rules and the compaction config belong to.
         compaction, rules: digests; empty if this object has applied none.
-        compactor: what runs the compaction; empty if a release that did not record it wrote last.
+        compactor: what runs the compaction; empty until that has been observed.
         refusals: the failed writes, at most one per kind.
         contents: status.rules and status.compaction, the values behind the digests.
     """
@@ -64,16 +64,14 @@ class Applied:
     contents: Mapping[str, object] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, status: Manifest, datasource: str = "") -> Applied:
-        """Read status.applied, or the rules that the controller inside druid-operator applied."""
-        entry, rules = status.get("applied"), status.get("rules")
-        contents: Manifest = {kind: status[kind] for kind in KINDS if status.get(kind)}
-        if isinstance(entry, dict):
-            texts = {name: str(entry.get(name) or "") for name in _STRING_FIELDS}
-            return cls(**texts, refusals=tuple(_refusals(entry)), contents=contents)
-        if "history" in status or not datasource or not isinstance(rules, list) or not rules:
-            return cls(contents=contents)
-        return cls(datasource, rules=content_digest(rules), contents=contents)
+    def of(cls, status: Manifest) -> Applied:
+        """Read it from a status. The contents are masked by today's rules, as in `record`."""
+        stored = status.get("applied")
+        entry = first_release.upgrade_applied(stored) if isinstance(stored, dict) else {}
+        texts = {name: str(entry.get(name) or "") for name in _STRING_FIELDS}
+        refusals = tuple(map(_refusal, entry.get("refusals") or ()))
+        contents: Manifest = {kind: masked(status[kind]) for kind in KINDS if status.get(kind)}
+        return cls(**texts, refusals=refusals, contents=contents)
 
     def record(self, kind: Kind, content: object) -> Applied:
         """Return a copy in which this content is applied; None forgets the kind."""
@@ -97,17 +95,9 @@ class Applied:
 _STRING_FIELDS = ("datasource", "compaction", "rules", "compactor")
 
 
-def _refusals(entry: Manifest) -> Iterator[Refusal]:
-    for one in entry.get("refusals") or ():
-        texts: dict[str, Any] = {
-            name: str(one.get(key) or "") for key, name in _REFUSAL_KEYS.items()
-        }
-        yield Refusal(**texts)
-    # The legacy format has a single refusal, as "rules/<digest>" and "rules: <error>".
-    kind, _, known = str(entry.get("refused") or "").partition("/")
-    if kind in ("compaction", "rules"):
-        error = str(entry.get("error") or "").removeprefix(f"{kind}: ")
-        yield Refusal(kind, known, error)  # type: ignore[arg-type]  # one of the literals
+def _refusal(entry: Manifest) -> Refusal:
+    texts: dict[str, Any] = {name: str(entry.get(key) or "") for key, name in _REFUSAL_KEYS.items()}
+    return Refusal(**texts)
 
 
 def content_digest(content: object) -> str:
@@ -117,4 +107,4 @@ def content_digest(content: object) -> str:
 
 def is_digest_of(recorded: str, content: object) -> bool:
     """Return whether a digest, in the current or the legacy format, belongs to this content."""
-    return recorded == content_digest(content) or recorded == first_release.digest(content)
+    return first_release.is_digest_of(recorded, content, current=content_digest(content))

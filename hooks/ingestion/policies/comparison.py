@@ -265,7 +265,7 @@ def _is_still_as_applied(reading: Reading) -> bool:
     policy, actual = reading.policy, reading.actual
     if not actual or _is_supervisor(reading):
         return False
-    ours = masked(policy.applied.contents.get(policy.kind))  # an earlier release masked less
+    ours = policy.applied.contents.get(policy.kind)
     return isinstance(actual, Unverified) or not difference(policy.kind, ours, masked(actual))
 
 

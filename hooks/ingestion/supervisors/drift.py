@@ -26,11 +26,9 @@ def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     }
     projected = _projected(copy, specified, autoscaled=_is_autoscaled(document))
     actual_hash = digest(canonical(projected))
-    if not run.copy_hash or (
-        run.copy_hash != actual_hash and run.copy_hash == first_release.digest(projected)
-    ):
+    if first_release.is_digest_of(run.copy_hash or actual_hash, projected, current=actual_hash):
         return facts.with_run(run, replace(run, copy_hash=actual_hash))
-    return replace(facts, drift="" if actual_hash == run.copy_hash else "its spec was edited")
+    return replace(facts, drift="its spec was edited")
 
 
 def _is_autoscaled(document: Document) -> bool:
