@@ -16,7 +16,7 @@ from hooks.core.errors import read_or_error
 from hooks.core.events import Event
 from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis
-from hooks.initsql import explain, facts, job, legacy, status
+from hooks.initsql import explain, facts, job, status
 from hooks.initsql.facts import Facts
 from hooks.initsql.gates import applied, evaluate, last_failed
 from hooks.initsql.instances import CLUSTER, INSTANCE
@@ -38,10 +38,7 @@ class InitSqlHooks:
         self._on_effect = on_effect
 
     def customize(self, request: Request) -> list[Manifest]:
-        """Select the instance Pods, the Job Pods and the ConfigMap in the cluster's namespace.
-
-        A cluster with a legacy label value may also have legacy Jobs.
-        """
+        """Select the instance Pods, the Job Pods and the ConfigMap in the cluster's namespace."""
         spec = parse(request.parent)
         rules: list[Manifest] = [
             {"resource": "pods", "labelSelector": {"matchLabels": {job.UID: spec.uid}}}
@@ -52,7 +49,7 @@ class InitSqlHooks:
             rules.append({"resource": "pods", "labelSelector": selector})
         if spec.source is not None:
             rules.append({"resource": "configmaps", "names": [spec.source.name]})
-        if spec.label in (legacy.COMPOSITE, legacy.DECORATOR):
+        if spec.has_related_jobs:
             rules.append(rules[0] | {"apiVersion": "batch/v1", "resource": "jobs"})
         return [{"apiVersion": "v1", "namespace": spec.namespace, **rule} for rule in rules]
 
@@ -63,12 +60,8 @@ class InitSqlHooks:
         if spec.source is None and not spec.problem:
             # The cache may still list a deleted Job, and a completed Job counts as evidence that
             # the SQL was applied. The record is therefore kept until no such Job is listed.
-            recording_jobs = {one.name for one in job.observed(request) if one.state != "failed"}
-            if recording_jobs:
-                legacy_jobs = recording_jobs.intersection(
-                    map(manifests.name, legacy.jobs(request).values())
-                )
-                return Decoration((), status.legacy_job_annotation(legacy_jobs, parent))
+            if jobs := [one for one in job.observed(request) if one.state != "failed"]:
+                return Decoration((), status.leftover_annotation(jobs, parent))
             text = status.DEFERRED if spec.deferred else None
             annotation_changes, changed = status.changes(parent, spec, None, text, services.now)
             return Decoration((), annotation_changes, changed)
@@ -123,7 +116,7 @@ class InitSqlHooks:
         if any(one.state == "unfinished" for one in observation.jobs):
             return
         yield from (
-            manifest_by_name[one.name] for one in owned if one.state == "complete" or one is failed
+            manifest_by_name[one.name] for one in owned if one.state == "complete" or one == failed
         )
         if attempt is not None:
             yield from job.new(spec, attempt, pods, self._config)

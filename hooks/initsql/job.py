@@ -96,6 +96,7 @@ class Job:
         has_no_pod: true, for example, if the Job is new or its Pod was rejected.
         start_error: why its Pod cannot start.
         first_failure: how an earlier attempt with the same SQL failed.
+        is_deletable: Metacontroller deletes it once a response omits it; false for a legacy Job.
     """
 
     name: str
@@ -109,6 +110,7 @@ class Job:
     has_no_pod: bool = False
     start_error: str = ""
     first_failure: Outcome | None = None
+    is_deletable: bool = True
 
 
 def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tuple[Manifest, ...]:
@@ -234,18 +236,20 @@ def observed(request: Request) -> tuple[Job, ...]:
         for pod in request.related.get("Pod.v1", {}).values()
         if UID in (labels := manifests.metadata(pod).get("labels") or {})
     }
+    related = legacy.jobs(request)
     jobs = [
-        _observed(manifest, pods.get((manifests.name(manifest), manifests.uid(manifest))))
-        for manifest in {
-            **legacy.jobs(request),
-            **request.children.get("Job.batch/v1", {}),
-        }.values()
+        _observed(
+            manifest,
+            pods.get((manifests.name(manifest), manifests.uid(manifest))),
+            is_deletable=key not in related,
+        )
+        for key, manifest in {**related, **request.children.get("Job.batch/v1", {})}.items()
         if not manifests.deleting(manifest)
     ]
     return tuple(sorted(jobs, key=lambda job: (job.finished is None, job.finished, job.name)))
 
 
-def _observed(manifest: Manifest, pod: Manifest | None) -> Job:
+def _observed(manifest: Manifest, pod: Manifest | None, *, is_deletable: bool) -> Job:
     """Read a Job; the state of its own container takes precedence over the Job's conditions.
 
     An injected sidecar keeps the Job active until its deadline.
@@ -270,6 +274,7 @@ def _observed(manifest: Manifest, pod: Manifest | None) -> Job:
         has_no_pod=pod is None,
         start_error=_CANNOT_START.get(str(_state(pod, "waiting").get("reason")), ""),
         first_failure=Outcome.read(manifests.annotations(manifest).get(FIRST_FAILURE)),
+        is_deletable=is_deletable,
     )
 
 

@@ -23,6 +23,16 @@ _DIGEST = "database.ddupan.top/init-sql-digest"
 """An annotation that only legacy Jobs have."""
 
 
+def has_jobs(label: str) -> bool:
+    """Return whether a cluster with this label value may have legacy Jobs."""
+    return label in (COMPOSITE, DECORATOR)
+
+
+def has_condition(label: str, parent: Manifest) -> bool:
+    """Return whether a cluster's label value asks for the legacy condition, or it has one."""
+    return label == COMPOSITE or bool(manifests.condition(parent, CONDITION))
+
+
 def deprecation_hint(label: str) -> str:
     """Return the text to append to the message of a cluster with a deprecated label value."""
     if label not in (COMPOSITE, DECORATOR):

@@ -16,13 +16,13 @@ from hooks.clients import Kubernetes, Resource
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.core.names import DNS_SUBDOMAIN, MAX_NAME
+from hooks.initsql import legacy
 from hooks.initsql.cluster import DatabaseInitSQL
-from hooks.initsql.legacy import COMPOSITE, DECORATOR
 
 POSTGRES_CLUSTERS = Resource("postgres-operator.crunchydata.com", "v1beta1", "postgresclusters")
 
 LABEL = "database.ddupan.top/init-sql"
-SERVED = ("enabled", COMPOSITE, DECORATOR)
+SERVED = ("enabled", legacy.COMPOSITE, legacy.DECORATOR)
 """The label, and its values, by which the controller selects clusters."""
 
 FIELD = "databaseInitSQL"
@@ -53,7 +53,9 @@ class Spec:
             ignored.
         deferred: only the spec field requests SQL, and Crunchy's operator runs that itself.
         max_attempts: the limit on attempts with the same SQL; None for no limit.
-        label: the value of the init SQL label.
+        has_related_jobs: it may have Jobs that are not attachments of this controller.
+        has_condition: the outcome is also reported in a status condition.
+        deprecation: what to append to its messages; empty if it uses nothing deprecated.
     """
 
     namespace: str
@@ -66,7 +68,9 @@ class Spec:
     annotated: bool = False
     deferred: bool = False
     max_attempts: int | None = None
-    label: str = ""
+    has_related_jobs: bool = False
+    has_condition: bool = False
+    deprecation: str = ""
 
     def digest(self, sql: str) -> str:
         """Return a digest that identifies this SQL, its source and this cluster."""
@@ -82,7 +86,7 @@ def parse(parent: Manifest) -> Spec:
     managed, field = _is_managed(parent), _parse_field(parent)
     label = (manifests.metadata(parent).get("labels") or {}).get(LABEL, "")
     # Until the operator first writes to a cluster, only the annotation shows that it manages it.
-    annotated = managed or (FROM in notes and (field is None or label == DECORATOR))
+    annotated = managed or (FROM in notes and (field is None or label == legacy.DECORATOR))
     path = f"metadata.annotations[{FROM}]" if annotated else f"spec.{FIELD}"
     reference = _parse_annotation(notes.get(FROM)) if annotated else field
     problem, limit = _problem(reference), notes.get(MAX_ATTEMPTS, "")
@@ -100,7 +104,9 @@ def parse(parent: Manifest) -> Spec:
         annotated=annotated,
         deferred=managed and FROM not in notes and field is not None,
         max_attempts=int(limit) if _COUNT.match(limit) else None,
-        label=label,
+        has_related_jobs=legacy.has_jobs(label),
+        has_condition=legacy.has_condition(label, parent),
+        deprecation=legacy.deprecation_hint(label),
     )
 
 

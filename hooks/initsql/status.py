@@ -16,7 +16,7 @@ from hooks.core.manifests import Manifest
 from hooks.initsql import legacy
 from hooks.initsql.facts import Facts
 from hooks.initsql.gates import APPLIED, ATTEMPTS_EXHAUSTED, DEFERRED_TO_OPERATOR, RECONCILING
-from hooks.initsql.job import Attempt
+from hooks.initsql.job import Attempt, Job
 from hooks.initsql.spec import FIELD, FROM, RECORD, Spec
 
 STATE = "database.ddupan.top/init-sql-state"
@@ -45,7 +45,7 @@ def state(decision: Decision[Attempt], facts: Facts, before: str) -> str:
         return before
     if reason == previous == ATTEMPTS_EXHAUSTED and all(job.has_no_pod for job in facts.jobs):
         return before  # the Pod was deleted, and its termination message with it
-    return f"{reason}: {message}{legacy.deprecation_hint(facts.spec.label)}"
+    return f"{reason}: {message}{facts.spec.deprecation}"
 
 
 def ready(text: str) -> Manifest:
@@ -69,16 +69,12 @@ def _applied(facts: Facts) -> str:
     )
 
 
-def legacy_job_annotation(jobs: Collection[str], parent: Manifest) -> dict[str, str | None]:
-    """Return the annotation change for when no SQL is requested, but Jobs retain the record.
-
-    Args:
-        jobs: the names of the legacy Jobs, which the controller cannot delete.
-        parent: the cluster.
-    """
-    if not jobs:
+def leftover_annotation(jobs: Collection[Job], parent: Manifest) -> dict[str, str | None]:
+    """Return the annotation change for when no SQL is requested, but Jobs retain the record."""
+    names = sorted(job.name for job in jobs if not job.is_deletable)
+    if not names:
         return {}
-    command = f"kubectl -n {manifests.namespace(parent)} delete job {' '.join(sorted(jobs))}"
+    command = f"kubectl -n {manifests.namespace(parent)} delete job {' '.join(names)}"
     text = (
         f"{RECONCILING}: a legacy Job records that the SQL was applied, which prevents"
         f" another run: before requesting the SQL again, run {command}"
@@ -111,6 +107,6 @@ def changes(
         return changed, None
     after = {key: value for key, value in before.items() if key != FIELD}
     after |= {} if record is None else {FIELD: record}
-    if spec.label == legacy.COMPOSITE or manifests.condition(parent, legacy.CONDITION):
+    if spec.has_condition:
         after = legacy.with_condition(after, parent, ready(state) if state else {}, now)
     return changed, None if after == before else after
