@@ -105,16 +105,26 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
 
 def _open(facts: TenantFacts) -> Verdict[Provision] | None:
     """Grant LOGIN last: once the owner can log in, the admin role must stay out of the database."""
-    row, role = facts.account.row, facts.account.server.role
+    row = facts.account.row
     if row.opened:
         return None
-    if role is not None and role.can_login:  # granted by a release without the column `opened`
+    if _has_unrecorded_login(facts.account):
         message = f"recording that role {row.role!r} may log in"
         return Act(RecordOpened(row.uid, row.role), PROVISIONING_FAILED, message)
     if unknown := limits.invalid_policy(facts.account, "database_defaults"):
         return unknown
     action = OpenDatabase(row.uid, row.role, row.database, facts.installable)
     return Act(action, PROVISIONING_FAILED, f"preparing database {row.database!r} for its owner")
+
+
+def _has_unrecorded_login(facts: AccountFacts) -> bool:
+    """Return whether the owner can log in although the registry does not record that.
+
+    An administrator may have granted LOGIN, or a release without the column `opened` during a
+    rollback. It is not converted on read: the row must keep it even if LOGIN is revoked again.
+    """
+    role = facts.server.role
+    return not facts.row.opened and role is not None and role.can_login
 
 
 @dataclass(frozen=True, slots=True)
