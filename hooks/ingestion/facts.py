@@ -28,7 +28,7 @@ MAX_MESSAGE_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Event:
+class SentWrite:
     """A write that this request sent to Druid, and Druid's response."""
 
     verb: str
@@ -57,7 +57,7 @@ class Facts:
         previous_spec: the last spec of a supervisor that Druid stopped during a failed update.
         leftover_tasks: the running tasks of a terminated supervisor.
         resubmit_error: why Druid rejected this request's attempt to restore a supervisor.
-        event: this request's submission or stop request, for druid-operator's status fields.
+        sent: this request's submission or stop request, for druid-operator's status fields.
         findings: how the rules and the compaction config in Druid differ from the spec.
         written: the rules and compaction configs that Druid accepted in this request.
     """
@@ -80,7 +80,7 @@ class Facts:
     previous_spec: Document | None = None
     leftover_tasks: tuple[str, ...] = ()
     resubmit_error: str = ""
-    event: Event | None = None
+    sent: SentWrite | None = None
     findings: tuple[Finding, ...] = ()
     written: frozenset[PendingWrite] = frozenset()
 
@@ -149,7 +149,7 @@ class Facts:
         )
 
     @property
-    def pending_policy(self) -> PendingWrite | None:
+    def pending_write(self) -> PendingWrite | None:
         """The next write of retention rules or compaction."""
         return next_write(self.findings, self.applied, self.fingerprint, self.now)
 

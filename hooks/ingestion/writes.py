@@ -13,7 +13,7 @@ from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import DruidUnavailable
 from hooks.core import events
 from hooks.ingestion import transitions
-from hooks.ingestion.facts import Event, Facts
+from hooks.ingestion.facts import Facts, SentWrite
 from hooks.ingestion.observation import read_druid
 from hooks.ingestion.ownership import request_body
 from hooks.ingestion.policies import writes as policies
@@ -96,10 +96,10 @@ def _act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
             (druid.suspend if suspend else druid.resume)(id_)
             run = next(run for run in facts.runs if run.id == id_)
             return read_druid(facts.with_run(run, replace(run, suspended=suspend)), druid)
-        case WritePolicy(policy):
+        case WritePolicy(pending):
             context = policies.WriteContext(druid, facts.fingerprint, facts.now, facts.redact)
-            applied = policies.write(policy, facts.spec, facts.applied, context)
-            accepted = () if policy.refusal(applied, facts.fingerprint) else (policy,)
+            applied = policies.write(pending, facts.spec, facts.applied, context)
+            accepted = () if pending.refusal(applied, facts.fingerprint) else (pending,)
             return replace(facts, applied=applied, written=facts.written.union(accepted))
         case ShutDown(id_) | Terminate(id_):
             return _stop(action, id_, facts, druid, record)
@@ -111,9 +111,9 @@ def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
     if result.accepted:
         reason = events.SUPERVISOR_SUBMITTED if spec.streaming else events.TASK_SUBMITTED
         record(events.Event(reason, f"Submitted {result.id or run.id} to Druid"))
-        event = Event("Submit", ok=True, response=facts.redact(result.text))
+        sent = SentWrite("Submit", ok=True, response=facts.redact(result.text))
         accepted = transitions.accepted(run, result.id, spec)
-        facts = replace(facts.with_run(run, accepted), event=event)
+        facts = replace(facts.with_run(run, accepted), sent=sent)
         observed = read_druid(replace(facts, generation_submitted=True), druid)
         # Druid may not list a task that it has just accepted.
         is_unlisted = observed.current is not None and observed.current.state == "Lost"
@@ -129,7 +129,7 @@ def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
     )
     facts = facts.with_run(run, rejected)
     if not result.transient:
-        facts = replace(facts, event=Event("Submit", ok=False, response=error))
+        facts = replace(facts, sent=SentWrite("Submit", ok=False, response=error))
     # A failed update may have stopped the running supervisor.
     return read_druid(facts, druid) if spec.streaming else facts
 
@@ -151,5 +151,5 @@ def _stop(action: Action, id_: str, facts: Facts, druid: Cluster, record: Record
     run = next((run for run in facts.runs if run.id == id_), None)
     if run is not None:
         facts = facts.with_run(run, transitions.stop_requested(run, facts.now))
-    event = Event("ShutDown", ok=True, response=f"ended: {id_}")
-    return read_druid(replace(facts, event=facts.event or event), druid)
+    sent = SentWrite("ShutDown", ok=True, response=f"ended: {id_}")
+    return read_druid(replace(facts, sent=facts.sent or sent), druid)

@@ -94,16 +94,16 @@ def previous_fields(status: Manifest) -> dict[str, str]:
 
 def status_fields(facts: Facts, previous: Manifest, decision: Decision[object]) -> Manifest:
     """Return druid-operator's status fields; the two that the CRD requires are always present."""
-    run, spec, event = facts.current, facts.spec, facts.event
+    run, spec, sent = facts.current, facts.spec, facts.sent
     verb = "Update" if previous.get("taskId") else "Create"
     if run is not None and run.accepted and spec is not None:
         required = {"taskId": run.id, CURRENT_SPEC: _spec_for_status(spec)}
     else:
         required = previous_fields(previous)
-    if event is not None and event.verb == "ShutDown":
-        return required | _event("ShutDown", event.response, ok=True)
-    if event is not None:
-        return required | _event(verb, event.response, ok=event.ok)
+    if sent is not None and sent.verb == "ShutDown":
+        return required | _event("ShutDown", sent.response, ok=True)
+    if sent is not None:
+        return required | _event(verb, sent.response, ok=sent.ok)
     if run is not None and run.accepted and previous.get("status") != "True":
         return required | _event(verb, f"found in Druid: {run.id}", ok=True)
     verdict = decision.verdict

@@ -14,13 +14,14 @@ from hooks.ingestion.writes import Action, WritePolicy
 
 def policies_written(facts: Facts) -> Verdict[Action]:
     """Changes to retention rules and compaction have been sent to Druid."""
-    policy = facts.pending_policy
-    if policy is None and facts.spec is None:  # a deletion has no later gate to report these
+    pending = facts.pending_write
+    if pending is None and facts.spec is None:  # a deletion has no later gate to report these
         return _unresolved(facts) or Met()
-    if policy is None:
+    if pending is None:
         return Met()
-    verb = "writing" if policy.hash else "removing"
-    return Act(WritePolicy(policy), "", f"{verb} {policy.kind} of datasource {policy.datasource}")
+    verb = "writing" if pending.hash else "removing"
+    message = f"{verb} {pending.kind} of datasource {pending.datasource}"
+    return Act(WritePolicy(pending), "", message)
 
 
 def policies_in_sync(facts: Facts) -> Verdict[Action]:

@@ -19,12 +19,12 @@ def next_write(
     findings: tuple[Finding, ...], applied: Applied, fingerprint: str, now: datetime
 ) -> PendingWrite | None:
     """Return the first pending write that is neither rejected nor backing off."""
-    for policy in findings:
-        if isinstance(policy, PendingWrite):
-            refusal = policy.refusal(applied, fingerprint)
+    for pending in findings:
+        if isinstance(pending, PendingWrite):
+            refusal = pending.refusal(applied, fingerprint)
             # A permanent rejection has no `tried_at`.
             if refusal is None or (refusal.tried_at and refusal_delay(refusal, now) == 0):
-                return policy
+                return pending
     return None
 
 
@@ -49,7 +49,7 @@ class WriteContext:
 
 
 def write(
-    policy: PendingWrite, spec: Spec | None, applied: Applied, context: WriteContext
+    pending: PendingWrite, spec: Spec | None, applied: Applied, context: WriteContext
 ) -> Applied:
     """Write or remove rules or a compaction config, and return the new status.applied.
 
@@ -57,23 +57,23 @@ def write(
         EffectError: the outcome is unknown.
     """
     result, druid = None, context.druid
-    if policy.kind == "rules":
-        rules = spec.rules if spec and policy.hash else None
-        result = druid.set_rules(policy.datasource, rules or ())
-    elif spec and policy.hash:
-        result = druid.set_compaction(policy.datasource, spec.compaction or {})
+    if pending.kind == "rules":
+        rules = spec.rules if spec and pending.hash else None
+        result = druid.set_rules(pending.datasource, rules or ())
+    elif spec and pending.hash:
+        result = druid.set_compaction(pending.datasource, spec.compaction or {})
     else:
-        druid.delete_compaction(policy.datasource)
-    previous = next((one for one in applied.refusals if one.kind == policy.kind), None)
+        druid.delete_compaction(pending.datasource)
+    previous = next((one for one in applied.refusals if one.kind == pending.kind), None)
     others = tuple(one for one in applied.refusals if one is not previous)
     if result is not None and not result.accepted:
-        inputs = digest(policy.datasource, policy.hash, context.fingerprint)
-        refusal = Refusal(policy.kind, inputs, context.redact(result.text))
+        inputs = digest(pending.datasource, pending.hash, context.fingerprint)
+        refusal = Refusal(pending.kind, inputs, context.redact(result.text))
         if result.transient:
             time = stamp(context.now)
             since = previous.since if previous and previous.digest == inputs else ""
             refusal = replace(refusal, since=since or time, tried_at=time)
         return replace(applied, refusals=(*others, refusal))
-    content = getattr(spec, policy.kind) if policy.hash else None
-    compactor = applied.compactor if policy.kind == "rules" else ""  # observed after the write
-    return replace(applied.record(policy.kind, content), refusals=others, compactor=compactor)
+    content = getattr(spec, pending.kind) if pending.hash else None
+    compactor = applied.compactor if pending.kind == "rules" else ""  # observed after the write
+    return replace(applied.record(pending.kind, content), refusals=others, compactor=compactor)
