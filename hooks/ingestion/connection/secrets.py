@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Container
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from hooks.clients import Kubernetes, Secret
 from hooks.clients.druid.values import BasicAuth, Router
@@ -85,6 +85,7 @@ def find(
         )
     try:
         target = _router_with_tls(address.url, tls, owner, kubernetes)
+        target = replace(target, is_absolute=address.is_absolute)
         if not auth.secret_ref.name:
             return ResolvedConnection(target)
         secret, credentials = _credentials(auth, owner, kubernetes)
