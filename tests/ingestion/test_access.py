@@ -277,6 +277,16 @@ def test_credentials_for_external_router_require_verified_tls(
     assert kubernetes.reads == ["team-a/login"] * goes
 
 
+def test_trailing_dot_changes_only_how_the_host_is_resolved() -> None:
+    relative, absolute = (
+        find(FakeKubernetes(), auth=None, type="ExternalName", externalName=name)
+        for name in ("druid.example.org", "druid.example.org.")
+    )
+    assert relative.router.connect_url == "http://druid.example.org:8088"
+    assert absolute.router.connect_url == "http://druid.example.org.:8088"
+    assert absolute.fingerprint(1) == relative.fingerprint(1)
+
+
 def test_no_secret_is_read_without_auth() -> None:
     kubernetes = FakeKubernetes()
     assert find(kubernetes, auth=None) == ResolvedConnection(
