@@ -18,7 +18,7 @@ from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import STEP_NAMES, Choices, Plan, StepName, adopt, failure
+from hooks.tenant.adopt import STEP_NAMES, Choices, Plan, StepName
 
 MAX_PASSWORD_BYTES = 1024
 
@@ -85,9 +85,7 @@ def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
         code, document = run(settings, arguments, approved, choices)
     except EffectError as error:
         return print_errors(str(error), code=EXIT_FAILURE), {}
-    if arguments.output == "json":
-        document["paused"] = settings.paused
-    return code, document
+    return code, document | {"paused": settings.paused}
 
 
 def _target_problem(arguments: argparse.Namespace, approved: frozenset[StepName]) -> str | None:
@@ -153,7 +151,7 @@ def _adopt_each(
     approved: frozenset[StepName],
     choices: Choices,
 ) -> tuple[int, Manifest]:
-    bind, config = wiring.services(settings, records_events=True), wiring.tenant_config(settings)
+    bind = wiring.services(settings, records_events=True)
     namespace, _, name = arguments.target.partition("/")
     names, plans, tenants, is_text = [name], [], [], arguments.output == "text"
     if not name:
@@ -162,12 +160,10 @@ def _adopt_each(
         if is_text and not names:
             sys.stdout.write(f"{adopt_text.no_tenant(namespace)}\n")
     for each in names:
-        services = bind(Deadline(settings.request_seconds))
-        try:
-            plan = adopt(services, config, (namespace, each), approved, choices)
-        except EffectError as error:
-            plan = failure(bind(Deadline(settings.request_seconds)), (namespace, each), error)
-        tenant = Describer(approved, services.credentials.named).tenant(namespace, each, plan)
+        target = namespace, each
+        plan = adopt_instance.adopt_all(settings, bind, [target], approved, choices)[target]
+        name_vault = bind(Deadline(settings.request_seconds)).credentials.named
+        tenant = Describer(approved, name_vault).tenant(*target, plan)
         print_errors(*(f"{namespace}/{each}: {text}" for text in _problems(tenant)))
         if is_text:
             sys.stdout.writelines(f"{line}\n" for line in adopt_text.step_lines(tenant))

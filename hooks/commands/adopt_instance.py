@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 from hooks import wiring
-from hooks.clients import TENANTS
+from hooks.clients import TENANTS, Services
 from hooks.commands import adopt_text, print_errors
 from hooks.commands.adopt_document import Describer
 from hooks.commands.inventory import database_sizes
@@ -42,13 +42,8 @@ def run(
     services = bind(Deadline(_LIST_SECONDS))
     sizes = database_sizes(services, config.controller_namespace, instance)
     found = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
-    plans = _adopt_each(
-        sorted((manifests.namespace(each), manifests.name(each)) for each in found),
-        lambda target: adopt(
-            bind(Deadline(settings.request_seconds)), config, target, approved, choices
-        ),
-        lambda target, error: failure(bind(Deadline(settings.request_seconds)), target, error),
-    )
+    targets = sorted((manifests.namespace(each), manifests.name(each)) for each in found)
+    plans = adopt_all(settings, bind, targets, approved, choices)
     name_vault = bind(Deadline(settings.request_seconds)).credentials.named
     print_errors(*map(name_vault, _problems(plans)))
     describer = Describer(approved, name_vault, sizes)
@@ -76,22 +71,25 @@ def text(document: Manifest, instance: str, controller_namespace: str, *, applie
     return "".join(f"{line}\n" for line in lines)
 
 
-def _adopt_each(
+def adopt_all(
+    settings: Settings,
+    bind: Callable[[Deadline], Services],
     targets: Sequence[Target],
-    adopt_one: Callable[[Target], Plan],
-    failed: Callable[[Target, EffectError], Plan],
+    approved: frozenset[StepName],
+    choices: Choices,
 ) -> dict[Target, Plan]:
     """Continue after a failure, and return to the Tenants that a sync had locked."""
     plans: dict[Target, Plan] = {}
+    config, seconds = wiring.tenant_config(settings), settings.request_seconds
     for attempt in range(_ATTEMPTS):
         if attempt and targets:
             time.sleep(_PAUSE_SECONDS)  # noqa: TID251  nothing signals the release of a lock
         busy = []
         for target in targets:
             try:
-                plans[target] = adopt_one(target)
+                plans[target] = adopt(bind(Deadline(seconds)), config, target, approved, choices)
             except EffectError as error:
-                plans[target] = failed(target, error)
+                plans[target] = failure(bind(Deadline(seconds)), target, error)
                 if isinstance(error, Busy):
                     busy.append(target)
         targets = busy

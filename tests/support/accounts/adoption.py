@@ -35,7 +35,8 @@ def create_unmanaged(env, *, granted=True, **spec):
 
 def run_cli(env, *arguments, injector=None):
     """Return the exit code and the output of a command."""
-    output, settings = io.StringIO(), SimpleNamespace(log_level="INFO", request_seconds=20)
+    settings = SimpleNamespace(log_level="INFO", request_seconds=20, paused=False)
+    output = io.StringIO()
     services = (injector or FaultInjector()).services(env.services(60))
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(output), redirect_stderr(output):
         patch.setattr("hooks.settings.Settings.from_process", lambda: settings)

@@ -91,7 +91,8 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     assert env.settled_status()[0] == "Ready"
 
 
-def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env):
+def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, monkeypatch):
+    monkeypatch.setattr("hooks.commands.adopt_instance._PAUSE_SECONDS", 0)
     name, previous = env.name, manifests.uid(env.create_ready_tenant())
     env.make_login()
     env.name = f"{name}z"
