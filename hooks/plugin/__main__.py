@@ -14,6 +14,7 @@ from hooks.plugin import adopt, arguments, in_pod, pause, sync
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 _INTERRUPTED = 130
+_OWN_OPTIONS = ("-h", "--help", "--version")
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,13 +100,10 @@ def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
     while index < len(words) and words[index].startswith("-"):
         index += 2 if words[index] in arguments.COMMON else 1
     if index >= len(words) or words[index] not in COMMANDS:
-        top.parse_args([word for word in words[:index] if word in _OWN] + words[index:])
+        top.parse_args([word for word in words[:index] if word in _OWN_OPTIONS] + words[index:])
         top.error("specify a command")
     name = words.pop(index)
     return COMMANDS[name], of_commands[name].parse_intermixed_args(words)
-
-
-_OWN = ("-h", "--help", "--version")
 
 
 def parsers() -> tuple[argparse.ArgumentParser, dict[str, argparse.ArgumentParser]]:

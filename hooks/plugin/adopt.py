@@ -20,9 +20,6 @@ from hooks.plugin.objects import INSTANCE, LOGIN, TENANT, Reference
 from hooks.plugin.report import report
 from hooks.plugin.waiting import Waiter
 
-Accounts = Mapping[Reference, Manifest]
-"""The entries of an adoption's document, by their objects."""
-
 
 def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Run the adoption in the Pod and, with --apply, wait until the objects are Ready."""
@@ -119,7 +116,11 @@ def _finish(kubectl: Kubectl, document: Manifest, arguments: argparse.Namespace)
     accounts = dict(_accounts(document))
     adopted = objects.read(kubectl, [each for each in accounts if accounts[each]["needsNoStep"]])
     live = {each: accounts[each] for each in adopted if not manifests.deleting(adopted[each])}
-    replaced = _hand_over(kubectl, live)
+    replaced = dict(_to_replace(live))
+    if replaced:
+        sys.stderr.write(f"Replacing restored ExternalSecrets: {len(replaced)}\n")
+    for child in replaced:
+        external_secrets.orphan(kubectl, child)
     if obstacles := list(_obstacles(kubectl, document, arguments)):
         sync_requests.trigger(kubectl, adopted)
         return print_errors(*obstacles, code=EXIT_FAILURE)
@@ -143,15 +144,12 @@ def _finish(kubectl: Kubectl, document: Manifest, arguments: argparse.Namespace)
     return report(problems, sys.stderr if arguments.output == "json" else sys.stdout)
 
 
-def _hand_over(kubectl: Kubectl, accounts: Accounts) -> dict[Reference, Reference]:
-    """Delete the restored ExternalSecrets, and return the account of each."""
-    replaced = {}
+def _to_replace(accounts: Mapping[Reference, Manifest]) -> Iterator[tuple[Reference, Reference]]:
+    """Yield each restored ExternalSecret with its account."""
     for account, entry in accounts.items():
         if named := entry["externalSecretToReplace"]:
-            child = Reference(external_secrets.KIND, account.namespace, named["name"], named["uid"])
-            external_secrets.orphan(kubectl, child)
-            replaced[child] = account
-    return replaced
+            kind = external_secrets.KIND
+            yield Reference(kind, account.namespace, named["name"], named["uid"]), account
 
 
 def _obstacles(

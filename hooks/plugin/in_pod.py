@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shlex
 import subprocess
 import sys
 
@@ -24,7 +25,11 @@ def onboard(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     if len(namespaces) > 1:
         raise Usage("specify only one namespace")
     words = ["onboard", *namespaces, *(["--all-namespaces"] if arguments.all_namespaces else [])]
-    return controller.find(kubectl, arguments.controller_namespace).run(words).returncode
+    pod = controller.find(kubectl, arguments.controller_namespace)
+    if kubectl.options:  # or the script would change the cluster of the current context
+        sys.stdout.write(f'kubectl() {{ command kubectl {shlex.join(kubectl.options)} "$@"; }}\n')
+        sys.stdout.flush()
+    return pod.run(words).returncode
 
 
 def why(kubectl: Kubectl, arguments: argparse.Namespace) -> int:

@@ -17,6 +17,8 @@ from hooks.plugin.waiting import Waiter
 
 _SETTING = "PAUSED"
 _FIELD_MANAGER = "database-hooks-pause"
+_ATTEMPTS = 5
+_TOO_OLD = "the controller is too old to be paused, and keeps running: upgrade it"
 _TO_COMMIT = """\
 With Flux or Argo CD, commit this setting too, or they can end the pause:
   Helm values:  settings: {PAUSED: "true"}
@@ -29,15 +31,16 @@ def pause(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     sys.stdout.write(_TO_COMMIT)
     sys.stdout.flush()
     pod = controller.find(kubectl, arguments.controller_namespace)
-    before = _variable(_deployment(pod)["spec"]["template"])
+    deployment = _deployment(pod)
+    if deployment.get("status", {}).get("availableReplicas") and _is_paused(pod) is None:
+        raise Failure(_TOO_OLD)
+    before = _variable(deployment["spec"]["template"])
     if "valueFrom" not in before and before.get("value") != "true":
         _set(pod, f"{_SETTING}=true")
     _disown(pod)
     is_paused = _await_rollout(pod, arguments.timeout, wanted=True)
     if is_paused is None:
-        if not before:  # or the pause would begin with the next upgrade
-            _set(pod, f"{_SETTING}-")
-        raise Failure("the controller is too old to be paused, and keeps running: upgrade it")
+        raise Failure(f"{_TOO_OLD}, or run kubectl hooks resume to remove the setting")
     if not is_paused:
         raise Failure(_set_elsewhere(pod))
     sys.stdout.write(
@@ -109,17 +112,23 @@ def _key(name: str) -> str:
 
 def _disown(pod: Controller) -> None:
     """Give up the setting's field, or a server-side apply of another value would conflict."""
-    entries = manifests.metadata(_deployment(pod)).get("managedFields", ())
-    for index, entry in enumerate(entries):
-        if entry["manager"] == _FIELD_MANAGER:
-            path = f"/metadata/managedFields/{index}"
-            test = {"op": "test", "path": f"{path}/manager", "value": _FIELD_MANAGER}
-            patch = json.dumps([test, {"op": "remove", "path": path}])
+    for attempts_left in reversed(range(_ATTEMPTS)):
+        entries = manifests.metadata(_deployment(pod)).get("managedFields", ())
+        managers = [entry["manager"] for entry in entries]
+        if _FIELD_MANAGER not in managers:
+            return
+        path = f"/metadata/managedFields/{managers.index(_FIELD_MANAGER)}"
+        test = {"op": "test", "path": f"{path}/manager", "value": _FIELD_MANAGER}
+        patch = json.dumps([test, {"op": "remove", "path": path}])
+        try:
             pod.kubectl.run("patch", *pod.deployment, "--type=json", f"--patch={patch}")
+        except Failure:  # every update of the status can reorder the entries
+            if not attempts_left:
+                raise
 
 
 def _await_rollout(pod: Controller, seconds: float, *, wanted: bool) -> bool | None:
-    """Wait until only current Pods are left. Return whether they are paused; None if too old."""
+    """Wait until only current Pods are left. Return the setting that they use."""
     with Waiter(seconds) as waiter:
         for _ in waiter.polls():
             deployment = _deployment(pod)
@@ -152,10 +161,11 @@ def _progress(pod: Controller, deployment: Manifest) -> str | None:
 
 
 def _is_paused(pod: Controller) -> bool | None:
+    """Return the setting that a Pod uses; None if its release has no such setting."""
     result = pod.run(["paused"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if result.returncode == USAGE:
         return None
     if result.returncode:
         cause = result.stderr.decode(errors="replace").strip()
-        raise Failure(f"the rollout is complete, but {_SETTING} was not verified in a Pod: {cause}")
+        raise Failure(f"cannot read {_SETTING} in the controller's Pod: {cause}")
     return bool(json.loads(result.stdout))

@@ -14,6 +14,8 @@ from hooks.plugin.report import report
 from hooks.plugin.sync_requests import Result
 from hooks.plugin.waiting import Waiter
 
+_MISSING = "MissingPrivileges"
+
 
 def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Sync the objects; the exit code is 0 if all are Ready and no login lacks privileges."""
@@ -57,7 +59,9 @@ def problem(result: Result) -> str | None:
     match = manifests.condition(result.found, "PrivilegesMatch")
     if not match:
         return "NotVerified: the privileges were not read"
-    is_missing = manifests.condition(result.found, "PrivilegesMissing").get("status") == "True"
-    if is_missing or match["status"] == "Unknown" or match["reason"] == "MissingPrivileges":
+    if match["status"] == "Unknown":
         return f"{match['reason']}: {match['message']}"
+    is_missing = manifests.condition(result.found, "PrivilegesMissing").get("status") == "True"
+    if is_missing or match["reason"] == _MISSING:
+        return f"{_MISSING}: {match['message']}"
     return None

@@ -12,13 +12,12 @@ from typing import Literal
 from hooks.core import manifests
 from hooks.core.conditions import READY
 from hooks.core.manifests import Manifest
+from hooks.core.report import HANDLED_SYNC_REQUEST, SYNC_REQUEST
 from hooks.plugin import objects
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.plugin.objects import Reference
 from hooks.plugin.waiting import Waiter
 
-ANNOTATION = "sync-requested-at"
-ECHO = "lastHandledSyncRequest"
 _MAX_ECHO = 253
 _FIELD_MANAGER = "flux-client-side-apply"
 """Flux removes the fields of kubectl's own managers, and keeps those of this one."""
@@ -64,11 +63,11 @@ class Request:
     @classmethod
     def before_write(cls, found: Manifest) -> Request:
         """Start a request for an object that has just been read."""
-        return cls(frozenset({manifests.annotations(found).get(ANNOTATION), _echo(found)}))
+        return cls(frozenset({manifests.annotations(found).get(SYNC_REQUEST), _echo(found)}))
 
     def observe(self, found: Manifest) -> Literal["answered", "pending", "lost"]:
         """Take in a read after our write. A lost request must be written again."""
-        value = manifests.annotations(found).get(ANNOTATION, "")
+        value = manifests.annotations(found).get(SYNC_REQUEST, "")
         is_usable = 0 < len(value) <= _MAX_ECHO and value not in self.earlier
         if is_usable:
             self.later.add(value)
@@ -80,7 +79,7 @@ class Request:
 
 
 def _echo(found: Manifest) -> str | None:
-    return (found.get("status") or {}).get(ECHO)
+    return (found.get("status") or {}).get(HANDLED_SYNC_REQUEST)
 
 
 def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:
@@ -88,10 +87,11 @@ def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:
     document = json.loads(kubectl.run("get", f"--raw=/openapi/v3/apis/{objects.API_VERSION}"))
     for name, schema in document["components"]["schemas"].items():
         kind = name.rpartition(".")[2]
-        if kind in kinds and ECHO not in schema["properties"]["status"]["properties"]:
+        status = schema.get("properties", {}).get("status", {})
+        if kind in kinds and HANDLED_SYNC_REQUEST not in status.get("properties", ()):
             raise Failure(
-                f"the CRD of {kind} is too old to report syncs, because it has no status.{ECHO}:"
-                " upgrade the CRDs and the controller, as in docs/operate/upgrade.md"
+                f"the CRD of {kind} is too old, and lacks status.{HANDLED_SYNC_REQUEST}: upgrade"
+                " the CRDs and the controller, as in docs/operate/upgrade.md"
             )
 
 
@@ -102,7 +102,7 @@ def trigger(kubectl: Kubectl, references: Collection[Reference]) -> str:
     while references:
         try:
             stdin = objects.as_input(references)
-            kubectl.run("annotate", *args, f"{ANNOTATION}={value}", stdin=stdin)
+            kubectl.run("annotate", *args, f"{SYNC_REQUEST}={value}", stdin=stdin)
             break
         except Failure:
             remaining = objects.read(kubectl, references)

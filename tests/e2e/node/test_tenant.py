@@ -48,6 +48,14 @@ def test_application_connects_with_secret_uri(hooks: Deployed) -> None:
     assert found == ("orders", "orders")
 
 
+def test_plugin_runs_commands_through_kubectl_exec(hooks: Deployed) -> None:
+    admin = hooks.administrator
+    rows = [line.split()[:3] for line in admin.kubectl("hooks", "list").splitlines()]
+    assert ["orders", "orders", "team-a/orders"] in rows
+    refused = admin.hooks("adopt", "team-a/orders", "--password-stdin", stdin="two\nlines\n")
+    assert (refused.returncode, "must be one line" in refused.stderr) == (2, True)
+
+
 def test_status_is_ready_for_current_generation(hooks: Deployed) -> None:
     tenant = hooks.administrator.get(*_TENANT)
     ready = manifests.condition(tenant, "Ready")

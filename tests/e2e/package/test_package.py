@@ -85,6 +85,7 @@ def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
     for folder in ("crds", "metacontroller", "samples"):
         shipped = {path.name for path in (ROOT / folder).rglob("*.yaml")}
         assert {path.name for path in (tmp_path / "here" / folder).rglob("*.yaml")} == shipped
+    assert venv.run("kubectl-hooks", "--version") == venv.run("hooks", "--version")
     assert venv.run("metalocal", "--help", code=2).endswith("install database-hooks[demo]\n")
     for arguments in (["demo"], ["test", CALL], ["sync", "tenant", "--local", CALL]):
         assert venv.run("hooks", *arguments, code=2).endswith("install database-hooks[demo]\n")

@@ -24,7 +24,7 @@ from tests.support.tools.programs import program
 _COPIED = ("charts", "crds", "metacontroller", "samples")
 _LOG = re.compile(r"^I\d{4} .*\n?", re.MULTILINE)
 """A line of kubectl's own log, in which a successful `wait` may report that its watch ended."""
-_PROGRESS = re.compile(r"^Waiting for .*\n", re.MULTILINE)
+_PROGRESS = re.compile(r"^(Waiting for|Replacing) .*\n", re.MULTILINE)
 """A progress line of `kubectl hooks`."""
 
 

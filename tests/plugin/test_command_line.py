@@ -1,0 +1,69 @@
+"""The plugin's arguments, and what it imports."""
+
+import subprocess
+import sys
+
+import pytest
+
+from hooks import __main__ as hooks_cli
+from hooks.plugin.__main__ import main, parsers
+from tests.support.docs.pages import ROOT
+
+
+@pytest.fixture(autouse=True)
+def _no_kubectl(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+
+def exit_code(line):
+    try:
+        return main(line.split())
+    except SystemExit as error:
+        return error.code
+
+
+@pytest.mark.parametrize("command", ["why", "list", "onboard", "adopt"])
+def test_commands_take_the_arguments_of_hooks(command):
+    def arguments(parser):
+        actions = parser._actions  # noqa: SLF001  argparse has no public accessor
+        return {(each.metavar, each.nargs, *each.option_strings) for each in actions}
+
+    _, in_pod = hooks_cli._parsers(command)  # noqa: SLF001  what --help prints
+    assert arguments(in_pod) <= arguments(parsers()[1][command])
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "",
+        "--context blue",
+        "serve",
+        "sync",
+        "sync orders",
+        "sync druidin/orders",
+        "sync pgtenant/team-a/orders",
+        "sync pgtenant/orders --all",
+        "sync --all --timeout 5",
+        "sync --all --namespace=",
+        "pause -n team-a",
+        "adopt team-b/orders -n team-a",
+        "adopt --instance shared -n team-a",
+        "onboard team-b -n team-a",
+    ],
+)
+def test_invalid_arguments_are_rejected_before_kubectl_runs(line):
+    assert exit_code(line) == 2
+
+
+@pytest.mark.parametrize(
+    "line", ["sync --all", "--context list -n why sync --all", "--context=a sync tenants/b -nc"]
+)
+def test_options_can_precede_or_follow_the_command(line, capsys):
+    assert (exit_code(line), capsys.readouterr().err) == (1, "hooks: kubectl is not in PATH\n")
+
+
+@pytest.mark.servers
+def test_plugin_needs_only_the_standard_library():
+    command = [sys.executable, "-S", "-m", "hooks.plugin", "adopt", "--help"]
+    printed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    assert printed.startswith("usage: kubectl hooks adopt")
