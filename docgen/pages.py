@@ -11,6 +11,7 @@ import yaml
 from docgen import ROOT, docstrings
 from docgen.markdown import code, definitions, escaped, slug, table
 from hooks import __main__ as hooks_cli
+from hooks.commands import adopt_document
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.options import MAX_VALUE, PREFIX, Options
 from hooks.login.spec import LoginOptions
@@ -197,6 +198,11 @@ def cli() -> Iterator[str]:
         _, parser = hooks_cli._parsers(name)  # noqa: SLF001  what --help prints
         if command.summary and parser:
             yield from _command(parser, command.summary)
+        if name == "adopt":
+            yield "With `-o json`, a repeated `--apply` exits with 0. The output has these fields:"
+            fields = adopt_document.FIELDS.items()
+            rows = [(", ".join(map(code, names.split(", "))), text) for names, text in fields]
+            yield table("Field, Description", rows)
     for name, parser in plugin_cli.parsers()[1].items():
         yield from _command(parser, plugin_cli.COMMANDS[name].summary)
     top, parsers = metalocal_cli._parsers()  # noqa: SLF001  as above

@@ -9,6 +9,23 @@ from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.tenant.adopt import STEP_NAMES, LoginPlan, Plan, StepName
 
+FIELDS = {
+    "complete": "Nothing failed and, with `--apply`, no step was left out",
+    "paused": "The setting `PAUSED`; absent after an error that stopped the command",
+    "toApply": "With `--instance`, the arguments that apply the remaining steps, or null",
+    "toReview": "With `--instance`, the arguments for each Tenant that needs another step",
+    "tenants": "Each has `namespace`, `database`, `databaseExists`, `sizeBytes` (with"
+    " `--instance`), `notes` and `logins`. Tenants and logins have the fields below.",
+    "name, uid": "The object; `uid` is null if it does not exist or was not observed",
+    "steps, stepNames": "The required steps, each with `name` and `description`; only their names",
+    "unapprovedSteps": "The steps that `--apply` lacks, for a login including those of its Tenant",
+    "result, problems": "The result as in the table of `--instance`, and why it is `failed`",
+    "needsNoStep": "Neither it nor its Tenant has a problem or an unapproved step",
+    "externalSecretToReplace": "The `name` and `uid` of its restored ExternalSecret, once it needs"
+    " no step; otherwise null. Delete that only with `--cascade=orphan`.",
+}
+"""The document's fields, for the reference."""
+
 
 @dataclass(frozen=True, slots=True)
 class Describer:
