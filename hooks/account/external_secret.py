@@ -118,7 +118,7 @@ def with_periodic_refresh(
     if last is None or abs(now - last.timestamp()) < interval + 1:
         return child
     child = deepcopy(child)
-    child["metadata"]["annotations"][STALE_REFRESH] = conditions.stamp(last)
+    child["metadata"]["annotations"][STALE_REFRESH] = conditions.format_time(last)
     return child
 
 

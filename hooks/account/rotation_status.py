@@ -15,7 +15,7 @@ from hooks.core.conditions import (
     MIN_RECHECK,
     RECONCILING,
     Condition,
-    stamp,
+    format_time,
 )
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.manifests import Manifest
@@ -103,7 +103,9 @@ def summary(state: Rotation, parent: Manifest, now: datetime) -> dict[str, str]:
     if state.since is not None:
         found["credentialAge"] = durations.describe(now.timestamp() - state.since, units=2)
         if state.interval is not None:
-            found["nextRotation"] = stamp(datetime.fromtimestamp(state.since + state.interval, UTC))
+            found["nextRotation"] = format_time(
+                datetime.fromtimestamp(state.since + state.interval, UTC)
+            )
     if reported and reported.get("status") != "True":
         found["delayedBy"] = str(reported.get("message"))
     return found

@@ -100,7 +100,7 @@ def _set_condition(
         "status": condition.status,
         "reason": condition.reason,
         "message": _bounded(condition.message),
-        "lastTransitionTime": stamp(now) if has_changed else before["lastTransitionTime"],
+        "lastTransitionTime": format_time(now) if has_changed else before["lastTransitionTime"],
     }
     concluded = condition.conclusive and condition.status != "Unknown"
     observed = generation if concluded else before.get("observedGeneration")
@@ -115,7 +115,7 @@ def _bounded(message: str) -> str:
     return message[: MAX_MESSAGE - len(_TRUNCATED)] + _TRUNCATED
 
 
-def stamp(moment: datetime) -> str:
+def format_time(moment: datetime) -> str:
     """Format a time as Kubernetes does: UTC, whole seconds."""
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
 

@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import Any, Literal, get_args
 
 from hooks.core.backoff import backoff
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.core.manifests import Manifest
 from hooks.ingestion.reasons import permanent_failure
 from hooks.ingestion.spec.document import digest
@@ -207,7 +207,7 @@ def next_run(runs: Sequence[Run], spec: Spec, now: datetime) -> Run:
         type=spec.type,
         cluster=spec.connection.druid_cluster,
         datasource=spec.datasource,
-        submitted_at=stamp(now),
+        submitted_at=format_time(now),
     )
 
 

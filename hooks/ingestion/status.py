@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Literal
 
 from hooks.core import manifests
-from hooks.core.conditions import READY, Condition, set_conditions, stamp
+from hooks.core.conditions import READY, Condition, format_time, set_conditions
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
 from hooks.core.manifests import Manifest
 from hooks.ingestion import reasons
@@ -240,5 +240,5 @@ def _complete(
     status = manifests.without_nulls(status)  # rules and compaction can have them
     status |= {"observedGeneration": generation, "conditions": conditions}
     if status != previous or "lastUpdateTime" not in status:
-        status["lastUpdateTime"] = stamp(now)
+        status["lastUpdateTime"] = format_time(now)
     return status

@@ -43,7 +43,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.clients.druid.values import Task
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.core.manifests import Manifest
 from hooks.ingestion.runs import Run, State
 from hooks.ingestion.spec.model import Spec
@@ -85,13 +85,13 @@ def accepted(run: Run, assigned_id: str | None, spec: Spec) -> Run:
 
 def rejected(run: Run, error: str, fingerprint: str, now: datetime, *, is_transient: bool) -> Run:
     """Return the run with Druid's error, and with the time if the submission is to be retried."""
-    tried_at = stamp(now) if is_transient else run.tried_at
+    tried_at = format_time(now) if is_transient else run.tried_at
     return replace(run, state="Rejected", error=error, rejected_with=fingerprint, tried_at=tried_at)
 
 
 def stop_requested(run: Run, now: datetime) -> Run:
     """Return the run after Druid was asked to stop it."""
-    return replace(run, state="Stopping", stopping_at=stamp(now))
+    return replace(run, state="Stopping", stopping_at=format_time(now))
 
 
 # After a read of a task
@@ -103,7 +103,7 @@ def task_listed(run: Run, task: Task, now: datetime, *, rows: Manifest | None, e
     if task.state == "RUNNING":
         return run
     state: State = "Succeeded" if task.state == "SUCCESS" and not error else "Failed"
-    return replace(run, state=state, ended_at=stamp(now), error=error)
+    return replace(run, state=state, ended_at=format_time(now), error=error)
 
 
 def obsolete_task_listed(run: Run, task: Task, now: datetime) -> Run:
@@ -111,7 +111,7 @@ def obsolete_task_listed(run: Run, task: Task, now: datetime) -> Run:
     if task.state == "RUNNING":
         return _not_yet_stopped(run)
     state: State = "Succeeded" if task.state == "SUCCESS" else "Stopped"
-    return replace(run, state=state, ended_at=stamp(now))
+    return replace(run, state=state, ended_at=format_time(now))
 
 
 def unlisted(run: Run, now: datetime, *, is_current: bool) -> Run | None:
@@ -119,7 +119,7 @@ def unlisted(run: Run, now: datetime, *, is_current: bool) -> Run | None:
 
     One failed lookup proves nothing: an obsolete run counts as ended only if it stays missing.
     """
-    since = run.ended_at or stamp(now)
+    since = run.ended_at or format_time(now)
     has_ended = not is_current and seconds_since(since, now) >= VISIBILITY_SECONDS
     if run.state != "Submitting":
         return replace(run, state="Stopped" if has_ended else "Lost", ended_at=since)
@@ -130,7 +130,7 @@ def unlisted(run: Run, now: datetime, *, is_current: bool) -> Run | None:
 
 def failed_task_unlisted(run: Run, now: datetime) -> Run:
     """Return a failed run as lost, which delays its retry: the Overlord may be restarting."""
-    return replace(run, state="Lost", ended_at=stamp(now))
+    return replace(run, state="Lost", ended_at=format_time(now))
 
 
 # After a read of a supervisor
@@ -149,7 +149,7 @@ def supervisor_out_of_sync(run: Run, now: datetime, *, exists: bool, is_retry_du
         return run
     if exists:  # an older submission arrived late or was restored in Druid: overwrite it
         return resubmitted(run)
-    return replace(run, state="Lost", ended_at=run.ended_at or stamp(now))
+    return replace(run, state="Lost", ended_at=run.ended_at or format_time(now))
 
 
 def obsolete_supervisor_listed(run: Run, *, is_owned: bool) -> Run | None:
@@ -163,8 +163,8 @@ def obsolete_supervisor_missing(run: Run, now: datetime, *, has_tasks: bool) -> 
         return None
     if run.state == "Submitting":
         return unlisted(run, now, is_current=False)
-    stopping = replace(run, state="Stopping", stopping_at=run.stopping_at or stamp(now))
-    return stopping if has_tasks else replace(stopping, state="Stopped", ended_at=stamp(now))
+    stopping = replace(run, state="Stopping", stopping_at=run.stopping_at or format_time(now))
+    return stopping if has_tasks else replace(stopping, state="Stopped", ended_at=format_time(now))
 
 
 def _running(run: Run) -> Run:

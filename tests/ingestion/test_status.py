@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from hooks.clients.druid.values import BasicAuth
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.ingestion.ownership import OWNERSHIP_KEY
 from hooks.ingestion.runs import Run, from_status, to_status
 from hooks.ingestion.status import MAX_MESSAGE
@@ -115,9 +115,9 @@ def test_transition_time_changes_only_with_condition_status(env: IngestionEnviro
     env.druid.tasks.succeed(env.task())
     env.sync()
     times = {one["type"]: one["lastTransitionTime"] for one in env.status()["conditions"]}
-    assert times["Accepted"] == stamp(START)
-    assert times["Ready"] == stamp(env.now)
-    assert env.status()["lastUpdateTime"] == stamp(env.now)
+    assert times["Accepted"] == format_time(START)
+    assert times["Ready"] == format_time(env.now)
+    assert env.status()["lastUpdateTime"] == format_time(env.now)
 
 
 def test_invalid_edit_keeps_supervisor_and_its_status(env: IngestionEnvironment) -> None:

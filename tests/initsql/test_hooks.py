@@ -8,7 +8,7 @@ from copy import deepcopy
 
 import pytest
 
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.core.contract import Decoration, Request
 from hooks.core.manifests import Manifest
 from hooks.initsql.attempt import Outcome
@@ -157,7 +157,7 @@ def test_failure_reports_line_and_sqlstate_during_retry() -> None:
     message = Outcome("failed", "the statement that ends on line 7 failed", "42P01").write()
     its_pod = job_pod(JOB, "terminated", message=message)
     expected = "SQLFailed: the statement that ends on line 7 failed (SQLSTATE 42P01)"
-    late = sync(cluster(), pod(), config_map(), its_pod, ended(JOB, "Failed", at=stamp(NOW)))
+    late = sync(cluster(), pod(), config_map(), its_pod, ended(JOB, "Failed", at=format_time(NOW)))
     assert (late.annotations, listed(late), late.recheck) == (
         {STATE: expected},
         [("Job", ATTEMPT)],
@@ -199,7 +199,9 @@ def test_first_and_latest_failures_are_shown(attempts: str, shown: str) -> None:
         message = OUTCOMES[name].write()
         waiting, retrying = (
             sync(cluster(), pod(), config_map(), job, job_pod(job, "terminated", **state))
-            for state in ({"message": message, "finishedAt": at} for at in (stamp(NOW), EARLIER))
+            for state in (
+                {"message": message, "finishedAt": at} for at in (format_time(NOW), EARLIER)
+            )
         )
         job = created_children(retrying)[1]
     assert re.findall("<(.*?)>", waiting.annotations[STATE]) == shown.split()
@@ -207,7 +209,9 @@ def test_first_and_latest_failures_are_shown(attempts: str, shown: str) -> None:
 
 def test_last_attempt_keeps_error_after_pod_deletion() -> None:
     parent = cluster(metadata={"annotations": {MAX_ATTEMPTS: "1"}})
-    exited = job_pod(JOB, "terminated", finishedAt=stamp(NOW), message=OUTCOMES["error"].write())
+    exited = job_pod(
+        JOB, "terminated", finishedAt=format_time(NOW), message=OUTCOMES["error"].write()
+    )
     state = sync(parent, pod(), config_map(), JOB, exited).annotations[STATE]
     assert state.startswith("AttemptsExhausted: <error>")
     expired = ended(JOB, "Failed", reason="DeadlineExceeded")

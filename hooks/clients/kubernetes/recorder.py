@@ -13,7 +13,7 @@ import structlog
 from hooks.clients.kubernetes.api import ApiServer
 from hooks.clients.kubernetes.values import Resource
 from hooks.core import manifests
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.core.events import Event
@@ -78,7 +78,7 @@ def _manifest(subject: Manifest, event: Event, now: datetime) -> Manifest:
         "message": event.message[:_MAX_MESSAGE],
         "source": {"component": COMPONENT},
         "reportingComponent": COMPONENT,
-        "firstTimestamp": stamp(now),
-        "lastTimestamp": stamp(now),
+        "firstTimestamp": format_time(now),
+        "lastTimestamp": format_time(now),
         "count": 1,
     }

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.ingestion.policies.applied import Applied, Refusal
 from hooks.ingestion.policies.comparison import Finding, PendingWrite
 from hooks.ingestion.spec.document import digest
@@ -70,7 +70,7 @@ def write(
         inputs = digest(pending.datasource, pending.hash, context.fingerprint)
         refusal = Refusal(pending.kind, inputs, context.redact(result.text))
         if result.transient:
-            time = stamp(context.now)
+            time = format_time(context.now)
             since = previous.since if previous and previous.digest == inputs else ""
             refusal = replace(refusal, since=since or time, tried_at=time)
         return replace(applied, refusals=(*others, refusal))

@@ -23,7 +23,7 @@ from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import BasicAuth, Router
 from hooks.core import manifests
-from hooks.core.conditions import stamp
+from hooks.core.conditions import format_time
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
@@ -187,7 +187,11 @@ class IngestionEnvironment:
         return str(uuid.uuid5(uuid.NAMESPACE_DNS, name + self._cluster_id))
 
     def _create_namespace(self) -> None:
-        meta = {"name": NAMESPACE, "uid": self.uid(NAMESPACE), "creationTimestamp": stamp(self.now)}
+        meta = {
+            "name": NAMESPACE,
+            "uid": self.uid(NAMESPACE),
+            "creationTimestamp": format_time(self.now),
+        }
         self.kubernetes.objects["namespaces", NAMESPACE] = {"metadata": meta}
 
     def rebuild_cluster(self) -> None:
@@ -279,7 +283,7 @@ class IngestionEnvironment:
     def delete(self, name: str = "load") -> None:
         """Request the deletion."""
         meta = self.parents[name]["metadata"]
-        meta["deletionTimestamp"] = stamp(self.now)
+        meta["deletionTimestamp"] = format_time(self.now)
         meta["generation"] += 1
 
     def lose_status(self, name: str = "load") -> None:
