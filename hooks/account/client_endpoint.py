@@ -139,7 +139,7 @@ def condition(observation: object, previous: Previous) -> Condition | None:
     if not isinstance(observation, AccountFacts):
         return _NOT_VERIFIED if previous.awaits_client_login else None
     row, probe = observation.server.row, observation.client_probe
-    if row is not None and row.opened and _awaits_first_login(observation):
+    if row is not None and row.was_enabled and _awaits_first_login(observation):
         return _NOT_VERIFIED
     if isinstance(probe, Postponed):
         return Condition(CLIENT_ENDPOINT_VERIFIED, "Unknown", "Postponed", probe.detail)

@@ -31,7 +31,7 @@ def corrections(facts: AccountFacts) -> Iterator[Act[Provision]]:
 
 def before_first_login(facts: AccountFacts) -> Act[Provision] | Wait | None:
     """Keep a new role from logging in until it has its limit."""
-    if facts.row.opened:
+    if facts.row.was_enabled:
         return None
     unknown = invalid_policy(facts, "connection_limit", "connection_limit_exceptions")
     return unknown or next(corrections(facts), None)

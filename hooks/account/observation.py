@@ -93,7 +93,7 @@ def _with_secret(facts: AccountFacts, session: AccountSession) -> AccountFacts:
 
 def _store(facts: AccountFacts, session: AccountSession) -> str | EffectError | None:
     child, row = facts.external_secret, facts.server.row
-    if isinstance(child, dict) or (child is None and row is not None and row.opened):
+    if isinstance(child, dict) or (child is None and row is not None and row.was_enabled):
         return read_or_error(lambda: stores.choose(facts.spec, child, session.services))
     return None
 
@@ -171,7 +171,7 @@ def _refill(facts: AccountFacts, session: AccountSession) -> Credentials | Effec
     row, secret, child = facts.row_of_name, facts.secret, facts.external_secret
     found = refill.stored(facts.credential)
     is_unread = facts.credential is not None and found is None
-    if is_unread or not (row and row.opened and facts.server.database and secret):
+    if is_unread or not (row and row.was_enabled and facts.server.database and secret):
         return None
     if isinstance(secret, EffectError):
         return secret

@@ -101,7 +101,7 @@ class Responder(Generic[F]):
     ) -> tuple[Manifest, Conditions]:
         """Return the status fields and the condition of rotation."""
         parent, row = self.request.parent, result.facts.row_if_read
-        if row is None or not row.opened or result.busy:
+        if row is None or not row.was_enabled or result.busy:
             return {}, {**rotation_status.unobserved(parent)}
         account = result.facts.account
         condition = rotation_status.condition(account, verdict)
@@ -128,7 +128,7 @@ class Responder(Generic[F]):
             kept = (child,) if child else self._keep(facts.account).children
             return Projection(kept, projection.restoring(facts.account))
         row, parent = facts.row_if_read, self.request.parent
-        is_owned = row is not None and row.opened and self.kind.owns_database(facts)
+        is_owned = row is not None and row.was_enabled and self.kind.owns_database(facts)
         maintained = is_owned and projection.maintain(facts.account, parent, self.services.now)
         return maintained or self._keep(facts.observation)
 

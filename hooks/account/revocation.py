@@ -27,7 +27,9 @@ def pending(facts: AccountFacts) -> Act[Provision] | None:
 
     It precedes all other actions, which the holder of a leaked password could keep undoing.
     """
-    is_possible = facts.username in facts.members and facts.verified_credential and facts.row.opened
+    is_possible = (
+        facts.username in facts.members and facts.verified_credential and facts.row.was_enabled
+    )
     if is_possible and is_pending(facts):
         action = RevokeCredentials(facts.row.role)
         return Act(action, PROVISIONING_FAILED, "revoking all previous passwords")

@@ -71,7 +71,7 @@ def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
         fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES)
     elif role.memberships:
         cause, fix = describe_memberships(role.memberships, name)
-    elif not role.can_login and facts.row.opened and name == facts.username:
+    elif not role.can_login and facts.row.was_enabled and name == facts.username:
         cause, fix = "is set to NOLOGIN", _run(f"{alter} LOGIN")
     elif role.expired:
         cause, fix = "has expired (VALID UNTIL)", _run(f"{alter} VALID UNTIL 'infinity'")

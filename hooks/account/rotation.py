@@ -60,7 +60,7 @@ def is_late(facts: AccountFacts) -> bool:
 
 def repairs(facts: AccountFacts) -> Iterator[Act[Provision]]:
     """Yield the urgent repairs of the roles that applications log in with."""
-    if not (facts.members and facts.verified_credential and facts.row.opened):
+    if not (facts.members and facts.verified_credential and facts.row.was_enabled):
         return
     name, original = facts.username, facts.members.original.role
     if name not in facts.members:  # the server was restored from before the slot existed

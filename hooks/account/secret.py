@@ -60,7 +60,7 @@ def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
         return Wait.on(found, reason=DEPENDENCY_UNAVAILABLE)
     if isinstance(found, Secret):
         row = facts.server.row
-        if row is not None and row.opened and is_left_over(row, found, None):
+        if row is not None and row.was_enabled and is_left_over(row, found, None):
             return None
         controller = found.controller_uid
         fix = "save its password and remove it" if secret_credentials(found) else "remove it"

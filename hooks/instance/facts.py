@@ -33,7 +33,7 @@ class Facts:
         hand_over: the statement that grants the admin role the Tenant roles that a previous admin
             role created. Empty if it can administer them all.
         leftover_logins: the statements that disable each login without an object.
-        inactive_slots: the replication slots without a consumer in the databases of its Tenants.
+        replication_slots: those without a consumer in the databases of its Tenants.
         connection_notes: the largest user of a full server, and problems with limits or addresses.
     """
 
@@ -46,7 +46,7 @@ class Facts:
     inherited: tuple[str, ...] | EffectError = ()
     hand_over: str | EffectError = ""
     leftover_logins: Mapping[str, str] | EffectError = field(default_factory=dict)
-    inactive_slots: tuple[ReplicationSlot, ...] | EffectError = ()
+    replication_slots: tuple[ReplicationSlot, ...] | EffectError = ()
     connection_notes: tuple[str, ...] = ()
 
 
@@ -72,7 +72,7 @@ def gather(spec: Spec, session: InstanceSession, period: float) -> Facts:
         inherited=read_or_error(lambda: _inherited(spec, session)),
         hand_over=read_or_error(lambda: session.admin().tenants.roles.hand_over(spec.uid)),
         leftover_logins=read_or_error(lambda: leftovers.find(spec.uid, session)),
-        inactive_slots=read_or_error(lambda: _inactive_slots(spec, session)),
+        replication_slots=read_or_error(lambda: _replication_slots(spec, session)),
     )
     return replace(facts, orphans=read_or_error(lambda: _sweep(spec, registry, session, period)))
 
@@ -87,7 +87,7 @@ def _inherited(spec: Spec, session: InstanceSession) -> tuple[str, ...]:
     return tuple(sorted({namespace for namespace, _ in rows & named}))
 
 
-def _inactive_slots(spec: Spec, session: InstanceSession) -> tuple[ReplicationSlot, ...]:
+def _replication_slots(spec: Spec, session: InstanceSession) -> tuple[ReplicationSlot, ...]:
     found = session.admin().inventory.inactive_replication_slots()
     return tuple(slot for slot in found if slot.instance_uid == spec.uid)
 

@@ -100,8 +100,8 @@ def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str
             f"PostgreSQLLogin {messages.few(facts.leftover_logins)} does not exist, but its role"
             f" can log in: create it again and adopt it; or, if it was deleted, run {statements}"
         )
-    if isinstance(facts.inactive_slots, tuple):
-        yield from _retained_wal(facts.inactive_slots)
+    if isinstance(facts.replication_slots, tuple):
+        yield from _retained_wal(facts.replication_slots)
 
 
 def _retained_wal(slots: Sequence[ReplicationSlot]) -> Iterator[str]:

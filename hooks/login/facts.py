@@ -107,7 +107,7 @@ def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSessio
 
 
 def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
-    if not facts.is_verified or not facts.account.row.opened:
+    if not facts.is_verified or not facts.account.row.was_enabled:
         return facts
     row, probe, access = facts.account.row, facts.account.probe, facts.spec.access
 

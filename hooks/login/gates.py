@@ -20,7 +20,7 @@ from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.instance_options import MAX_LOGINS
 from hooks.login.facts import LoginFacts
-from hooks.login.ownership import advised, predecessor_removed, registered
+from hooks.login.ownership import predecessor_removed, registered, with_adoption_advice
 from hooks.login.privileges import owner_isolated, privileges_granted, privileges_usable
 from hooks.login.spec import RECREATE
 
@@ -53,7 +53,7 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
             f"the role was created for database {row.database!r}, but {tenant} now has"
             f" database {facts.owner.database!r}:"
         )
-    if facts.tenant_row is None or not facts.owner.opened or facts.owner.state != "managed":
+    if facts.tenant_row is None or not facts.owner.was_enabled or facts.owner.state != "managed":
         failed = isinstance(facts.tenant, dict) and report.has_failed(facts.tenant)
         grace = 0 if failed else gates.PROGRESS_SECONDS
         return _not_ready(f"{tenant} has no database yet: see its status", grace=grace)
@@ -113,9 +113,13 @@ PROVISIONING_GATES: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("NamesAllowed", name_allowed, "Pending", frozenset({INVALID_SPEC})),
     Gate("PredecessorRemoved", predecessor_removed, "Pending", FAILURES),
     Gate("WithinQuota", within_quota, "Pending", frozenset({INVALID_SPEC})),
-    Gate("Registered", registered, "Planned", FAILURES | {IMMUTABLE_FIELD}).on(advised),
-    Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES).on(advised),
-    Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(advised),
+    Gate("Registered", registered, "Planned", FAILURES | {IMMUTABLE_FIELD}).on(
+        with_adoption_advice
+    ),
+    Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES).on(
+        with_adoption_advice
+    ),
+    Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(with_adoption_advice),
     Gate("PrivilegesGranted", privileges_granted, "RightsGiven", FAILURES),
     Gate("OwnerIsolated", owner_isolated, "RightsGiven", FAILURES),
     Gate("PrivilegesUsable", privileges_usable, "RightsGiven", FAILURES),

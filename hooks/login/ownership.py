@@ -30,11 +30,11 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
         if row.kv_path != account.spec.kv_path:
             fix = "choose another name, or see docs/operate/adoption.md#remove-a-leftover-login"
             return Stuck(CONFLICT, f"{problem}, of another Tenant: {fix}", Remedy.DESCRIBE)
-        return advised(facts).spec.recovery.role_replaced.conflict(f"{problem}:")
+        return with_adoption_advice(facts).spec.recovery.role_replaced.conflict(f"{problem}:")
     return Met()
 
 
-def advised(facts: LoginFacts) -> AccountFacts:
+def with_adoption_advice(facts: LoginFacts) -> AccountFacts:
     """Return the account, with advice that names all of the adoption steps that it requires."""
     account, steps = facts.account, _required_steps(facts.account)
     if not steps:

@@ -71,7 +71,7 @@ def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
             yield Act(RevokeMembership(each, owner.role), PROVISIONING_FAILED, message)
     is_downgrade = access.name == "ReadOnly" != row.access
     message = f"revoking the privileges of role {row.role!r} that exceed {access}"
-    if row.opened and is_downgrade and row.rights_in == owner.database_oid:
+    if row.was_enabled and is_downgrade and row.rights_in == owner.database_oid:
         yield _set_access(facts)
     elif access.is_authoritative:
         default, existing = _pending(facts, plan.revoke_excess())
@@ -109,7 +109,10 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     row, access = facts.account.row, facts.spec.access
     for revocation in _revocations(facts):
         return revocation
-    if not row.opened or (row.access, row.rights_in) != (access.name, facts.owner.database_oid):
+    if not row.was_enabled or (row.access, row.rights_in) != (
+        access.name,
+        facts.owner.database_oid,
+    ):
         return _set_access(facts)
     if access.is_authoritative:
         default, existing = _pending(facts, plan.grant_missing())

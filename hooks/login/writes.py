@@ -30,9 +30,9 @@ class GiveRights:
         logins, row, database = session.admin().logins, self.row, self.owner.database_oid
         access = self.access
         with as_owner(self.owner, row.role, session) as owner:
-            if not row.opened and (problem := drift.open_schema(owner.read(access))):
+            if not row.was_enabled and (problem := drift.open_schema(owner.read(access))):
                 raise Blocked("PostgreSQL", problem)
-            is_same = row.opened and row.access == access.name and not access.is_authoritative
+            is_same = row.was_enabled and row.access == access.name and not access.is_authoritative
             if is_same and drift.has_grants_inside(owner.read(access)):
                 # A restored dump reflects the owner's revokes, but lacks the database's own ACL.
                 owner.grant_missing(access, kind="DATABASE")
@@ -41,7 +41,7 @@ class GiveRights:
                     logins.rows.record_access(row.uid, None, database=database)
                 owner.set_access(access)
         logins.rows.record_access(row.uid, access.name, database=database)
-        if not row.opened:
+        if not row.was_enabled:
             logins.roles.open(row.uid, row.role)
             message = (
                 f"Created role {row.role!r} with {access.name} access"

@@ -294,12 +294,10 @@ class _HookHandler:
             return _PAUSED
         request = _read_request()
         in_progress = self.metrics.in_flight.labels(controller.resource).track_inprogress()
-        with self._acquire_slot(controller.resource, hook, request), in_progress:
+        with self._admit(controller.resource, hook, request), in_progress:
             return _Outcome(200, "OK", respond(controller, hook, request, services))
 
-    def _acquire_slot(
-        self, resource: str, hook: Hook, request: Request
-    ) -> AbstractContextManager[None]:
+    def _admit(self, resource: str, hook: Hook, request: Request) -> AbstractContextManager[None]:
         if hook == "customize":  # it makes no remote calls, so it never blocks
             return nullcontext()
         return self.in_flight.acquire(resource, manifests.namespace(request.parent))

@@ -1,8 +1,8 @@
 """Concurrency limits: per resource, and per namespace if its requests are slow.
 
-Metacontroller has five workers per kind. Each resource has its own concurrency slots. While several
-namespaces send requests, one with slow requests is limited to two slots. With more, its objects
-could repeatedly occupy all workers of their kind until the requests time out.
+Metacontroller has five workers per kind. Each resource has its own limit. While several namespaces
+send requests, one with slow requests is limited to two at a time. With more, its objects could
+repeatedly occupy all workers of their kind until the requests time out.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from hooks.core.deadline import CALL_SECONDS
 
 SLOW_SECONDS = CALL_SECONDS
 """A request that waited for an unresponsive server takes longer than this."""
-SLOW_NAMESPACE_SLOTS = 2
+SLOW_NAMESPACE_LIMIT = 2
 HISTORY_SECONDS = 60.0
-"""A busy server also makes requests slow, so a namespace soon regains its other slots."""
+"""A busy server also makes requests slow, so a namespace is soon treated as fast again."""
 
 
 class Overloaded(Exception):
@@ -51,38 +51,38 @@ class _ResourceState:
 
 
 class InFlightLimiter:
-    """The concurrency slots of all resources."""
+    """Limits the concurrent requests of each resource."""
 
-    def __init__(self, slots: int, *, clock: Callable[[], float] = time.monotonic) -> None:
-        """Allow each resource `slots` concurrent requests."""
-        self._slots = slots
+    def __init__(self, limit: int, *, clock: Callable[[], float] = time.monotonic) -> None:
+        """Allow each resource `limit` concurrent requests."""
+        self._limit = limit
         self._clock = clock
         self._lock = threading.Lock()
         self._resources: defaultdict[str, _ResourceState] = defaultdict(_ResourceState)
 
     @contextmanager
     def acquire(self, resource: str, namespace: str) -> Iterator[None]:
-        """Hold a slot for the duration of a request.
+        """Count a request as in flight for the duration of the block.
 
         Raises:
-            Overloaded: no slot is available.
+            Overloaded: it exceeds a limit.
         """
-        slot, started = object(), self._clock()
+        request, started = object(), self._clock()
         with self._lock:
             state = self._resources[resource]
-            if len(state.in_flight) >= self._slots:
+            if len(state.in_flight) >= self._limit:
                 raise Overloaded("too many requests in flight", retry_after=2)
             if _is_throttled(state, namespace, started):
                 raise Overloaded(
                     "this namespace already has two slow requests in flight", retry_after=5
                 )
-            state.in_flight[slot] = namespace, started
+            state.in_flight[request] = namespace, started
         try:
             yield
         finally:
             now = self._clock()
             with self._lock:
-                del state.in_flight[slot]
+                del state.in_flight[request]
                 if now - started > SLOW_SECONDS:
                     state.slow_until = {
                         name: until for name, until in state.slow_until.items() if until > now
@@ -91,12 +91,12 @@ class InFlightLimiter:
 
 
 def _is_throttled(state: _ResourceState, namespace: str, now: float) -> bool:
-    """Record a namespace's request, and return whether it is slow and has used up its slots."""
+    """Record a namespace's request, and return whether it is slow and has reached its limit."""
     state.last_seen.pop(namespace, None)  # so that it is added again as the newest
     state.last_seen = dict([*state.last_seen.items(), (namespace, now)][-2:])
     is_alone = len(state.last_seen) == 1 or min(state.last_seen.values()) < now - HISTORY_SECONDS
     start_times = [started for name, started in state.in_flight.values() if name == namespace]
     # Cluster-scoped objects are exempt, because only administrators create them.
-    if is_alone or not namespace or len(start_times) < SLOW_NAMESPACE_SLOTS:
+    if is_alone or not namespace or len(start_times) < SLOW_NAMESPACE_LIMIT:
         return False
     return state.slow_until.get(namespace, 0.0) > now or now - min(start_times) > SLOW_SECONDS

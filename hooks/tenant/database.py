@@ -17,7 +17,7 @@ from hooks.core.events import Event
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.schemas import missing_schemas, schemas_verified
-from hooks.tenant.steps import advised
+from hooks.tenant.steps import with_adoption_advice
 
 _INVALID = -2
 """The connection limit with which PostgreSQL marks a database after an interrupted DROP."""
@@ -25,7 +25,7 @@ _INVALID = -2
 
 def database_ready(facts: TenantFacts) -> Verdict[Provision]:
     """The database is the recorded one, is closed to PUBLIC, and has its extensions and schemas."""
-    account = advised(facts)
+    account = with_adoption_advice(facts)
     row, database = account.row, account.server.database
     if database is None:
         return _missing(account, facts.spec.options.database_locale)
@@ -88,8 +88,13 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
     if database.connection_limit == _INVALID:
         problem = f"database {name!r} is invalid after an interrupted DROP DATABASE"
         return Stuck(CONFLICT, f'{problem}: to complete it, run DROP DATABASE "{name}"')
-    closed = not row.opened and not database.allows_connections
-    if row.database_oid is None or closed or database.public_privileges or database.keepers_missing:
+    closed = not row.was_enabled and not database.allows_connections
+    if (
+        row.database_oid is None
+        or closed
+        or database.public_privileges
+        or database.roles_lacking_connect
+    ):
         message = f"revoking the privileges of PUBLIC on database {name!r}"
         return Act(SecureDatabase(row.uid, name), PROVISIONING_FAILED, message)
     for found, what, change in (
@@ -106,7 +111,7 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
 def _open(facts: TenantFacts) -> Verdict[Provision] | None:
     """Grant LOGIN last: once the owner can log in, the admin role must stay out of the database."""
     row = facts.account.row
-    if row.opened:
+    if row.was_enabled:
         return None
     if _has_unrecorded_login(facts.account):
         message = f"recording that role {row.role!r} may log in"
@@ -124,7 +129,7 @@ def _has_unrecorded_login(facts: AccountFacts) -> bool:
     rollback. It is not converted on read: the row must keep it even if LOGIN is revoked again.
     """
     role = facts.server.role
-    return not facts.row.opened and role is not None and role.can_login
+    return not facts.row.was_enabled and role is not None and role.can_login
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,9 +163,9 @@ class SecureDatabase:
             session.services.events.add(Event(events.DATABASE_CREATED, message, str(database.oid)))
         secured = replace(
             database,
-            allows_connections=database.allows_connections or not facts.row.opened,
+            allows_connections=database.allows_connections or not facts.row.was_enabled,
             public_privileges=frozenset(),
-            keepers_missing=frozenset(),
+            roles_lacking_connect=frozenset(),
         )
         row = replace(facts.row, database_oid=database.oid)
         return replace(facts, server=replace(facts.server, row=row, database=secured))
@@ -192,7 +197,7 @@ class OpenDatabase:
         if timeouts := facts.instance.options.database_defaults:
             session.admin().databases.set_timeouts(self.database, timeouts)
         session.accounts().roles.open(self.uid, self.role, extensions=names)
-        row = replace(facts.row, opened=True, extensions=facts.row.extensions | names)
+        row = replace(facts.row, was_enabled=True, extensions=facts.row.extensions | names)
         role = facts.server.role and replace(facts.server.role, can_login=True)
         return replace(facts, server=replace(facts.server, row=row, role=role))
 
@@ -206,4 +211,6 @@ class RecordOpened:
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         session.accounts().roles.open(self.uid, self.role)
-        return replace(facts, server=replace(facts.server, row=replace(facts.row, opened=True)))
+        return replace(
+            facts, server=replace(facts.server, row=replace(facts.row, was_enabled=True))
+        )

@@ -14,7 +14,7 @@ from hooks.tenant.database import database_ready, invalid_options
 from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.ownership import credential_stored, registered
-from hooks.tenant.steps import advised
+from hooks.tenant.steps import with_adoption_advice
 
 
 def instance_ready(facts: TenantFacts) -> Verdict[Provision]:
@@ -59,7 +59,7 @@ PROVISIONING_GATES: tuple[Gate[TenantFacts, Provision], ...] = (
     Gate("ExtensionsAvailable", extensions_available, "Pending", frozenset({INVALID_SPEC})),
     Gate("Registered", registered, "Planned", FAILURES | {IMMUTABLE_FIELD}),
     Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES),
-    Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(advised),
+    Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(with_adoption_advice),
     Gate("DatabaseReady", database_ready, "DatabaseCreated", FAILURES),
     *(gate.on(account_of) for gate in secret.GATES),
 )

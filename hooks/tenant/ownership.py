@@ -10,12 +10,16 @@ from hooks.clients import Row
 from hooks.core.decision import Stuck, Verdict
 from hooks.core.errors import Remedy
 from hooks.tenant.facts import TenantFacts
-from hooks.tenant.steps import advised, has_credential_of_another_instance, retained_row
+from hooks.tenant.steps import (
+    has_credential_of_another_instance,
+    retained_row,
+    with_adoption_advice,
+)
 
 
 def registered(facts: TenantFacts) -> Verdict[Provision]:
     """The registry has a row for this Tenant, and it matches the spec."""
-    account = advised(facts)
+    account = with_adoption_advice(facts)
     before, conflict = registration.previous_instance(account), _conflict(account)
     if before is not None:
         problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
@@ -35,7 +39,7 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
 
 def credential_stored(facts: TenantFacts) -> Verdict[Provision]:
     """OpenBao holds the credential, and its metadata names this Tenant and its Instance."""
-    account = advised(facts)
+    account = with_adoption_advice(facts)
     if has_credential_of_another_instance(account):
         return account.spec.recovery.instance_replaced.conflict(
             f"the credential at {account.row.kv_path} was created for another PostgreSQLInstance"

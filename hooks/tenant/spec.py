@@ -129,7 +129,7 @@ def child_name(instance: str, tenant: str) -> str:
 
 
 def recovery(identity: Identity, config: Config) -> Recovery:
-    """Return the advice for when only one step is known; see `steps.advised` for the full one."""
+    """Return the advice for one known step; `steps.with_adoption_advice` has the full one."""
     command = messages.adopt_command(config.controller_namespace, identity.namespace, identity.name)
     step = partial(advice, command=command, noun=TENANT.noun, asset=TENANT.asset)
     return Recovery(

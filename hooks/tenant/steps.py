@@ -43,7 +43,7 @@ def _ownership_steps(facts: AccountFacts, recorded: Row) -> list[StepName]:
     return steps
 
 
-def advised(tenant: TenantFacts) -> AccountFacts:
+def with_adoption_advice(tenant: TenantFacts) -> AccountFacts:
     """Return the account, with advice that names all required steps, whichever check fails."""
     facts, steps = tenant.account, required(tenant.account)
     if not steps or "imported" in steps:

@@ -48,7 +48,7 @@ OWN = Row(
     secret_name="reader-login",
     state="managed",
     role_oid=ROLE.oid,
-    opened=True,
+    was_enabled=True,
     access="ReadOnly",
     rights_in=DATABASE.oid,
 )
@@ -90,7 +90,7 @@ def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFa
         "no Instance": (seen(instance=None), "InstanceReady", "InstanceNotReady"),
         "a Tenant without a row": (seen(tenant_row=None), "TenantReady", "TenantNotReady"),
         "a Tenant without a database": (
-            seen(tenant_row=replace(ROW, opened=False)),
+            seen(tenant_row=replace(ROW, was_enabled=False)),
             "TenantReady",
             "TenantNotReady",
         ),
@@ -135,11 +135,11 @@ def test_evaluation_stops_at_first_unmet_gate(facts: LoginFacts, gate: str, reas
 @rows(
     ("row", "wanted"),
     {
-        "none yet": (replace(OWN, access=None, rights_in=None, opened=False), "ReadOnly"),
+        "none yet": (replace(OWN, access=None, rights_in=None, was_enabled=False), "ReadOnly"),
         "another access": (OWN, "ReadWrite"),
         "granted in a previous database": (replace(OWN, rights_in=7), "ReadOnly"),
         "an interrupted change": (replace(OWN, access=None), "ReadOnly"),
-        "privileges without LOGIN": (replace(OWN, opened=False), "ReadOnly"),
+        "privileges without LOGIN": (replace(OWN, was_enabled=False), "ReadOnly"),
     },
 )
 def test_missing_or_outdated_privileges_are_granted(row: Row, wanted: str) -> None:

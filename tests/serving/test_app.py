@@ -162,7 +162,7 @@ def test_internal_error_returns_500_with_code_and_request_id(hook: str, do: str)
     assert (line["log_level"], isinstance(line["exc_info"], Exception)) == ("error", True)
 
 
-def test_internal_error_releases_concurrency_slot() -> None:
+def test_internal_error_does_not_count_as_in_flight() -> None:
     client = make(limits=Limits(in_flight=1)).test_client()
     with capture_logs():
         statuses = [

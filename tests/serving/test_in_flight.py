@@ -1,4 +1,4 @@
-"""InFlightLimiter: concurrency slots per resource and per namespace."""
+"""InFlightLimiter: concurrency limits per resource and per namespace."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_saturated_resource_does_not_block_other_resources() -> None:
         "objects without a namespace": (("", ""), 9.0, None),
     },
 )
-def test_slow_namespace_is_limited_to_two_slots(
+def test_slow_namespace_is_limited_to_two_requests(
     in_flight: Sequence[str], seconds: float, refused: int | None
 ) -> None:
     requests = Requests()
@@ -70,7 +70,7 @@ def test_slow_namespace_stays_limited_until_requests_are_fast() -> None:
         assert requests.refused("a") is None
 
 
-def test_sole_active_namespace_may_use_all_slots() -> None:
+def test_sole_active_namespace_may_use_the_whole_limit() -> None:
     requests = Requests()
     assert requests.refused("other") is None
     requests.now += 601

@@ -169,7 +169,7 @@ ROW = Row(
     state="managed",
     database_oid=20001,
     role_oid=20000,
-    opened=True,
+    was_enabled=True,
 )
 
 ROLE = Role(

@@ -61,10 +61,10 @@ def row(**changes: Any) -> Row:
     return replace(ROW, **changes)
 
 
-PLANNED = row(state="planned", role_oid=None, database_oid=None, opened=False)
+PLANNED = row(state="planned", role_oid=None, database_oid=None, was_enabled=False)
 INTENT = replace(PLANNED, extensions=frozenset())
-MADE_ROLE = row(database_oid=None, opened=False)
-CLOSED = row(opened=False)
+MADE_ROLE = row(database_oid=None, was_enabled=False)
+CLOSED = row(was_enabled=False)
 """No client has ever connected to the database."""
 
 
@@ -427,7 +427,7 @@ SECURE = SecureDatabase("tenant-1", "orders")
         ),
         "retained-role-lost-connect": (
             ROW,
-            replace(DATABASE, keepers_missing=frozenset({"exporter"})),
+            replace(DATABASE, roles_lacking_connect=frozenset({"exporter"})),
             SECURE,
         ),
         "closed": (ROW, replace(DATABASE, allows_connections=False), "ProvisioningFailed"),
@@ -484,7 +484,7 @@ def test_extensions_are_installed_and_recorded(
 ) -> None:
     seen = facts(
         spec=spec(extensions=["pg_trgm"]),
-        server=server(row=own, role=replace(ROLE, can_login=own.opened)),
+        server=server(row=own, role=replace(ROLE, can_login=own.was_enabled)),
         probe=probe,
         available=available,
     )

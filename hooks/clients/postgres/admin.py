@@ -96,7 +96,7 @@ class Accounts(Generic[R_co]):
         self.roles = Roles(table)
         self.slots = Slots(table, self.roles)
         self._table = table
-        self._keeper_names = keep_connect
+        self._connect_roles = keep_connect
 
     @translating("cannot read the registry and the catalog", _NOT_MIGRATED)
     def snapshot(self, uid: str, *, intent: Row | None = None) -> Snapshot:
@@ -113,7 +113,7 @@ class Accounts(Generic[R_co]):
             self.rows.conflicts,
             since16=self._table.since(V16),
         )
-        values = wanted | {"uid": uid, "keepers": self._keeper_names}
+        values = wanted | {"uid": uid, "connect_roles": self._connect_roles}
         found = self._table.connection.prepared(query, values)[0]
         row, conflicts, role, database, admin_role, other_name = found
         renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)

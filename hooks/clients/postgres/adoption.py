@@ -207,4 +207,4 @@ class Adoption:
                 "PUBLIC has privileges on the database that its owner did not grant: have their"
                 " grantor revoke them",
             )
-        grant(frozenset({"CONNECT"}), sorted(database.keepers_missing))
+        grant(frozenset({"CONNECT"}), sorted(database.roles_lacking_connect))

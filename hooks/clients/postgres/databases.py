@@ -23,7 +23,7 @@ TIMEOUTS_SINCE = {"idle_session_timeout": 140000, "transaction_timeout": 170000}
 
 # A row if the database is not open yet: an earlier release enabled LOGIN before it created the
 # database. The column is whether the controller has just created it.
-_UNOPENED = """
+_NEVER_ENABLED = """
     SELECT t.database_oid IS NULL AND shobj_description(d.oid, 'pg_database') IS NULL
     FROM {table} t JOIN pg_database d ON d.datname = t.database_name
     WHERE t.uid = %s AND (NOT t.opened OR t.database_oid IS NULL)
@@ -38,11 +38,11 @@ DATABASES = """
             FROM aclexplode(coalesce(d.datacl, acldefault('d', d.datdba))) a
             WHERE a.grantee = 0) AS public_privileges,
         ARRAY(SELECT r.rolname::text FROM pg_roles r
-            WHERE r.rolname = ANY(%(keepers)s)
+            WHERE r.rolname = ANY(%(connect_roles)s)
             AND NOT has_database_privilege(r.oid, d.oid, 'CONNECT')
             AND NOT EXISTS (SELECT FROM {schema}.tenant t WHERE t.role_name = r.rolname)
             AND shobj_description(r.oid, 'pg_authid') IS DISTINCT FROM 'made by database-hooks'
-        ) AS keepers_missing,
+        ) AS roles_lacking_connect,
         (SELECT json_strip_nulls(json_build_object('encoding', pg_encoding_to_char(d.encoding),
             'lc_collate', d.datcollate, 'lc_ctype', d.datctype,
             'icu_locale', coalesce(j ->> 'datlocale', j ->> 'daticulocale'),
@@ -82,12 +82,12 @@ class Databases:
     def __init__(self, table: Table, keep_connect: list[str]) -> None:
         self._table = table
         self._connection = table.connection
-        self._keeper_names = keep_connect
+        self._connect_roles = keep_connect
 
     @translating("cannot read the database")
     def database(self, name: str) -> Database | None:
         """Read a database."""
-        values = {"name": name, "keepers": self._keeper_names}
+        values = {"name": name, "connect_roles": self._connect_roles}
         query = self._table.compose(DATABASES + "d.datname = %(name)s")
         return next(iter(self._table.read_as(Database, query, values)), None)
 
@@ -145,16 +145,16 @@ class Databases:
         def secure() -> None:
             self._connection.warnings.clear()
             self._on_database("REVOKE ALL ON DATABASE {database} FROM PUBLIC", name)
-            database = self.database(name) if self._keeper_names else None
-            for keeper in sorted(database.keepers_missing) if database else ():
+            database = self.database(name) if self._connect_roles else None
+            for grantee in sorted(database.roles_lacking_connect) if database else ():
                 self._on_database(
                     "GRANT CONNECT ON DATABASE {database} TO {role}",
                     name,
-                    role=sql.Identifier(keeper),
+                    role=sql.Identifier(grantee),
                 )
             if _NO_EFFECT & set(self._connection.warnings):
                 raise Denied(SYSTEM, "the admin role does not inherit the owner's privileges")
-            for (is_new,) in self._table.read(_UNOPENED, [uid]):
+            for (is_new,) in self._table.read(_NEVER_ENABLED, [uid]):
                 changes = "ALTER DATABASE {database} ALLOW_CONNECTIONS true"
                 if is_new:
                     changes += "; COMMENT ON DATABASE {database} IS 'made by database-hooks'"

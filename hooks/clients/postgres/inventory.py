@@ -34,7 +34,7 @@ _ENABLED_LOGINS = """
 """
 
 # An invalidated slot has no restart_lsn. A standby has no current WAL position of its own.
-_INACTIVE_SLOTS = """
+_INACTIVE_REPLICATION_SLOTS = """
     SELECT s.slot_name::text AS name, s.database::text, t.instance_uid,
         coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
             ELSE pg_current_wal_lsn() END - s.restart_lsn, 0)::int8 AS retained_bytes
@@ -96,7 +96,9 @@ class Inventory:
     @translating("cannot read the replication slots")
     def inactive_replication_slots(self) -> list[ReplicationSlot]:
         """Read the slots without a consumer in Tenants' databases, those with most WAL first."""
-        return self._table.read_as(ReplicationSlot, self._table.compose(_INACTIVE_SLOTS), ())
+        return self._table.read_as(
+            ReplicationSlot, self._table.compose(_INACTIVE_REPLICATION_SLOTS), ()
+        )
 
     @translating("cannot read the sizes of the databases")
     def sizes(self, oids: Sequence[int]) -> dict[int, int]:

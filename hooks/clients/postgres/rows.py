@@ -24,7 +24,7 @@ ROWS = """
     SELECT uid::text, instance_uid::text, instance_name, namespace, name,
         database_name AS database, role_name AS role, kv_path, secret_name, state,
         database_oid::int8, role_oid::int8, extensions,
-        coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS opened,
+        coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS was_enabled,
         to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in,
         to_jsonb(r) ->> 'salt' AS salt, to_jsonb(r) -> 'rotation' AS rotation,
         to_jsonb(r) -> 'rotation' IS NOT NULL AS is_migrated
@@ -71,7 +71,8 @@ class Rows:
             VALUES (
                 %(uid)s, %(instance_uid)s, %(instance_name)s, %(namespace)s, %(name)s,
                 %(database)s, %(role)s, %(kv_path)s, %(secret_name)s, %(state)s,
-                %(database_oid)s::int8::oid, %(role_oid)s::int8::oid, %(extensions)s, %(opened)s)
+                %(database_oid)s::int8::oid, %(role_oid)s::int8::oid, %(extensions)s,
+                %(was_enabled)s)
             """,
             asdict(row) | {"extensions": sorted(row.extensions)},
         )

@@ -174,8 +174,8 @@ class Row:
 
     Attributes:
         database_oid: of the database that was created for a Tenant; None for a login.
-        opened: LOGIN was enabled. From then on the database may contain a tenant's code, so the
-            admin role never connects to it.
+        was_enabled: the role has had LOGIN; the column is `opened`. From then on the database may
+            contain a tenant's code, so the admin role never connects to it.
         access: the access level last applied to a login; None during a change.
         rights_in: the OID of the database in which it was applied.
         salt: of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
@@ -195,7 +195,7 @@ class Row:
     database_oid: int | None = None
     role_oid: int | None = None
     extensions: frozenset[str] = frozenset()
-    opened: bool = False
+    was_enabled: bool = False
     access: LoginAccess | None = None
     rights_in: int | None = None
     salt: str | None = field(default=None, repr=False)
@@ -282,7 +282,7 @@ class Database:
     Attributes:
         connection_limit: -1 for none; -2 if an interrupted DROP left the database invalid.
         public_privileges: those of PUBLIC, such as CONNECT.
-        keepers_missing: existing roles that should retain CONNECT and lack it.
+        roles_lacking_connect: existing roles that should retain CONNECT and lack it.
         locale: its encoding and locale, by the names of the options of CREATE DATABASE.
     """
 
@@ -292,7 +292,7 @@ class Database:
     connection_limit: int
     is_template: bool
     public_privileges: frozenset[str]
-    keepers_missing: frozenset[str] = frozenset()
+    roles_lacking_connect: frozenset[str] = frozenset()
     locale: Mapping[str, str] = field(default_factory=dict, compare=False)
 
 

@@ -85,7 +85,7 @@ def _draft(facts: AccountFacts, findings: Findings) -> Plan:
             secret_name=wanted.secret_name,
         )
     if role is not None and database is not None:
-        row = replace(row, role_oid=role.oid, database_oid=database.oid, opened=True)
+        row = replace(row, role_oid=role.oid, database_oid=database.oid, was_enabled=True)
     return Plan((), described, row, former)
 
 

@@ -116,7 +116,7 @@ def _without_role(
 
 def _with_role(row: Row, role: Role, session: AccountSession) -> Row:
     """Record the existing role and its slots."""
-    row = replace(row, state="managed", role_oid=role.oid, opened=True)
+    row = replace(row, state="managed", role_oid=role.oid, was_enabled=True)
     slots = session.admin().logins.slots.unrecorded(row)
     return replace(row, rotation=replace(row.rotation, slots=slots))
 

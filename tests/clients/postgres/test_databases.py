@@ -68,7 +68,7 @@ def test_database_name_may_be_keyword_or_contain_special_characters(
         connection_limit=-1,
         is_template=False,
         public_privileges=frozenset(),
-        keepers_missing=frozenset(),
+        roles_lacking_connect=frozenset(),
     )
     assert env.bind().log_in(database_endpoint(env, row), credentials_of(row)).database == name
     admin.databases.drop_database(name, oid=database.oid)
@@ -130,9 +130,11 @@ def test_secure_database_grants_connect_to_configured_roles(
     row = provision(admin, row)
     keeping = env.servers(keep_connect=frozenset({keeper, "nonesuch"}))
     with keeping.bind(Deadline()).administer(env.endpoint, env.login) as second:
-        assert not_none(second.databases.database(row.database)).keepers_missing == {keeper}
+        assert not_none(second.databases.database(row.database)).roles_lacking_connect == {keeper}
         second.databases.secure_database(row.uid, row.database)
-        assert not_none(second.databases.database(row.database)).keepers_missing == frozenset()
+        assert (
+            not_none(second.databases.database(row.database)).roles_lacking_connect == frozenset()
+        )
         assert not_none(second.databases.database(row.database)).public_privileges == frozenset()
 
 

@@ -84,7 +84,7 @@ def test_migration_preserves_tenant_rows_and_marks_them_opened(
     before = tenants(env, admin)
     held = [admin.tenants.snapshot(row.uid) for row in before]
     admin.registry.migrate()
-    assert {row.opened for row in before} == {True}
+    assert {row.was_enabled for row in before} == {True}
     assert tenants(env, admin) == before
     # This session prepared the statement before the migration.
     assert [admin.tenants.snapshot(row.uid) for row in before] == held
@@ -166,7 +166,11 @@ def test_legacy_controller_works_on_migrated_registry(
     stored.run("program.sql", env.server, env.server.admin, env.schema)
     late = tenants(env, admin)[0]
     assert (late.name, late.state, late.extensions) == ("late", "managed", frozenset({"hstore"}))
-    assert (late.opened, late.role_oid is None, late.database_oid is None) == (True, False, False)
+    assert (late.was_enabled, late.role_oid is None, late.database_oid is None) == (
+        True,
+        False,
+        False,
+    )
 
 
 @pytest.mark.parametrize("begun", ["a row", "a role"])
@@ -176,9 +180,9 @@ def test_provisioning_started_by_legacy_controller_is_completed(
     """Releases without the column `opened` enabled LOGIN when they created the role."""
     admin.registry.migrate()
     row = planned(f"begun_{secrets.token_hex(4)}")
-    admin.tenants.rows.insert_row(replace(row, opened=True))  # the column's default
+    admin.tenants.rows.insert_row(replace(row, was_enabled=True))  # the column's default
     admin.tenants.roles.create_role(row.uid, credentials_of(row))
-    assert not_none(admin.tenants.rows.row(row.uid)).opened is False
+    assert not_none(admin.tenants.rows.row(row.uid)).was_enabled is False
     if begun == "a role":
         admin.tenants.roles.open(row.uid, row.role)
     admin.databases.create_database(row.database, owner=row.role)

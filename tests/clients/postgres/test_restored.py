@@ -79,7 +79,9 @@ def test_role_with_reused_oid_can_retain_connect(
     row = provision(admin, row)
     keeping = env.servers(keep_connect=frozenset({unmanaged_role}))
     with keeping.bind(Deadline()).administer(env.endpoint, env.login) as second:
-        assert not_none(second.databases.database(row.database)).keepers_missing == {unmanaged_role}
+        assert not_none(second.databases.database(row.database)).roles_lacking_connect == {
+            unmanaged_role
+        }
 
 
 @pytest.mark.usefixtures("unmanaged_role")

@@ -65,7 +65,7 @@ def test_role_name_may_be_keyword_or_contain_special_characters(
         connection_limit=-1,
         administered=True,
     )
-    managed_row = replace(row, state="managed", role_oid=role.oid, opened=True)
+    managed_row = replace(row, state="managed", role_oid=role.oid, was_enabled=True)
     assert admin.tenants.rows.row(row.uid) == managed_row
     assert env.bind().log_in(env.endpoint, credentials_of(row)).role == name
     admin.tenants.roles.drop_role(name, oid=role.oid)

@@ -102,7 +102,7 @@ def make(admin: Admin, row: Row) -> Row:
     admin.tenants.roles.open(row.uid, row.role)
     assert not_none(admin.tenants.roles.role(row.role)) == replace(role, can_login=True)
     recorded = replace(
-        row, state="managed", role_oid=role.oid, database_oid=database.oid, opened=True
+        row, state="managed", role_oid=role.oid, database_oid=database.oid, was_enabled=True
     )
     assert admin.tenants.rows.row(row.uid) == recorded
     return recorded
