@@ -6,8 +6,7 @@ import pytest
 import yaml
 from jsonschema import Draft202012Validator
 
-from tests.support.manifests.contract import NONE, READY, TOP, Contract, Field
-from tests.support.manifests.contracts import CONTRACTS
+from tests.support.manifests.contracts import CONTRACTS, NONE, READY, TOP, Contract, Field
 from tests.support.manifests.files import (
     CRDS,
     Manifest,

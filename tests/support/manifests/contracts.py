@@ -1,22 +1,242 @@
-"""The contract of DruidIngestion, and the contracts of all kinds by name."""
+"""The API contract of each kind, which the CRD tests compare against.
+
+A field is its type (its format where it has one), whether it is required, and its default.
+"""
 
 from __future__ import annotations
 
-from tests.support.manifests.contract import (
-    AGE,
-    CLUSTER,
-    CONDITION_STATUS,
-    INSTANCE,
-    LOGIN,
-    READY,
-    STATUS,
-    TENANT,
-    TOP,
-    Contract,
-    optional,
-    required,
-)
+from dataclasses import dataclass, field
 
+NONE = "no default"
+
+Field = tuple[str, bool, object]
+READY = '.status.conditions[?(@.type=="Ready")].'
+
+
+def optional(kind: str, default: object = NONE) -> Field:
+    return kind, False, default
+
+
+def required(kind: str) -> Field:
+    return kind, True, NONE
+
+
+TOP = {
+    "apiVersion": optional("string"),
+    "kind": optional("string"),
+    "metadata": optional("object"),
+}
+STATUS = {
+    "status": optional("object", {"observedGeneration": 0}),
+    "status.observedGeneration": optional("int64"),
+    "status.conditions": optional("array"),
+    "status.conditions[]": optional("object"),
+    "status.conditions[].type": required("string"),
+    "status.conditions[].status": required("string"),
+    "status.conditions[].observedGeneration": optional("int64"),
+    "status.conditions[].lastTransitionTime": required("date-time"),
+    "status.conditions[].reason": required("string"),
+    "status.conditions[].message": required("string"),
+}
+CONDITION_STATUS = {"status.conditions[].status": ["True", "False", "Unknown"]}
+AGE = ("Age", "date", ".metadata.creationTimestamp")
+
+
+@dataclass(frozen=True)
+class Contract:
+    """The contract of one kind.
+
+    Attributes:
+        open: the fields that preserve unknown fields.
+    """
+
+    group: str
+    version: str
+    scope: str
+    plural: str
+    short_names: tuple[str, ...]
+    fields: dict[str, Field]
+    enums: dict[str, list[object]]
+    columns: list[tuple[str, str, str]]
+    selectable: list[str] = field(default_factory=list)
+    open: frozenset[str] = frozenset()
+
+
+INSTANCE = Contract(
+    group="database.ddupan.top",
+    version="v1alpha1",
+    scope="Cluster",
+    plural="postgresqlinstances",
+    short_names=("pginstance",),
+    fields={
+        **TOP,
+        "spec": required("object"),
+        "spec.endpoint": required("object"),
+        "spec.endpoint.host": required("string"),
+        "spec.endpoint.hostaddr": required("string"),
+        "spec.endpoint.port": optional("int32", 5432),
+        "spec.endpoint.database": optional("string", "postgres"),
+        "spec.endpoint.sslMode": optional("string", "verify-full"),
+        "spec.adminCredentialRef": required("object"),
+        "spec.adminCredentialRef.name": required("string"),
+        "spec.adminCredentialRef.usernameKey": optional("string", "username"),
+        "spec.adminCredentialRef.passwordKey": optional("string", "password"),
+        **STATUS,
+        "status.phase": optional("string"),
+        "status.postgresqlVersion": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
+    },
+    enums=CONDITION_STATUS
+    | {
+        "spec.endpoint.sslMode": ["disable", "require", "verify-ca", "verify-full"],
+        "status.phase": ["Pending", "Validating", "InitializingRegistry", "Ready", "Deleting"],
+    },
+    columns=[
+        ("Endpoint", "string", ".spec.endpoint.host"),
+        ("Phase", "string", ".status.phase"),
+        ("Ready", "string", f"{READY}status"),
+        AGE,
+    ],
+)
+TENANT = Contract(
+    group="database.ddupan.top",
+    version="v1alpha1",
+    scope="Namespaced",
+    plural="postgresqltenants",
+    short_names=("pgtenant",),
+    fields={
+        **TOP,
+        "spec": required("object"),
+        "spec.instanceRef": required("string"),
+        "spec.database": optional("string"),
+        "spec.loginRole": optional("string"),
+        "spec.extensions": optional("array", []),
+        "spec.extensions[]": optional("string"),
+        "spec.credential": optional("object"),
+        "spec.credential.secretName": optional("string"),
+        "spec.deletionPolicy": optional("string", "Retain"),
+        **STATUS,
+        "status.phase": optional("string"),
+        "status.database": optional("string"),
+        "status.loginRole": optional("string"),
+        "status.lastHandledRotateNow": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
+        "status.databaseOID": optional("int64"),
+        "status.credential": optional("object"),
+        "status.credential.secretRef": optional("object"),
+        "status.credential.secretRef.name": required("string"),
+        "status.credential.openBaoURL": optional("string"),
+    },
+    enums=CONDITION_STATUS
+    | {
+        "spec.deletionPolicy": ["Retain", "Delete"],
+        "status.phase": [
+            "Pending",
+            "Planned",
+            "CredentialCreated",
+            "RoleCreated",
+            "DatabaseCreated",
+            "ExternalSecretCreated",
+            "CredentialProjected",
+            "Ready",
+            "Deleting",
+        ],
+    },
+    columns=[
+        ("Instance", "string", ".spec.instanceRef"),
+        ("Database", "string", ".status.database"),
+        ("Phase", "string", ".status.phase"),
+        ("Secret", "string", ".status.credential.secretRef.name"),
+        ("Ready", "string", f"{READY}status"),
+        AGE,
+    ],
+    selectable=[".spec.instanceRef"],
+)
+LOGIN = Contract(
+    group="database.ddupan.top",
+    version="v1alpha1",
+    scope="Namespaced",
+    plural="postgresqllogins",
+    short_names=("pglogin",),
+    fields={
+        **TOP,
+        "spec": required("object"),
+        "spec.tenantRef": required("string"),
+        "spec.access": optional("string", "ReadOnly"),
+        "spec.grants": optional("array"),
+        "spec.grants[]": optional("object"),
+        "spec.grants[].schema": required("string"),
+        "spec.grants[].tables": optional("array"),
+        "spec.grants[].tables[]": optional("string"),
+        "spec.grants[].allTables": optional("boolean"),
+        "spec.grants[].access": optional("string", "ReadOnly"),
+        "spec.loginRole": optional("string"),
+        "spec.credential": optional("object"),
+        "spec.credential.secretName": optional("string"),
+        **STATUS,
+        "status.phase": optional("string"),
+        "status.instance": optional("string"),
+        "status.database": optional("string"),
+        "status.loginRole": optional("string"),
+        "status.lastHandledRotateNow": optional("string"),
+        "status.lastHandledSyncRequest": optional("string"),
+        "status.access": optional("string"),
+        "status.credential": optional("object"),
+        "status.credential.secretRef": optional("object"),
+        "status.credential.secretRef.name": required("string"),
+        "status.credential.openBaoURL": optional("string"),
+    },
+    enums=CONDITION_STATUS
+    | {
+        "spec.access": ["ReadOnly", "ReadWrite", "Custom"],
+        "spec.grants[].allTables": [True],
+        "spec.grants[].access": ["ReadOnly", "ReadWrite"],
+        "status.access": ["ReadOnly", "ReadWrite", "Custom"],
+        "status.phase": [
+            "Pending",
+            "Planned",
+            "CredentialCreated",
+            "RoleCreated",
+            "RightsGiven",
+            "ExternalSecretCreated",
+            "CredentialProjected",
+            "Ready",
+            "Deleting",
+        ],
+    },
+    columns=[
+        ("Tenant", "string", ".spec.tenantRef"),
+        ("Access", "string", ".status.access"),
+        ("Phase", "string", ".status.phase"),
+        ("Secret", "string", ".status.credential.secretRef.name"),
+        ("Ready", "string", f"{READY}status"),
+        AGE,
+    ],
+    selectable=[".spec.tenantRef", ".status.instance"],
+)
+CLUSTER = Contract(
+    group="postgres-operator.crunchydata.com",
+    version="v1beta1",
+    scope="Namespaced",
+    plural="postgresclusters",
+    short_names=(),
+    fields={
+        **TOP,
+        "spec": required("object"),
+        "spec.databaseInitSQL": optional("object"),
+        "spec.databaseInitSQL.name": required("string"),
+        "spec.databaseInitSQL.key": required("string"),
+        "status": optional("object"),
+        "status.databaseInitSQL": optional("string"),
+    },
+    enums={},
+    columns=[
+        ("Init SQL", "string", ".status.databaseInitSQL"),
+        ("State", "string", r".metadata.annotations.database\.ddupan\.top/init-sql-state"),
+        AGE,
+    ],
+    open=frozenset({"spec", "status"}),
+)
 ROWS = {name: optional("int64") for name in ("processed", "withError", "unparseable", "thrownAway")}
 INGESTION = Contract(
     group="druid.apache.org",
