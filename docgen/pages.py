@@ -63,7 +63,7 @@ def _fields(schema: Mapping[str, Any], path: str) -> Iterator[tuple[str, str]]:
         yield f"**{code(path + name)}** ({'; '.join(traits)})", escaped(field["description"])
         if name != "conditions":  # their fields are the standard ones
             is_list = "items" in field
-            yield from _fields(field.get("items", field), f"{path}{name}{'[]' * is_list}.")
+            yield from _fields(field.get("items", field), path + name + ("[]." if is_list else "."))
 
 
 def annotations() -> Iterator[str]:
@@ -77,7 +77,9 @@ def annotations() -> Iterator[str]:
     for kind, (options, modules) in _OPTIONS.items():
         found, texts = docstrings.of_modules(*modules), {}
         for name, declared in options.declared().items():
-            limit = f"Up to {declared['limit']:,} characters." * (declared["limit"] != MAX_VALUE)
+            limit = ""
+            if declared["limit"] != MAX_VALUE:
+                limit = f"Up to {declared['limit']:,} characters."
             text = found[name.replace("-", "_")]
             texts[PREFIX + name] = text.replace("Example:", f"{limit} Example:")
         yield from _annotations(kind, texts)
@@ -179,7 +181,7 @@ def _metrics() -> Iterator[tuple[str, ...]]:
     collectors: Any = Metrics().registry._collector_to_names  # noqa: SLF001  no public accessor
     for collector in collectors:
         (family,) = collector.describe()
-        name = family.name + "_total" * (family.type == "counter")
+        name = f"{family.name}_total" if family.type == "counter" else family.name
         labels = ", ".join(map(code, collector._labelnames))  # noqa: SLF001  as above
         yield code(name), family.type, labels, family.documentation
     values = _load("metacontroller/kube-state-metrics.yaml")["kube-state-metrics"]

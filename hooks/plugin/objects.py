@@ -47,7 +47,8 @@ class Reference:
         return cls(found["kind"], *names, manifests.uid(found))
 
     def __str__(self) -> str:
-        return f"{SHORT_NAMES[self.kind]} {self.namespace}{'/' * bool(self.namespace)}{self.name}"
+        name = f"{self.namespace}/{self.name}" if self.namespace else self.name
+        return f"{SHORT_NAMES[self.kind]} {name}"
 
 
 def as_input(references: Collection[Reference], api_version: str = API_VERSION) -> str:
