@@ -4,21 +4,13 @@ import pytest
 
 from hooks.core import manifests
 from hooks.core.options import PREFIX
-from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
+from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.connections import dead_address
 from tests.support.accounts.vault_backup import VaultBackup
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import create_ready_tenant, log_in, run_adopt
 from tests.support.cluster.third_party import BASE_PATH
 from tests.support.server.process import until
-
-
-@pytest.fixture(scope="session")
-def openbao(authority, tmp_path_factory):
-    """A server with Raft storage, which can be restored from a snapshot."""
-    directory = tmp_path_factory.mktemp("openbao")
-    with OpenBaoServer.start(directory, authority, clustered=True) as server:
-        yield server
 
 
 @pytest.fixture(scope="module")

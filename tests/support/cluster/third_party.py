@@ -37,7 +37,10 @@ METACONTROLLER_FLAGS = (
     *("--metrics-address=0", "--health-probe-bind-address=0"),
 )
 _HERE = Path(__file__).parent
-_CONTROLLERS = {"apiVersion": "metacontroller.k8s.io/v1alpha1", "resource": "compositecontrollers"}
+_CONTROLLERS = [
+    {"apiVersion": "metacontroller.k8s.io/v1alpha1", "resource": resource}
+    for resource in ("compositecontrollers", "decoratorcontrollers")
+]
 
 
 def crds() -> list[Path]:
@@ -54,10 +57,11 @@ def patches(checkout: Path, address: str) -> list[Manifest]:
         return []
     parts = (checkout / "metacontroller" / part for part in ("base", "components/druid"))
     paths = [path for part in parts for path in sorted(part.glob("compositecontroller-*.yaml"))]
-    return [{"patch": yaml.safe_dump(_redirected(path, address))} for path in paths]
+    return [{"patch": yaml.safe_dump(redirected(path, address))} for path in paths]
 
 
-def _redirected(path: Path, address: str) -> Manifest:
+def redirected(path: Path, address: str) -> Manifest:
+    """Return the patch for the controller in one file."""
     found = yaml.safe_load(path.read_text())
     # The URL takes precedence. The Service stays, because the plugin finds the controller by it.
     hooks = {
@@ -79,7 +83,8 @@ def metacontroller(installation: Installation, directory: Path) -> Iterator[None
             yield
         return
     with KubeCluster(kubeconfig, now) as cluster:
-        controllers = cluster.list(find_kind(cluster.kinds, _CONTROLLERS))
+        kinds = (find_kind(cluster.kinds, each) for each in _CONTROLLERS)
+        controllers = [each for kind in kinds for each in cluster.list(kind)]
         token = _hook_token(installation, controllers[0])
         connection = Connection(
             f"https://{installation.address}", token=token, ca_file=installation.ca_file

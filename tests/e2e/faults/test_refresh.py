@@ -1,0 +1,214 @@
+"""Secrets survive a restored OpenBao, a broken store and an upgrade, with refreshes running."""
+
+import subprocess
+from contextlib import contextmanager
+from pathlib import Path
+from secrets import token_hex
+from tempfile import mkdtemp
+
+import pytest
+
+from hooks.account.external_secret import STALE_REFRESH
+from hooks.core import manifests
+from hooks.core.options import PREFIX
+from hooks_demo.servers.openbao import MOUNT
+from tests.support.accounts.vault_backup import VaultBackup
+from tests.support.cluster import pod, third_party
+from tests.support.cluster.installation import NAMESPACE
+from tests.support.cluster.operation import Operation
+from tests.support.cluster.tenants import create_ready_tenant, log_in, login, run_adopt
+from tests.support.docs.pages import ROOT
+from tests.support.server.process import until
+
+RELEASE_0_4_0 = "7d054369"
+TEAM = "team-a"
+INTERVAL = 5
+
+
+@pytest.fixture(scope="module")
+def cluster(installation):
+    """An installation with a short refresh interval, in which only the controller is stopped."""
+    admin, directory = installation.administrator, Path(mkdtemp(dir=installation.directory))
+    set_env = ("set", "env", f"deployment/{NAMESPACE}", "-n", NAMESPACE)
+    admin.kubectl(*set_env, f"SECRET_REFRESH_INTERVAL={INTERVAL}s")
+    with controller(installation):  # creates the Secrets that Metacontroller reads
+        pass
+    with (
+        third_party.metacontroller(installation, directory),
+        third_party.external_secrets(installation, directory),
+    ):
+        yield installation
+    admin.kubectl(*set_env, "SECRET_REFRESH_INTERVAL-")
+
+
+@contextmanager
+def controller(installation, source=ROOT):
+    deployment = installation.administrator.get("deployment", NAMESPACE, "-n", NAMESPACE)
+    directory = Path(mkdtemp(dir=installation.directory))
+    with pod.running(deployment, directory, installation, source) as running:
+        yield Operation(installation, running)
+
+
+class Account:
+    """A Tenant or a login."""
+
+    def __init__(self, operation, found):
+        self.operation, self.found = operation, found
+        self.target = (found["kind"], manifests.name(found))
+        self.secret_name = found["status"]["credential"]["secretRef"]["name"]
+
+    def get(self, kind):
+        return self.operation.get(kind, self.secret_name, TEAM)
+
+    def annotate(self, *annotations):
+        args = (*self.target, "-n", TEAM, "--overwrite", *annotations)
+        self.operation.administrator.kubectl("annotate", *args)
+
+    def values(self):
+        return self.operation.secret(TEAM, self.secret_name)
+
+    def sync_until(self, reason):
+        def has_reason():
+            self.operation.trigger_sync(*self.target, TEAM)
+            found = self.operation.get(*self.target, TEAM)
+            return manifests.condition(found, "Ready")["reason"] == reason
+
+        until(has_reason)
+
+    def has_pending_refresh(self):
+        child = self.get("externalsecret")
+        return manifests.annotations(child).get(STALE_REFRESH) == child["status"]["refreshTime"]
+
+
+def create_accounts(operation):
+    operation.administrator.apply(*operation.installation.sample("postgresqlinstance-minimal"))
+    operation.await_ready("pginstance", "shared")
+    tenant = create_ready_tenant(operation)
+    reader = login(tenant, access="ReadOnly")
+    operation.administrator.apply(reader)
+    ready = operation.await_ready("pglogin", manifests.name(reader), TEAM)
+    return [Account(operation, tenant), Account(operation, ready)]
+
+
+def periodic_copy(account):
+    """Project the account's credential every second, and return the name of the copy."""
+    operation, name = account.operation, f"copy-{token_hex(4)}"
+    spec = account.get("externalsecret")["spec"]
+    spec |= {"refreshPolicy": "Periodic", "refreshInterval": "1s"}
+    spec["target"]["name"] = name
+    meta = {"name": name, "namespace": TEAM}
+    kind = {"apiVersion": "external-secrets.io/v1", "kind": "ExternalSecret"}
+    operation.administrator.apply({**kind, "metadata": meta, "spec": spec})
+    operation.await_ready("externalsecret", name, TEAM)
+    return name
+
+
+def await_refreshes(operation, name, count):
+    times = set()
+
+    def has_refreshed():
+        times.add(operation.get("externalsecret", name, TEAM)["status"]["refreshTime"])
+        return len(times) > count
+
+    until(has_refreshed)
+
+
+def change_passwords(accounts):
+    for account in accounts:
+        before = account.values()["password"]
+        account.annotate(f"{PREFIX}rotate-now={token_hex(4)}")
+        until(lambda: account.values()["password"] != before)  # noqa: B023  called at once
+        account.sync_until("Ready")
+
+
+def test_restored_openbao_leaves_secrets_working_and_is_refilled(cluster):
+    with controller(cluster) as operation:
+        accounts = create_accounts(operation) + create_accounts(operation)
+        for rotating in accounts[2:]:
+            rotating.annotate(f"{PREFIX}rotate-every=30d")
+            until(lambda: "dataFrom" in rotating.get("externalsecret")["spec"])  # noqa: B023  as above
+        older, backup = accounts[0].values(), VaultBackup(cluster.openbao)
+        change_passwords(accounts)
+        copy, current = periodic_copy(accounts[0]), [each.values() for each in accounts]
+
+        until(lambda: not any(each.has_pending_refresh() for each in accounts))
+        backup.restore()
+        await_refreshes(operation, copy, INTERVAL + 2)
+        assert operation.secret(TEAM, copy) == older
+        assert [each.values() for each in accounts] == current
+
+        for tenant in accounts[::2]:
+            tenant.sync_until("Conflict")
+            assert run_adopt(operation, tenant.found, "--apply=refill")[0] == 0
+        for account in accounts:
+            account.sync_until("Ready")
+            assert log_in(operation, account.found)[0] == account.found["status"]["loginRole"]
+        assert [each.values() for each in accounts] == current
+
+
+@contextmanager
+def unreadable(account):
+    """Keep External Secrets from reading an account's credential, without its store changing."""
+    openbao = account.operation.installation.openbao
+    policies = openbao.client(openbao.root_token).sys
+    rules = {
+        name: policies.read_policy(name)["rules"] for name in policies.list_policies()["policies"]
+    }
+    readers = {name: text for name, text in rules.items() if text and "update" not in text}
+    path = f"{MOUNT}/data/{third_party.BASE_PATH}/{TEAM}/{account.target[1]}"
+    denial = f'path "{path}" {{ capabilities = ["deny"] }}'
+    for name, text in readers.items():
+        policies.create_or_update_policy(name, f"{text}\n{denial}")
+    try:
+        yield
+    finally:
+        for name, text in readers.items():
+            policies.create_or_update_policy(name, text)
+
+
+def is_failing(account):
+    return manifests.condition(account.get("externalsecret"), "Ready")["status"] == "False"
+
+
+def test_broken_store_and_failed_refresh_are_noticed_and_recover(cluster):
+    with controller(cluster) as operation:
+        tenant, _ = create_accounts(operation)
+        before, kubectl = tenant.values(), operation.administrator.kubectl
+        with unreadable(tenant):
+            tenant.sync_until("CredentialProjectionFailed")
+        tenant.sync_until("Ready")
+
+        patch = ("patch", "secret", tenant.secret_name, "-n", TEAM, "--type=merge", "-p")
+        with unreadable(tenant):
+            kubectl(*patch, '{"data":{"added":"eA=="}}')
+            until(lambda: is_failing(tenant))
+            kubectl(*patch, '{"data":{"added":null}}')
+        tenant.sync_until("Ready")
+        assert (tenant.values(), is_failing(tenant)) == (before, False)
+
+
+def test_upgrade_from_0_4_0_and_rollback_change_no_secret(cluster, tmp_path):
+    export = 'git archive "$0" hooks | tar -x -C "$1"'
+    subprocess.run(["/bin/sh", "-c", export, RELEASE_0_4_0, tmp_path], cwd=ROOT, check=True)
+    with controller(cluster, tmp_path) as operation:
+        accounts = create_accounts(operation)
+    before = [each.get("secret") for each in accounts]
+    for source, policy in ((ROOT, "OnChange"), (tmp_path, "Periodic")):
+        with controller(cluster, source) as operation:
+            for account in accounts:
+                account.operation = operation
+                until(lambda: converted(account, policy))  # noqa: B023  as above
+        assert [each.get("secret") for each in accounts] == before
+
+
+def converted(account, policy):
+    account.sync_until("Ready")
+    child = account.get("externalsecret")
+    is_labelled = "velero.io/exclude-from-backup" in child["metadata"]["labels"]
+    is_synced = child["status"]["syncedResourceVersion"].startswith(
+        f"{manifests.generation(child)}-"
+    )
+    return is_synced and (child["spec"]["refreshPolicy"], is_labelled) == (
+        policy,
+        policy == "OnChange",
+    )
