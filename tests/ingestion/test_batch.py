@@ -468,10 +468,9 @@ def test_finished_batch_syncs_from_status_alone(env: IngestionEnvironment, ended
     assert before["conditions"][2]["status"] == str(ended == "succeed")
     # The sync must neither parse the ingestion spec nor read from Kubernetes.
     env.parents["load"]["spec"]["ingestion"]["spec"] = "{"
-    env.kubernetes.reads.clear()
-    env.kubernetes.find = lambda plural, name: pytest.fail(f"{plural} {name} was read")
+    env.kubernetes.requests.clear()
     assert env.requests_of(env.sync) == []
-    assert env.kubernetes.reads == []
+    assert env.kubernetes.requests == []
     assert env.status() == before
 
 

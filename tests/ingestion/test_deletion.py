@@ -8,6 +8,7 @@ from hooks.clients.druid.values import BasicAuth
 from hooks.ingestion.spec.model import OTHER_FINALIZER
 from hooks.ingestion.writes import LetGo
 from hooks_demo.druid.server import Fault
+from metalocal.cluster.kinds import SECRET
 from tests.support.druid.environment import (
     BATCH,
     KAFKA,
@@ -250,7 +251,7 @@ def test_deletion_waits_ten_minutes_for_missing_router_or_secret(
     if gone == "RouterNotFound":
         env.routers = []
     else:
-        env.kubernetes.secrets.clear()
+        env.kubernetes.replace_all(SECRET)
     env.delete()
     env.sync()
     assert env.condition() == ("False", gone)
@@ -264,9 +265,9 @@ def test_missing_secret_in_terminating_namespace_does_not_block_deletion(
     env: IngestionEnvironment,
 ) -> None:
     env.start(BATCH, auth=env.log_in(BasicAuth("admin", "a-long-password")))
-    env.kubernetes.secrets.clear()
+    env.kubernetes.replace_all(SECRET)
     meta = {"name": NAMESPACE, "deletionTimestamp": "2026-03-01T12:00:00Z"}
-    env.kubernetes.objects["namespaces", NAMESPACE] = {"metadata": meta}
+    env.kubernetes.cluster.load({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
     env.delete()
     assert env.sync().finalized
     assert env.effects[-1] == (LetGo((env.task(),)), "ok")

@@ -184,8 +184,7 @@ def test_peer_in_another_namespace_is_matched_by_router(
         peer["metadata"]["namespace"] = service["metadata"]["namespace"] = "team-b"
         peer["status"] = {"applied": {"datasource": DOCKS}}
         service["spec"] |= {"type": "ExternalName", "externalName": host}
-        env.kubernetes.objects["services", "alias"] = service
-        env.kubernetes.labelled = lambda *_: {"team-b/alias": service}
+        env.routers.append(service)
         env.hidden |= {"private", "team-b"}
         env.druid.coordinator.rules[DOCKS] = DROP
         assert bool(writes(env, "load")) == restores

@@ -9,6 +9,7 @@ import pytest
 from hooks.clients.parents import ParentUnreadable
 from hooks.core.errors import Denied, Unavailable
 from hooks.core.manifests import Manifest
+from metalocal.cluster.kinds import CONFIG_MAP
 from tests.support.druid.environment import NAMESPACE, SQL, A, B, IngestionEnvironment
 
 REFERENCE = {"configMapKeyRef": {"name": "specs", "key": "load.json"}}
@@ -16,10 +17,9 @@ REFERENCE = {"configMapKeyRef": {"name": "specs", "key": "load.json"}}
 
 def config_map(env: IngestionEnvironment, **content: Manifest) -> None:
     """Write the ConfigMap; without content it is deleted."""
-    found = {"metadata": {"name": "specs", "namespace": NAMESPACE}, **content}
-    env.kubernetes.objects.pop(("configmaps", "specs"), None)
-    if content:
-        env.kubernetes.objects["configmaps", "specs"] = found
+    metadata = {"name": "specs", "namespace": NAMESPACE}
+    found = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, **content}
+    env.kubernetes.replace_all(CONFIG_MAP, [found] if content else [])
 
 
 def create_from_config_map(

@@ -21,7 +21,6 @@ from tests.support.initsql.builders import (
     NAME,
     NAMESPACE,
     UID,
-    MemoryKubernetes,
     cluster,
     config_map,
     created_children,
@@ -32,6 +31,7 @@ from tests.support.initsql.builders import (
     services,
     sync,
 )
+from tests.support.kubernetes import SimulatedApi
 
 FIRST = sync(cluster(), pod(), config_map())
 JOB, *RBAC = created_children(FIRST)
@@ -274,11 +274,10 @@ def test_inactive_cluster_gets_no_job(changes: dict[str, object], why: str) -> N
 
 
 def test_configmap_is_read_live_only_if_cluster_references_it() -> None:
-    api = MemoryKubernetes({("configmaps", "seed"): config_map()})
-    api.held["postgresclusters", NAME] = managed()
+    api = SimulatedApi(config_map(), managed())
     assert sync(managed(), pod(), api=api).children == FIRST.children
     for other in (managed(metadata={"uid": "x"}), managed(metadata={"annotations": {FROM: "a/b"}})):
-        api.held["postgresclusters", NAME] = other
+        api.cluster.load(other)
         text = "Kubernetes: the cluster no longer references this ConfigMap"
         response = sync(managed(), pod(), api=api)
         assert response.annotations == {STATE: f"DependencyUnavailable: {text}"}

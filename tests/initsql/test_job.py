@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import cast
 
 import pytest
 
-from hooks.clients import Kubernetes
 from hooks.clients.pods.values import NotExecuted, OutcomeUnknown, ScriptFailed
 from hooks.core.errors import Denied, EffectError
 from hooks.core.manifests import Manifest
@@ -21,7 +19,6 @@ from tests.support.initsql.builders import (
     NAMESPACE,
     SQL,
     UID,
-    MemoryKubernetes,
     MemoryPods,
     cluster,
     config_map,
@@ -32,6 +29,7 @@ from tests.support.initsql.builders import (
     request,
     sync,
 )
+from tests.support.kubernetes import SimulatedApi
 from tests.support.tables import rows
 
 JOB = created_children(sync(cluster(), pod(), config_map()))[0]
@@ -43,15 +41,15 @@ ORDER = JobArguments(NAMESPACE, NAME, DIGEST, (MEMBER,))
 def run(pods: MemoryPods, /, **changes: Manifest | EffectError | None) -> list[str]:
     """Run an attempt with these objects replaced; return the application name of each psql."""
     objects = {"postgresclusters": cluster(), "configmaps": config_map(), "pods": pod()} | changes
-    names = {"postgresclusters": NAME, "configmaps": "seed", "pods": MEMBER}
-    held = {(kind, names[kind]): found for kind, found in objects.items() if found is not None}
+    api = SimulatedApi(*(found for found in objects.values() if isinstance(found, dict)))
+    api.errors = {kind: found for kind, found in objects.items() if isinstance(found, EffectError)}
     called: list[str] = []
 
     def psql(application: str) -> MemoryPods:
         called.append(application)
         return pods
 
-    attempt.run(ORDER, cast("Kubernetes", MemoryKubernetes(held)), psql)
+    attempt.run(ORDER, api.client(), psql)
     return called
 
 

@@ -20,7 +20,6 @@ from metalocal.metacontroller.labels import matches
 from tests.support.builders import merged
 from tests.support.initsql.builders import (
     CONFIG,
-    MemoryKubernetes,
     cluster,
     config_map,
     created_children,
@@ -51,7 +50,7 @@ def sync_with_related_job(parent: Manifest, job: Manifest) -> Decoration:
     name = f"{job['metadata']['namespace']}/{job['metadata']['name']}"
     related = {**call.related, "Job.batch/v1": {name: job}}
     hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
-    return hooks.sync(Request(parent, {}, related, decorates=True), services(MemoryKubernetes()))
+    return hooks.sync(Request(parent, {}, related, decorates=True), services())
 
 
 def without_record(label: str) -> Manifest:

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import dataclass
-from typing import cast
 
 import pytest
 
-from hooks.clients import Kubernetes
 from hooks.clients.pods.values import NotFound, ScriptFailed
 from hooks.core.errors import Denied, EffectError
 from hooks.core.manifests import Manifest
@@ -25,11 +23,11 @@ from tests.support.builders import merged
 from tests.support.initsql.builders import (
     NAMESPACE,
     SQL,
-    MemoryKubernetes,
     MemoryPods,
     config_map,
     pod,
 )
+from tests.support.kubernetes import SimulatedApi
 from tests.support.tables import rows
 
 SEED = DatabaseInitSQL("seed", "init.sql")
@@ -40,14 +38,14 @@ class FakeCluster:
     """A ConfigMap, and Pods that record the SQL that they receive."""
 
     def __init__(self) -> None:
-        self.api = MemoryKubernetes({("configmaps", "seed"): config_map()})
+        self.api = SimulatedApi(config_map())
         self.pods = MemoryPods()
 
     def reconcile(
         self, cluster: PostgresCluster, instances: ObservedInstances | None = PRIMARY
     ) -> str | None:
         """Reconcile, and return status.databaseInitSQL."""
-        reconciler = Reconciler(cast("Kubernetes", self.api), self.pods)
+        reconciler = Reconciler(self.api.client(), self.pods)
         reconciler.reconcile_database_init_sql(cluster, instances)
         return cluster.status.database_init_sql
 
@@ -68,7 +66,7 @@ def test_unset_field_clears_status_and_runs_nothing(fake: FakeCluster) -> None:
 
 @pytest.mark.parametrize("status", ["another", ""])
 def test_any_recorded_status_prevents_rerun(fake: FakeCluster, status: str) -> None:
-    fake.api.held.clear()
+    fake.api = SimulatedApi()
     assert fake.reconcile(requesting(status=status)) == status
     assert fake.pods.ran == []
 
@@ -104,7 +102,9 @@ def test_unreadable_sql_raises_even_without_primary(
     held: Manifest | EffectError | None,
     error: EffectError,
 ) -> None:
-    fake.api.held = {} if held is None else {("configmaps", "seed"): held}
+    fake.api = SimulatedApi(held) if isinstance(held, dict) else SimulatedApi()
+    if isinstance(held, EffectError):
+        fake.api.errors["configmaps"] = held
     with pytest.raises(type(error)) as caught:
         fake.reconcile(requesting(), None)
     assert (caught.value, fake.pods.ran) == (error, [])

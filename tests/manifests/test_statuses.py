@@ -37,6 +37,7 @@ from tests.support.builders import merged
 from tests.support.druid import environment as druid
 from tests.support.hook_calls import sync_or_finalize
 from tests.support.initsql import builders as initsql
+from tests.support.kubernetes import SimulatedApi
 from tests.support.manifests.generator import Choices, Generator
 
 OPTION_VALUES = ("", "2", "30d", "*", "UTF8", "a: $(uri)", "team-a/x=5", "lock_timeout=5s")
@@ -201,7 +202,7 @@ def test_crd_accepts_init_sql_cluster_status(seed: int) -> None:
     )
     labels["postgres-operator.crunchydata.com/cluster"] = manifests.name(parent)
     related = (initsql.pod(metadata={"labels": labels}), config_map)
-    api = initsql.MemoryKubernetes({("configmaps", source["name"]): config_map})
+    api = SimulatedApi(config_map)
     children: list[Manifest] = []
     for outcome in ("Failed", "Complete", "Complete"):
         response = initsql.sync(parent, *related, *children, api=api)

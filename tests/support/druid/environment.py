@@ -1,4 +1,4 @@
-"""Test environment for DruidIngestions: the real client, a Druid simulator and a fake API server.
+"""Test environment for DruidIngestions: the real clients, with Druid and Kubernetes simulated.
 
 It acts as Metacontroller: each request has the last status, and each response's status is stored.
 The test controls the clock.
@@ -8,36 +8,40 @@ from __future__ import annotations
 
 import json
 import uuid
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from copy import deepcopy
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from functools import reduce
 from pathlib import Path
 from typing import Any, Self, cast
 
 import requests
 
-from hooks.clients import CredentialStore, Druid, Kubernetes, Postgres, Resource, Secret, Services
+from hooks.clients import CredentialStore, Druid, Postgres, Services
 from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import BasicAuth, Router
+from hooks.clients.kubernetes.api import ApiRequest
 from hooks.core import manifests
 from hooks.core.conditions import format_time
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
-from hooks.core.errors import EffectError
 from hooks.core.events import Events
 from hooks.core.manifests import Manifest
 from hooks.ingestion.hooks import IngestionHooks
 from hooks_demo.druid.server import Behaviour, DruidServer
+from metalocal.cluster import kinds
 from metalocal.metacontroller.labels import matches
 from tests.support.events import RecordedEvents
 from tests.support.hook_calls import sync_or_finalize
+from tests.support.kubernetes import SimulatedApi, secret
 
 NAMESPACE = "team-a"
 CONTROLLER = "druidingestions.druid.apache.org"
 FINALIZER = f"metacontroller.io/compositecontroller-{CONTROLLER}"
+INGESTIONS = kinds.Kind(
+    "druid.apache.org/v1alpha1", "DruidIngestion", "druidingestions", namespaced=True
+)
 START = datetime(2026, 3, 1, 12, 0, 30, tzinfo=UTC)
 SPECS = Path(__file__).parent / "specs"
 
@@ -79,50 +83,6 @@ def _text(spec: str | Manifest) -> str:
     return spec if isinstance(spec, str) else json.dumps(spec)
 
 
-@dataclass
-class FakeKubernetes(Kubernetes):
-    """Secrets and objects by name; `errors` makes the reads of a resource, or "list", fail."""
-
-    secrets: dict[tuple[str, str], Secret] = field(default_factory=dict)
-    find: Callable[[str, str], Manifest | None] = lambda _plural, _name: None
-    objects: dict[tuple[str, str], Manifest] = field(default_factory=dict)
-    errors: dict[str, EffectError | None] = field(default_factory=dict)
-    parents: Callable[[], Iterable[Manifest]] = tuple
-    routers: Callable[[], Iterable[Manifest]] = tuple
-    reads: list[str] = field(default_factory=list)
-
-    def _fail(self, operation: str) -> None:
-        if error := self.errors.get(operation):
-            raise error
-
-    def get(self, resource: Resource, name: str, namespace: str = "") -> Manifest | None:  # noqa: ARG002
-        self._fail(resource.plural)
-        return deepcopy(
-            self.objects.get((resource.plural, name)) or self.find(resource.plural, name)
-        )
-
-    def secret(self, namespace: str, name: str) -> Secret | None:
-        self.reads.append(f"{namespace}/{name}")
-        self._fail("secrets")
-        return self.secrets.get((namespace, name))
-
-    def labelled(self, resource: Resource, namespace: str, selector: str) -> dict[str, Manifest]:
-        assert (resource.plural, namespace, selector) == ("services", NAMESPACE, "component=router")
-        return {f"{NAMESPACE}/{manifests.name(one)}": one for one in self.routers()}
-
-    def list(
-        self, resource: Resource, *, fields: Mapping[str, str] | None = None
-    ) -> list[Manifest]:
-        assert resource.plural == "druidingestions"
-        self._fail("list")
-        ((path, value),) = fields.items()
-        return [
-            {"metadata": one["metadata"]}
-            for one in self.parents()
-            if reduce(lambda held, key: held.get(key, {}), path.split("."), one) == value
-        ]
-
-
 @dataclass(frozen=True)
 class ClusterDns:
     """Stands in for cluster DNS: every Service's address resolves to the test's Druid."""
@@ -152,9 +112,8 @@ class IngestionEnvironment:
     ) -> None:
         self.druid = druid or DruidServer(behaviour)
         self.parents: dict[str, Manifest] = {}
-        self.kubernetes = FakeKubernetes(
-            find=self._find, parents=self.parents.values, routers=lambda: self.routers
-        )
+        self.kubernetes = SimulatedApi()
+        self.kubernetes.before_request = self._publish
         self.effects: list[tuple[object, str]] = []
         self.events = RecordedEvents()
         self.hidden: set[str] = set()
@@ -192,7 +151,7 @@ class IngestionEnvironment:
             "uid": self.uid(NAMESPACE),
             "creationTimestamp": format_time(self.now),
         }
-        self.kubernetes.objects["namespaces", NAMESPACE] = {"metadata": meta}
+        self.kubernetes.cluster.load({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
 
     def rebuild_cluster(self) -> None:
         """Recreate the Namespace and every object from its manifest: new UIDs, and no status."""
@@ -205,6 +164,8 @@ class IngestionEnvironment:
     def router(self, name: str = "druid-router", cluster: str = "tiny") -> Manifest:
         """Return a Service that selects the Router's Pods."""
         return {
+            "apiVersion": "v1",
+            "kind": "Service",
             "metadata": {
                 "name": name,
                 "namespace": NAMESPACE,
@@ -216,17 +177,17 @@ class IngestionEnvironment:
             },
         }
 
-    def _find(self, plural: str, name: str) -> Manifest | None:
-        if plural == "druidingestions":
-            return self.parents.get(name)
-        assert plural in ("services", "namespaces", "configmaps")
-        return next((one for one in self.routers if manifests.name(one) == name), None)
+    def _publish(self, request: ApiRequest) -> None:
+        """Copy the objects that tests edit in place to the cluster."""
+        for kind, objects in (INGESTIONS, self.parents.values()), (kinds.SERVICE, self.routers):
+            if request.resource.plural == kind.plural:
+                self.kubernetes.replace_all(kind, objects)
 
     def services(self, seconds: float = 20) -> Services:
         """Return the clients for one request."""
         deadline = Deadline(seconds)
         return Services(
-            kubernetes=self.kubernetes,
+            kubernetes=self.kubernetes.client(),
             postgres=cast("Postgres", None),
             credentials=cast("CredentialStore", None),
             druid=cast("Druid", ClusterDns(self.clusters.bind(deadline), self.druid.url)),
@@ -292,10 +253,7 @@ class IngestionEnvironment:
 
     def secret(self, name: str = "login", namespace: str = NAMESPACE, **data: bytes) -> None:
         """Create a Secret, or update it to a new resource version."""
-        before = self.kubernetes.secrets.get((namespace, name))
-        uid, version = (before.uid, int(before.version) + 1) if before else (str(uuid.uuid4()), 1)
-        secret = Secret(name, uid, None, data, str(version))
-        self.kubernetes.secrets[namespace, name] = secret
+        self.kubernetes.cluster.load(secret(namespace, name, data))
 
     def log_in(self, login: BasicAuth) -> Manifest:
         """Store credentials in a Secret, and return spec.auth."""
@@ -334,12 +292,12 @@ class IngestionEnvironment:
             "Service.v1": {
                 f"{NAMESPACE}/{manifests.name(service)}": service
                 for service in self.routers
-                if any(matches(selector, service) for selector in selectors)
+                if manifests.namespace(service) == NAMESPACE
+                and any(matches(selector, service) for selector in selectors)
             },
             "ConfigMap.v1": {
-                f"{NAMESPACE}/{name}": found
-                for (plural, name), found in self.kubernetes.objects.items()
-                if plural == "configmaps"
+                f"{NAMESPACE}/{manifests.name(found)}": found
+                for found in self.kubernetes.cluster.list(kinds.CONFIG_MAP)
             },
         }
         return Request(

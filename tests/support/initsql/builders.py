@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, field, replace
-from typing import Any, cast
+from typing import Any
 
-from hooks.clients import Kubernetes, Resource, Services
+from hooks.clients import Services
 from hooks.core import contract
 from hooks.core.contract import Decoration, Request
 from hooks.core.deadline import Deadline
-from hooks.core.errors import EffectError
 from hooks.core.manifests import LAST_APPLIED, Manifest
 from hooks.initsql.hooks import InitSqlHooks
 from hooks.initsql.job import KINDS, Config
 from hooks.initsql.spec import FROM
 from hooks_demo.local.objects import group
 from tests.support.builders import EARLIER, NOW, merged
+from tests.support.kubernetes import SimulatedApi
 from tests.support.server.stubs import services as nowhere
 
 NAMESPACE, NAME, UID = "team-a", "hippo", "11111111-2222-3333-4444-555555555555"
@@ -111,19 +111,6 @@ def job_pod(job: Manifest, state: str, *, container: str = "init-sql", **details
 
 
 @dataclass
-class MemoryKubernetes:
-    """A fake API server with objects by plural and name. An entry that is an error is raised."""
-
-    held: dict[tuple[str, str], Manifest | EffectError] = field(default_factory=dict)
-
-    def get(self, resource: Resource, name: str, namespace: str = "") -> Manifest | None:
-        found = self.held.get((resource.plural, name))
-        if isinstance(found, EffectError):
-            raise found
-        return found if namespace == NAMESPACE else None
-
-
-@dataclass
 class MemoryPods:
     """A fake pods/exec client that records the namespace, Pod, container and SQL."""
 
@@ -136,9 +123,9 @@ class MemoryPods:
         self.ran.append((namespace, pod, container, stdin))
 
 
-def services(api: MemoryKubernetes | None = None) -> Services:
+def services(api: SimulatedApi | None = None) -> Services:
     """Return services with only a Kubernetes client."""
-    kubernetes = cast("Kubernetes", api or MemoryKubernetes())
+    kubernetes = (api or SimulatedApi()).client()
     return replace(nowhere(Deadline()), kubernetes=kubernetes, now=NOW)
 
 
@@ -153,7 +140,7 @@ def request(parent: Manifest, *observed: Manifest) -> Request:
     )
 
 
-def sync(parent: Manifest, *observed: Manifest, api: MemoryKubernetes | None = None) -> Decoration:
+def sync(parent: Manifest, *observed: Manifest, api: SimulatedApi | None = None) -> Decoration:
     """Run the sync hook, and validate its response as the server does."""
     hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
     response = hooks.sync(request(parent, *observed), services(api))

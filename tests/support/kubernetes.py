@@ -1,0 +1,73 @@
+"""The real Kubernetes client on metalocal's simulated API, without a socket in between."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable, Iterable, Mapping
+from typing import cast
+from urllib.parse import urlencode
+
+from hooks.clients.kubernetes.api import ApiRequest, ApiResponse, ApiServer, Kubernetes
+from hooks.core.deadline import Deadline
+from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
+from hooks_demo.shipped import crds
+from metalocal.cluster.kinds import Kind
+from metalocal.cluster.memory import MemoryCluster
+from metalocal.cluster.rest import Api
+from metalocal.http_server import Request
+from tests.support.builders import NOW
+
+_EMPTY = MemoryCluster(crds(), lambda: NOW, namespaces=())
+
+
+class SimulatedApi:
+    """A cluster that starts with the given objects, and takes the place of the client's transport.
+
+    Attributes:
+        errors: what a request raises, by its plural or its verb.
+        requests: every request so far.
+        before_request: lets a test update the cluster just before it is read.
+    """
+
+    def __init__(self, *objects: Manifest) -> None:
+        self.cluster = _EMPTY.fork(lambda _: False)
+        self.errors: dict[str, EffectError] = {}
+        self.requests: list[ApiRequest] = []
+        self.before_request: Callable[[ApiRequest], None] = lambda _: None
+        for one in objects:
+            self.cluster.load(one)
+
+    def client(self) -> Kubernetes:
+        return Kubernetes(cast("ApiServer", self), Deadline())
+
+    def get(
+        self, request: ApiRequest, accept: str, query: Mapping[str, str], _timeout: float
+    ) -> ApiResponse:
+        self.requests.append(request)
+        if error := self.errors.get(request.resource.plural) or self.errors.get(request.verb):
+            raise error
+        self.before_request(request)
+        target = f"{request.path}?{urlencode(query)}"
+        response = Api(self.cluster).respond(Request("GET", target, {"Accept": accept}))
+        return ApiResponse(request, response.status, json.loads(response.body), None)
+
+    def replace_all(self, kind: Kind, objects: Iterable[Manifest] = ()) -> None:
+        """Make these the only objects of a kind, without validating or finalizing any."""
+        self.cluster = self.cluster.fork(lambda one: one["kind"] != kind.kind)
+        for one in objects:
+            self.cluster.load(one)
+
+    def secrets_read(self) -> list[str]:
+        secrets = (one for one in self.requests if one.resource.plural == "secrets")
+        return [f"{one.namespace}/{one.name}" for one in secrets]
+
+
+def secret(namespace: str, name: str, data: Mapping[str, bytes], **metadata: object) -> Manifest:
+    return {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": name, "namespace": namespace, **metadata},
+        "data": {key: base64.b64encode(value).decode() for key, value in data.items()},
+    }
