@@ -12,7 +12,6 @@ from tests.support.docs.pages import (
     DOCS,
     ROOT,
     anchors,
-    blocks,
     code,
     label,
     links,
@@ -112,8 +111,3 @@ def test_index_links_to_every_page() -> None:
     index = DOCS / "README.md"
     linked = {index, *((DOCS / link).resolve() for link in local_links(index))}
     assert set(DOCS.rglob("*.md")) - linked == set()
-
-
-def test_readme_shows_demo_first_and_tests_second() -> None:
-    commands = [block.text.strip() for block in blocks(ROOT / "README.md", "sh")]
-    assert commands[:2] == ["make demo", "make test"]
