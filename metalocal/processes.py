@@ -168,7 +168,7 @@ class Process:
         Raises:
             ServerFailed: The child exited first, or the timeout expired.
         """
-        deadline = time.monotonic() + timeout
+        start = time.monotonic()
         while True:
             with contextlib.suppress(*despite):
                 if ready():
@@ -176,9 +176,11 @@ class Process:
             if not self.running:
                 self.finish()
                 raise ServerFailed(f"{self.name} exited before it was ready\n{self.tail()}")
-            if time.monotonic() > deadline:
+            waited = time.monotonic() - start
+            if waited > timeout:
                 raise ServerFailed(f"{self.name} is not ready after {timeout:g} s\n{self.tail()}")
-            time.sleep(0.01)  # noqa: TID251  polls
+            # Each attempt takes processor time from the child, so a long wait polls less often.
+            time.sleep(min(0.01 + waited / 10, 0.1))  # noqa: TID251  polls
 
     def send(self, number: signal.Signals) -> None:
         """Send a signal, unless the process has exited."""
