@@ -1,4 +1,4 @@
-"""A deleted namespace is restored as the recovery page describes."""
+"""A deleted namespace is restored as the manual describes."""
 
 import re
 
@@ -13,7 +13,7 @@ from tests.support.accounts.drill import Drill, as_velero_restores
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
-from tests.support.docs.pages import commands
+from tests.support.docs.procedure import follow_steps
 
 
 def delete_and_restore(env, *kinds):
@@ -54,10 +54,9 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     assert env.settled_status()[1].endswith("adopt team-a/NAME --apply lost")
     assert (env.snapshot()["database"], drill.failures([owner])) == ([], [])
 
-    dry_run, *steps = commands("Restore the namespace from a backup")
-    listed = [line.split(": ")[1] for line in manual.follow(dry_run).splitlines()]
+    dry_run, _ = follow_steps("Restore the namespace from a backup", manual.follow)
+    listed = [line.split(": ")[1] for line in dry_run.splitlines()]
     assert listed == ["lost", "lost", "retained", "lost"]
-    manual.follow(*steps)
 
     assert secret_uids(env) == restored
     recreated = Account(env), Account(env, drill.logins[0])
@@ -76,10 +75,8 @@ def test_procedure_for_git_adopts_only_the_retained_database(env):
     assert (env.settled_status()[0], env.ready(kept)["reason"]) == ("Ready", "Conflict")
     assert env.login_status(drill.logins[1])[0] == "TenantNotReady"
 
-    dry_run, *steps = commands("Recreate the namespace from Git")
-    listed = re.findall(r"^team-a/(\w+): (\w+): ", manual.follow(dry_run), re.M)
-    assert listed == [(kept, "retained")]
-    manual.follow(*steps)
+    dry_run, _ = follow_steps("Recreate the namespace from Git", manual.follow)
+    assert re.findall(r"^team-a/(\w+): (\w+): ", dry_run, re.M) == [(kept, "retained")]
 
     recreated = Account(env), Account(env, drill.logins[0])
     assert [each.works(each.credentials()) for each in recreated] == [True, True]

@@ -1,4 +1,4 @@
-"""The procedures of the recovery page; those for a lost cluster also run on a real API server."""
+"""The recovery procedures; tests/e2e/apiserver follows the main ones on a real API server."""
 
 import base64
 import json
@@ -21,6 +21,7 @@ from tests.support.accounts.restore import run_client
 from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
+from tests.support.docs.procedure import follow_steps
 from tests.support.server.process import until
 
 
@@ -113,7 +114,8 @@ def test_secrets_name_the_old_server_until_a_dump_is_adopted(env, manual, restor
     restore()
     assert advised_steps(env)[:2] == [("Conflict", "restored")] * 2
     assert env.secret()["port"] == old
-    assert steps_of(adopt_all(manual.follow)) == ["restored"] * 4
+    dry_run, _ = follow_steps("Dump and restore a server", manual.follow)
+    assert re.findall(r" (\S+) +not done", dry_run) == ["restored"] * 4
     assert (env.secret()["port"], drill.failures()) == (str(env.postgres.port), [])
     assert drill.state()[0] == roles
     drill.assert_secrets(secrets(env))

@@ -15,7 +15,6 @@ from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import CONFIG_MAP
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
-from tests.support.accounts.drill import adopt_all
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
@@ -71,9 +70,10 @@ def remaining_objects(env: TenantEnvironment) -> list[object]:
 
 def adopt(manual: Manual, *steps: str) -> None:
     """Run the documented adoption commands: list the steps, then apply these."""
-    preview, apply, sync = commands("Adopt a database")
-    manual.follow(preview, apply.replace("--apply retained", f"--apply {','.join(steps)}"), sync)
-    assert [line.split(": ")[1] for line in manual.output] == list(steps)
+    preview, apply = commands("Adopt a database")
+    listed = manual.follow(preview)
+    manual.follow(apply.replace("--apply retained", f"--apply {','.join(steps)}"))
+    assert [line.split(": ")[1] for line in listed.splitlines()] == list(steps)
 
 
 def test_retained_database_is_adopted_then_deleted_with_tenant(
@@ -95,9 +95,10 @@ def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual:
     before = password(env)
     env.create_ready_login()
     env.cluster.delete(INSTANCES, None, "shared")
-    manual.follow(*commands("An Instance that was deleted by mistake"))
+    *recreate, approve = commands("An Instance that was deleted by mistake")
+    manual.follow(*recreate)
     assert "adopt" in message(env)
-    adopt_all(manual.follow)
+    manual.follow(approve)
     assert password(env) == before
 
 
@@ -159,7 +160,7 @@ def test_documented_commands_change_login_password(env: TenantEnvironment, manua
     before = password(env, "/reader")
     manual.placeholders = {
         "team-a/orders": "team-a/orders/reader",
-        "pgtenant orders": "pglogin reader",
+        "pgtenant/orders": "pglogin/reader",
     }
     manual.placeholders['"orders"'] = f'"{env.name}_reader"'
     manual.follow(*commands("Change a password"))

@@ -1,4 +1,4 @@
-"""The documented DruidIngestion restore procedure does not rerun tasks."""
+"""The documented restores run no batch and no init SQL again."""
 
 from __future__ import annotations
 
@@ -12,8 +12,27 @@ from metalocal.cluster.memory import MemoryCluster
 from tests.support.builders import merged
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.pages import commands
+from tests.support.docs.procedure import steps
 from tests.support.docs.shell import Shell
 from tests.support.druid.environment import BATCH, NAMESPACE, START, IngestionEnvironment
+
+PROCEDURES = (
+    *("The cluster is lost", "Restore with Velero"),
+    *("Recreate the namespace from Git", "Restore the namespace from a backup"),
+)
+
+
+@pytest.mark.parametrize("title", PROCEDURES)
+def test_procedure_pauses_for_the_tested_commands(title: str) -> None:
+    """The tests of init SQL and Druid run these commands from the sections on one kind."""
+    (mark,), (annotate,) = map(commands, ("Restore a PostgresCluster", "Restore DruidIngestions"))
+    if "namespace" in title:
+        annotate = "grep '^team-a ' druidingestions.txt | " + annotate.replace(
+            " <druidingestions.txt", ""
+        )
+    marked = ("Druid", "Init SQL", "Druid or init SQL")
+    found = [each for step in steps(title) if step.condition in marked for each in step.commands]
+    assert found == ["kubectl hooks pause\n", annotate, mark, "kubectl hooks resume\n"]
 
 
 @pytest.mark.parametrize("ended", [True, False])

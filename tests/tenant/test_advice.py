@@ -74,10 +74,10 @@ class Administrator(Manual):
 
     def approve_adoption(self) -> None:
         """Run `hooks adopt`, and approve the steps that it lists."""
-        preview, do, sync = commands("Adopt a database")
+        preview, do = commands("Adopt a database")
         self.follow(preview)
         words = ",".join(line.split(": ")[1] for line in self.output)
-        self.follow(do.replace("--apply retained", f"--apply {words}"), sync)
+        self.follow(do.replace("--apply retained", f"--apply {words}"))
 
     def follow_runbook(
         self, quoted: str, placeholders: Mapping[str, str] = MappingProxyType({})

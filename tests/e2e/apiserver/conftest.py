@@ -6,8 +6,20 @@ from collections.abc import Iterator
 
 import pytest
 
+from hooks_demo.servers.certificates import Authority
+from hooks_demo.servers.openbao import OpenBaoServer
 from tests.support.cluster.installation import Installation
 from tests.support.cluster.operation import Operation, run_installation
+
+
+@pytest.fixture(scope="session")
+def openbao(
+    authority: Authority, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[OpenBaoServer]:
+    """A server with Raft storage, which can be restored from a snapshot."""
+    directory = tmp_path_factory.mktemp("openbao")
+    with OpenBaoServer.start(directory, authority, clustered=True) as server:
+        yield server
 
 
 @pytest.fixture(scope="session")

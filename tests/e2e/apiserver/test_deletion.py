@@ -13,7 +13,6 @@ from tests.support.cluster.tenants import (
     cluster_objects,
     create_ready_tenant,
     external_resources,
-    run_adopt,
     tenant,
 )
 from tests.support.docs.pages import commands
@@ -82,13 +81,13 @@ def test_accidentally_deleted_instance_can_be_restored(shared: Operation) -> Non
     admin.kubectl("wait", f"pginstance/{spare}", "--for=jsonpath={.status.phase}=Deleting")
     shared.trigger_sync(*place)
     served = manifests.condition(shared.get(*place), "Ready")["status"]
-    for step in commands("An Instance that was deleted by mistake"):
-        admin.run_shell(step.replace("shared", spare))
+    steps = commands("An Instance that was deleted by mistake")
+    *recreate, approve = (step.replace("shared", spare) for step in steps)
+    shared.follow(*recreate)
     message = manifests.condition(admin.get("pginstance", spare), "Ready")["message"]
-    code, _ = run_adopt(shared, found, "--apply", "instance")
-    shared.trigger_sync(*place)
-    shared.await_ready(*place)
-    assert (served, f"adopt --instance {spare}" in message, code) == ("True", True, 0)
+    shared.follow(approve)
+    ready = manifests.condition(shared.get(*place), "Ready")["status"]
+    assert (served, f"adopt --instance {spare}" in message, ready) == ("True", True, "True")
 
 
 def named(name: str) -> Manifest:

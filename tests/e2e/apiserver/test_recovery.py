@@ -1,21 +1,31 @@
-"""Rebuild, restore and blue/green by the recovery page. The previous cluster is a simulated one."""
+"""The recovery procedures, followed from their pages through the plugin."""
 
+import re
 import uuid
+from contextlib import contextmanager
+from functools import partial
 
 import pytest
 import yaml
 
 from hooks.core import manifests
+from hooks.core.options import PREFIX
 from hooks_demo.servers.postgres import Credentials
+from tests.e2e.apiserver import ingestions
+from tests.e2e.apiserver.secret_history import secret_history
 from tests.support.accounts.controller import GROUP, LOGINS, NAMESPACE, TENANTS
-from tests.support.accounts.drill import Drill, adopt_all, as_velero_restores, steps_of
+from tests.support.accounts.drill import Drill, adopt_all, as_in_git, as_velero_restores, steps_of
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.vault_backup import VaultBackup
 from tests.support.cluster.installation import ADMIN_SECRET, set_up_team
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
+from tests.support.docs.procedure import follow_steps
 from tests.support.server.process import until
 
 STEPS = ["retained,instance", "retained"] * 2
+PARENTS = "pginstance,pgtenant,pglogin"
+ESO = "external-secrets"
 
 
 class Clusters:
@@ -25,81 +35,207 @@ class Clusters:
         self.blue, self.green, self.instance = blue, green, f"i{blue.name}"
         blue.make_instance(name=self.instance)
         self.drill = Drill(blue, self.instance)
-        self.kubectl, self.selector = green.administrator.kubectl, f"-l drill={blue.name}"
+        self.admin, self.selector = green.administrator, f"-l drill={blue.name}"
+        self._is_stopped = False
         self.in_blue = Manual(blue, blue.directory, {"shared": self.instance}).follow
 
     def in_green(self, block):
         """Run a block for this test's objects."""
         block = block.replace("shared", self.instance).replace("--all", self.selector)
+        if f"scale deployment {ESO}" in block:
+            scale, _, rest = block.partition("\n")
+            self._scale_external_secrets(scale)
+            return self.green.follow(rest)
+        if self._is_stopped and "--apply" in block:
+            result = self.admin.hooks(*block.split()[2:])
+            assert (result.returncode, "--replicas=1" in result.stderr) == (1, True), result
+            return result.stdout
         return self.green.follow(block)
 
-    def apply_from_git(self):
+    def _scale_external_secrets(self, command):
+        """Make the process of External Secrets follow its Deployment."""
+        self.green.follow(command)
+        self._is_stopped = not self.admin.get("deployment", ESO, "-n", ESO)["spec"]["replicas"]
+        process = self.green.external_secrets
+        (process.stop if self._is_stopped else process.start)()
+
+    def move_to_green(self):
         instance, *others = self.drill.manifests()
         instance["spec"]["adminCredentialRef"] = {"name": ADMIN_SECRET}
         for each in others:
             each["metadata"]["labels"] = {"drill": self.blue.name}
-        self.green.administrator.apply(instance, *others)
+        self.admin.apply(instance, *others)
+        assert steps_of(adopt_all(self.in_green)) == STEPS
+        self.drill.assert_secrets(partial(self.green.secret, NAMESPACE))
 
-    def adopt_in_green(self):
-        assert steps_of(adopt_all(self.in_green, run_printed=True)) == STEPS
-        self.drill.assert_secrets(lambda name: self.green.secret(NAMESPACE, name))
-
-    def go_back(self):
-        assert steps_of(adopt_all(self.in_blue)) == STEPS
+    def delete_in_green(self):
         self.in_green(*commands("Blue/green and back"))
-        self.kubectl("delete", "pginstance", self.instance)
+        self.admin.kubectl("delete", "pginstance", self.instance)
         until(lambda: not self.objects("externalsecret,secret"))
 
     def objects(self, kinds):
-        found = self.green.administrator.get(kinds, "-n", NAMESPACE)["items"]
+        found = self.admin.get(kinds, "-n", NAMESPACE)["items"]
         return [each for each in found if self.blue.name in manifests.name(each)]
 
+    def change_passwords(self):
+        """Replace every password, and give the new ones to the clients."""
+        request = f"{PREFIX}rotate-now={uuid.uuid4().hex}"
+        self.in_green(f"kubectl -n team-a annotate pgtenant,pglogin --all {request} --overwrite")
+        parents = {manifests.name(each): each for each in self.objects("pgtenant,pglogin")}
+        targets = (f"{each['kind']}/{name}" for name, each in parents.items())
+        # It exits with 1, because the drill has revoked a privilege of each login.
+        self.admin.hooks("sync", "-n", NAMESPACE, *targets)
+        names = sum(zip(self.drill.databases, self.drill.logins, strict=True), ())
+        for index, name in enumerate(names):
+            database, previous, rows = self.drill.clients[index]
+            current = self._credentials(parents[name])
+            assert current != previous
+            self.drill.clients[index] = database, current, rows
 
-@pytest.fixture
-def clusters(operation, authority, tmp_path):
+    def _credentials(self, parent):
+        held = self.green.secret(NAMESPACE, parent["status"]["credential"]["secretRef"]["name"])
+        return Credentials(held["username"], held["password"])
+
+    def lose(self, *others, vault=None):
+        """Remove the objects, without letting the controller finalize them, and restore a vault."""
+        self.green.follow("kubectl hooks pause")
+        lost = yaml.safe_dump_all(map(as_in_git, [*self.objects(PARENTS), *others]))
+        self.admin.kubectl("delete", "-f", "-", "--wait=false", stdin=lost)
+        patch = ("--type=merge", "-p", '{"metadata":{"finalizers":null}}')
+        self.admin.kubectl("patch", "-f", "-", *patch, stdin=lost)
+        until(lambda: not self.objects("externalsecret,secret"))
+        if vault:
+            vault.restore()
+        self.green.follow("kubectl hooks resume")
+
+    def recover(self, title, conditions, actions):
+        """Follow a procedure, and return its output. No Secret or role changes meanwhile."""
+        with self.drill.undisturbed(), secret_history(self.admin, NAMESPACE) as history:
+            printed = follow_steps(title, self.in_green, conditions, actions)
+        own = [values for name, values in history.items() if self.blue.name in name]
+        assert sorted(own, key=str) == sorted(([c] for _, c, _ in self.drill.clients), key=str)
+        states = [manifests.condition(each, "Ready") for each in self.objects(PARENTS)]
+        assert [each["status"] for each in states] == ["True"] * 5
+        return printed
+
+
+def listed_steps(printed):
+    """Return the steps in the table of the dry run."""
+    dry_run = next(each for each in printed if "not done" in each)
+    return re.findall(r"^pg(?:tenant|login) +\S+ +\S+ +\S+ +(\S+)", dry_run, re.M)
+
+
+@contextmanager
+def two_clusters(operation, authority, directory):
     installed = operation.installation
-    with TenantEnvironment(installed.postgres, installed.openbao, authority, tmp_path) as blue:
+    with TenantEnvironment(installed.postgres, installed.openbao, authority, directory) as blue:
         clusters = Clusters(blue, operation)
         with clusters.drill.undisturbed():
-            yield clusters
+            clusters.move_to_green()
+        yield clusters
+
+
+@pytest.fixture(scope="module")
+def clusters(operation, authority, tmp_path_factory):
+    """Objects in the real cluster, which each test damages and recovers."""
+    admin, directory = operation.administrator, tmp_path_factory.mktemp("recovery")
+    admin.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": ESO}})
+    admin.kubectl("create", "deployment", ESO, "-n", ESO, "--image=none")
+    with operation.rollouts(), two_clusters(operation, authority, directory) as clusters:
+        yield clusters
+        operation.follow("kubectl hooks resume")  # in case a test has failed
+        operation.external_secrets.start()
+        admin.kubectl("delete", "deployment", ESO, "-n", ESO)
+        clusters.delete_in_green()
+
+
+def test_lost_cluster_is_rebuilt_and_runs_no_batch_again(clusters):
+    green, admin, namespace = clusters.green, clusters.admin, "rebuilt"
+    with ingestions.druid(green, namespace, seconds=0) as druid:
+        batch = ingestions.sql_from_config_map(namespace)
+        place = "druidin", manifests.name(batch), namespace
+        admin.apply(batch)
+        task = green.await_ready(*place)["status"]["taskId"]
+        _pg_dump, save_task_ids = commands("Backup and restore")
+        green.follow(save_task_ids.replace(" -A ", f" -n {namespace} "))
+        in_git = [*map(as_in_git, clusters.objects(PARENTS)), batch]
+        clusters.lose(batch)
+
+        printed = clusters.recover(
+            "The cluster is lost",
+            ("Druid", "Druid or init SQL"),
+            {"Apply your manifests": lambda: admin.apply(*in_git)},
+        )
+
+        assert listed_steps(printed) == STEPS
+        assert (green.await_ready(*place)["status"]["taskId"], len(druid.submissions)) == (task, 1)
+        admin.kubectl("delete", "druidin", "--all", "-n", namespace)
+
+
+@pytest.mark.parametrize(
+    ("kinds", "is_vault_older", "conditions"),
+    [
+        ("secret", True, ()),
+        ("secret,externalsecret", False, ()),
+        ("secret,externalsecret", True, ("Older OpenBao with ExternalSecrets",)),
+    ],
+    ids=["older-vault", "external-secrets", "both"],
+)
+def test_restore_with_velero_keeps_the_secrets(clusters, kinds, is_vault_older, conditions):
+    def restore():
+        clusters.admin.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(backup))
+        if "externalsecret" in kinds and not conditions:  # deleting these now deletes the Secrets
+            until(lambda: all(map(manifests.controller_uid, clusters.objects("secret"))))
+
+    vault = VaultBackup(clusters.green.installation.openbao) if is_vault_older else None
+    if vault:
+        clusters.change_passwords()
+    backup = [as_velero_restores(each) for each in clusters.objects(f"{kinds},{PARENTS}")]
+    clusters.lose(vault=vault)
+
+    printed = clusters.recover("Restore with Velero", conditions, {"Restore the objects": restore})
+
+    assert listed_steps(printed) == [each + ",refill" * is_vault_older for each in STEPS]
+    assert all(map(manifests.controller_uid, clusters.objects("secret,externalsecret")))
+
+
+@pytest.mark.parametrize("is_refresh_pending", [False, True])
+def test_restored_vault_is_refilled_from_the_secrets(clusters, is_refresh_pending):
+    def restore():
+        if is_refresh_pending:
+            for each in map(manifests.name, clusters.objects("externalsecret")):
+                clusters.in_green(f"kubectl -n team-a label externalsecret {each} pending=true")
+        vault.restore()
+
+    vault = VaultBackup(clusters.green.installation.openbao)
+    clusters.change_passwords()
+    conditions = ["Raft snapshot", *["Pending refresh"] * is_refresh_pending]
+
+    printed = clusters.recover(
+        "OpenBao is lost or restored", conditions, {"Restore OpenBao": restore}
+    )
+
+    checked = re.findall(rf"^team-a +\S*{clusters.blue.name}\S* +(.*)", "".join(printed), re.M)
+    assert [each.split() for each in checked] == [["OnChange", "True"]] * 4
+    assert listed_steps(printed) == ["refill"] * 4
 
 
 def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
     blue = clusters.blue
-    clusters.apply_from_git()
-    clusters.adopt_in_green()
-    reason, message = blue.settled_status()
-    assert (reason, message.partition(" --apply ")[2]) == ("Conflict", "retained,instance")
-    assert "is now registered for another Tenant of this name" in message
-    clusters.in_blue(*commands("Blue/green and back"))
-    assert blue.cluster.list(TENANTS) + blue.cluster.list(LOGINS) == []
-    for name in clusters.drill.databases:
-        clusters.green.trigger_sync("pgtenant", name, NAMESPACE)
-        clusters.green.await_ready("pgtenant", name, NAMESPACE)
+    with clusters.drill.undisturbed():
+        reason, message = blue.settled_status()
+        assert (reason, message.partition(" --apply ")[2]) == ("Conflict", "retained,instance")
+        assert "is now registered for another Tenant of this name" in message
+        clusters.in_blue(*commands("Blue/green and back"))
+        assert blue.cluster.list(TENANTS) + blue.cluster.list(LOGINS) == []
+        for name in clusters.drill.databases:
+            clusters.green.follow(f"kubectl hooks sync -n team-a pgtenant/{name}")
 
 
-def test_old_cluster_takes_the_databases_back(clusters):
-    clusters.apply_from_git()
-    clusters.adopt_in_green()
-    clusters.go_back()
-
-
-@pytest.mark.parametrize("kinds", ["secret,externalsecret", "secret"])
-def test_restored_secrets_are_taken_over_without_being_removed(clusters, kinds):
-    def secret_uids():
-        return {manifests.uid(each) for each in clusters.objects("secret")}
-
-    clusters.apply_from_git()
-    clusters.adopt_in_green()
-    instance = clusters.green.get("pginstance", clusters.instance)
-    backup = [*clusters.objects(kinds), instance, *clusters.objects("pgtenant,pglogin")]
-    clusters.go_back()
-    clusters.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(map(as_velero_restores, backup)))
-    if "externalsecret" in kinds:  # deleting these would now delete the Secrets
-        until(lambda: all(map(manifests.controller_uid, clusters.objects("secret"))))
-    before = secret_uids()
-    clusters.adopt_in_green()
-    assert (len(before), secret_uids()) == (4, before)
+def test_old_cluster_takes_the_databases_back(operation, authority, tmp_path):
+    with two_clusters(operation, authority, tmp_path) as clusters, clusters.drill.undisturbed():
+        assert steps_of(adopt_all(clusters.in_blue)) == STEPS
+        clusters.delete_in_green()
 
 
 class Team:
@@ -125,46 +261,44 @@ class Team:
         login, server = Credentials(held["username"], held["password"]), self.operation.installation
         return server.postgres.sql(statement, database=held["database"], login=login)
 
-    def secret_uids(self):
-        return [manifests.uid(self.operation.get("secret", one, self.name)) for one in self.secrets]
-
-    def passwords(self):
-        return [self.operation.secret(self.name, each)["password"] for each in self.secrets]
-
-    def delete_and_restore(self):
+    def delete(self, kinds):
+        """Delete the namespace, and return a backup of its objects of these kinds."""
         admin = self.operation.administrator
-        kinds = "secret,configmap,serviceaccount,secretstore,externalsecret,pgtenant,pglogin"
         backup = [
             as_velero_restores(each)
             for each in admin.get(kinds, "-n", self.name)["items"]
             if manifests.name(each) not in ("default", "kube-root-ca.crt")
         ]
         admin.kubectl("delete", "namespace", self.name, "--timeout=170s")
-        admin.kubectl("create", "namespace", self.name)
-        admin.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(backup))
+        return backup
 
 
 def test_deleted_namespace_is_restored(shared):
+    def restore():
+        kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(backup))
+        conflict = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=Conflict'
+        kubectl("wait", "pgtenant", "--all", "-n", team.name, conflict, "--timeout=60s")
+        assert team.sql(owner, "TABLE orders") == [(1,)]
+
     team, kubectl = Team(shared), shared.administrator.kubectl
     owner, dropped, reader = team.secrets
     team.sql(owner, "CREATE TABLE orders AS SELECT 1")
-    team.delete_and_restore()
-    uids, passwords = team.secret_uids(), team.passwords()
-    conflict = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=Conflict'
-    kubectl("wait", "pgtenant", "--all", "-n", team.name, conflict, "--timeout=60s")
-    assert team.sql(owner, "TABLE orders") == [(1,)]
+    backup = team.delete("secret,configmap,serviceaccount,secretstore,pgtenant,pglogin")
+    kubectl("create", "namespace", team.name)
 
-    dry_run, *steps = (
-        each.replace("team-a", team.name)
-        for each in commands("Restore the namespace from a backup")
-    )
-    listed = [line.split(": ")[1] for line in shared.follow(dry_run).splitlines()]
-    assert listed == ["lost", "retained", "lost"]
-    for step in steps:
-        shared.follow(step)
+    with secret_history(shared.administrator, team.name) as history:
+        dry_run, _ = follow_steps(
+            "Restore the namespace from a backup",
+            lambda block: shared.follow(block.replace("team-a", team.name)),
+            actions={"Restore the namespace with": restore},
+        )
 
+    assert [line.split(": ")[1] for line in dry_run.splitlines()] == ["lost", "retained", "lost"]
     assert [team.sql(each, "TABLE orders") for each in (owner, reader)] == [[(1,)]] * 2
     assert team.sql(dropped, "SELECT current_database()") == [(f"{team.name}dropped",)]
-    assert team.secret_uids() == uids
-    assert [each in passwords for each in team.passwords()] == [True, False, False]
+    assert [list(map(bool, history[each])) for each in team.secrets] == [
+        [True],
+        [True, True],
+        [True, True],
+    ]
     kubectl("delete", "pglogin,pgtenant", "--all", "-n", team.name)

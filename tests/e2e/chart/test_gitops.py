@@ -189,18 +189,6 @@ def create_metacontroller(who, name, label):
 
 
 @METACONTROLLERS
-def test_documented_commands_resume_and_pause_metacontroller(installation, name, label):
-    who, replicas = installation.administrator, []
-    create_metacontroller(who, name, label)
-    pause, resume = commands("Pause Metacontroller")
-    for block in (resume, pause):
-        who.run_shell(block)
-        replicas.append(who.get("statefulset", name, "-n", "metacontroller")["spec"]["replicas"])
-    who.kubectl("delete", "statefulset", name, "-n", "metacontroller")
-    assert replicas == [1, 0]
-
-
-@METACONTROLLERS
 def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, installation, name, label):
     who = installation.administrator
     create_metacontroller(who, name, label)

@@ -83,7 +83,7 @@ class Drill:
         before, failed, stop = self.state(), [], threading.Event()
 
         def reconnect():
-            while not stop.wait(0.05):
+            while not stop.wait(0.2):
                 failed.extend(self.failures())
 
         thread = threading.Thread(target=reconnect)
@@ -109,7 +109,7 @@ class Drill:
 
 
 def as_in_git(found):
-    kept = ("name", "namespace", "annotations")
+    kept = ("name", "namespace", "labels", "annotations")
     metadata = {key: value for key, value in found["metadata"].items() if key in kept}
     return {key: found[key] for key in ("apiVersion", "kind", "spec")} | {"metadata": metadata}
 
@@ -135,18 +135,14 @@ def rebuild(env, *, without=()):
     env.sync_instance()
 
 
-def adopt_all(follow, *, run_printed=False):
+def adopt_all(follow):
     """Follow the documented procedure for a whole Instance, and return the dry run's table.
 
-    `follow` runs a shell block. The fake kubectl syncs while it waits, without being triggered.
+    `follow` runs a shell block.
     """
-    await_instance, dry_run, wait = commands("Adopt all Tenants of an Instance")
-    follow(await_instance)
+    dry_run, apply = commands("Adopt all Tenants of an Instance")
     lines = follow(dry_run).splitlines()
-    printed = follow(lines[-1])
-    if run_printed:
-        follow(printed[printed.index("\n#") :])
-    follow(wait)
+    follow(apply.replace("retained,instance", lines[-1].partition(" --apply ")[2]))
     return [line.split() for line in lines if line.startswith(("pgtenant ", "pglogin "))]
 
 

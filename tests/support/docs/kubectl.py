@@ -16,9 +16,10 @@ from typing import Any
 
 import yaml
 
+from hooks.account.secret import is_restored
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks_demo.external_secrets import SECRET_STORE
+from hooks_demo.external_secrets import EXTERNAL_SECRET, SECRET_STORE
 from hooks_demo.shipped import crds
 from metalocal.cluster.interface import Propagation
 from metalocal.cluster.kinds import CONFIG_MAP, EVENT, SECRET, Kind
@@ -211,10 +212,29 @@ class Kubectl:
         return self.program(args.inner[3:])
 
     def _plugin(self, words: Sequence[str]) -> str:
-        printed = "" if words[0] == "sync" else self.program(words)
-        if words[0] == "sync" or "--apply" in words:
+        """Imitate `kubectl hooks`, which tests/e2e runs itself."""
+        if words[0] == "sync":
             self.settle()
+            return ""
+        printed = self.program(words)
+        if "--apply" in words:
+            self._finish_adoption(words)
         return printed
+
+    def _finish_adoption(self, words: Sequence[str]) -> None:
+        """Replace the restored ExternalSecrets, and require that the adopted objects are Ready."""
+        for one in filter(is_restored, self.cluster.list(EXTERNAL_SECRET)):
+            place = (manifests.namespace(one), manifests.name(one))
+            self.cluster.delete(EXTERNAL_SECRET, *place, propagation="Orphan")
+        self.settle()
+        tenants, logins = (
+            self.cluster.list(self._kinds[kind][0]) for kind in ("pgtenant", "pglogin")
+        )
+        name = words[1].partition("/")[2]
+        for one in (*tenants, *logins):
+            if name in ("", one["spec"].get("tenantRef", manifests.name(one))):
+                ready = manifests.condition(one, "Ready")
+                assert ready.get("status") == "True", ready
 
     def _rollout(self, args: Namespace) -> None:
         verb, what = args.words

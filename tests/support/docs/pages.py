@@ -115,15 +115,15 @@ def section(page: Path, title: str) -> str:
 
 def sql_blocks(title: str) -> list[str]:
     """Return the SQL of a section of the manual."""
-    return [block.text for block in fenced(section(_page_with_heading(title), title), "sql")]
+    return [block.text for block in fenced(section(page_with_heading(title), title), "sql")]
 
 
 def commands(title: str, page: Path | None = None) -> list[str]:
     """Return the shell blocks of a section; `page` is needed if the title is ambiguous."""
-    return [block.text for block in fenced(section(page or _page_with_heading(title), title), "sh")]
+    return [block.text for block in fenced(section(page or page_with_heading(title), title), "sh")]
 
 
-def _page_with_heading(title: str) -> Path:
+def page_with_heading(title: str) -> Path:
     """Return the only page that has this heading."""
     (found,) = (page for page in pages() if title in headings(page))
     return found

@@ -1,0 +1,59 @@
+"""Follows the numbered steps of a procedure, in the order of its page."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from types import MappingProxyType
+
+from tests.support.docs.pages import fenced, page_with_heading, section
+
+_STEP = re.compile(r"^\d+\. (.*\n(?:(?: .*)?\n)*)", re.M)
+_CONDITION = re.compile(r"\*([^*]+) only\.\* ")
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """A step; `condition` is `Druid` for one that begins with *Druid only.*, or else empty."""
+
+    condition: str
+    text: str
+    commands: tuple[str, ...]
+
+
+def steps(title: str) -> list[Step]:
+    """Return the numbered steps of a section."""
+    found = []
+    for text in _STEP.findall(section(page_with_heading(title), title)):
+        condition = _CONDITION.match(text)
+        commands = tuple(block.text for block in fenced(text, "sh"))
+        found.append(Step(condition[1] if condition else "", " ".join(text.split()), commands))
+    return found
+
+
+def follow_steps(
+    title: str,
+    run: Callable[[str], str],
+    conditions: Collection[str] = (),
+    actions: Mapping[str, Callable[[], object]] = MappingProxyType({}),
+) -> list[str]:
+    """Follow the steps that apply, and return the output of each shell block.
+
+    Args:
+        title: the heading of the procedure.
+        run: runs a shell block.
+        conditions: those that apply.
+        actions: what to do before a step's commands, by a phrase that only that step contains.
+    """
+    applying = [step for step in steps(title) if step.condition in ("", *conditions)]
+    assert {step.condition for step in applying} >= set(conditions)
+    for phrase in actions:
+        assert sum(phrase in step.text for step in applying) == 1, phrase
+    printed = []
+    for step in applying:
+        for phrase, action in actions.items():
+            if phrase in step.text:
+                action()
+        printed += [run(block) for block in step.commands]
+    return printed
