@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from hooks.__main__ import main
+from hooks.plugin.__main__ import main as plugin
 from metalocal import cli as metalocal
 from tests.support.docs.pages import (
     DOCS,
@@ -20,8 +21,10 @@ from tests.support.docs.pages import (
 
 _PATH = re.compile(r"(?<![\w./$:~-])([\w.-]+)((?:/[\w./-]*\w)?)")
 _TARGET = re.compile(r"\bmake ([a-z][\w-]*)")
-_COMMAND = re.compile(r"(?m)(?:^|^\$ |-m |&& |\| |/bin/)(hooks|metalocal) ([a-z][\w-]*)")
-_PROGRAMS = {"hooks": main, "metalocal": metalocal.main}
+_COMMAND = re.compile(
+    r"(?m)(?:^|^\$ |-m |&& |\| |/bin/)(hooks|kubectl hooks|metalocal) ([a-z][\w-]*)"
+)
+_PROGRAMS = {"hooks": main, "kubectl hooks": plugin, "metalocal": metalocal.main}
 _FOLDERS = (".ci", "bench", "charts", "crds", "docgen", "docs", "hooks", "hooks_demo")
 _FOLDERS += ("metacontroller", "metalocal", "samples", "tests")
 _FILES = ("Makefile", "Dockerfile", "LICENSE", "pyproject.toml", "requirements.txt", "README.md")
@@ -86,8 +89,8 @@ def unknown_commands(piece: str) -> list[str]:
 def test_misspelt_files_and_commands_are_detected() -> None:
     files = ["doc/install.md", "docs/instal.md", "Makefle", "CONTRIBUTNG.md"]
     assert missing_files(" ".join([*files, "docs/start/install.md", "team-a/orders"])) == files
-    typed = "hooks adpot team-a\npython -m hooks why\n$ metalocal replya calls"
-    assert unknown_commands(typed) == ["hooks adpot", "metalocal replya"]
+    typed = "hooks adpot team-a\npython -m hooks why\n$ metalocal replya calls\nkubectl hooks serve"
+    assert unknown_commands(typed) == ["hooks adpot", "kubectl hooks serve", "metalocal replya"]
 
 
 @pytest.mark.parametrize("page", pages(), ids=label)
