@@ -1,0 +1,360 @@
+"""`kubectl hooks`, through the real kubectl."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from secrets import token_hex
+
+import psycopg
+import pytest
+import yaml
+
+from hooks.core import manifests
+from hooks.plugin import external_secrets
+from hooks.plugin.kubectl import Kubectl
+from hooks.plugin.objects import Reference
+from hooks_demo.servers.postgres import Credentials
+from tests.support.accounts.drill import as_velero_restores
+from tests.support.cluster.installation import NAMESPACE, set_up_team
+from tests.support.cluster.plugin import POD_ENVIRONMENT
+from tests.support.cluster.tenants import create_ready_tenant, log_in, login, tenant
+from tests.support.docs.pages import ROOT
+from tests.support.server.process import until
+
+EXEC = f"kubectl -n {NAMESPACE} exec deploy/database-hooks -- python -m hooks"
+RELEASE_0_4_0 = "47910ceb"
+LOGIN_CRD = "postgresqllogins.database.ddupan.top"
+
+
+def outcome(result):
+    return result.returncode, result.stdout
+
+
+def sql(operation, account, statement):
+    name = account["status"]["credential"]["secretRef"]["name"]
+    held = operation.secret(manifests.namespace(account), name)
+    role = Credentials(held["username"], held["password"])
+    return operation.installation.postgres.sql(statement, database=held["database"], login=role)
+
+
+@pytest.fixture(scope="module")
+def team(shared):
+    """The options of a user who has only the role `edit` in team-a, its default namespace."""
+    admin, name = shared.administrator, "pipeline"
+    admin.kubectl("create", "serviceaccount", name, "-n", "team-a")
+    binding = ("rolebinding", name, "-n", "team-a")
+    admin.kubectl("create", *binding, "--clusterrole=edit", f"--serviceaccount=team-a:{name}")
+    token = admin.kubectl("create", "token", name, "-n", "team-a").strip()
+    path = shared.installation.directory / "team.kubeconfig"
+    option = f"--kubeconfig={shared.installation.control_plane.kubeconfig_of(path, token)}"
+    admin.kubectl("config", option, "set-context", "test", "--namespace=team-a")
+    admin.kubectl("config", option, "unset", "current-context")
+    until(lambda: admin.can("patch", "pglogin", option, "--context=test"))
+    yield option, "--context=test"
+    admin.kubectl("delete", *binding)
+
+
+@pytest.fixture(scope="module")
+def orders(shared):
+    """A Ready Tenant with the table `orders`, and a login that may read only that table."""
+    owner = create_ready_tenant(shared)
+    sql(shared, owner, "CREATE TABLE orders AS SELECT 1")
+    grants = [{"schema": "public", "tables": ["orders"]}]
+    wanted = login(owner, access="Custom", grants=grants)
+    shared.administrator.apply(wanted)
+    return owner, shared.await_ready("pglogin", manifests.name(wanted), "team-a")
+
+
+def test_commands_run_in_the_pod_with_their_exit_codes(shared, orders):
+    hooks, name = shared.administrator.hooks, manifests.name(orders[0])
+    listed = json.loads(hooks("list", "shared", "-o", "json").stdout)
+    assert f"team-a/{name}" in [each["tenant"] for each in listed["databases"]]
+    assert "ok LoginWorks" in hooks("-n", "team-a", "why", f"pgtenant/{name}").stdout
+    script = hooks("onboard", "team-b", "--context", "test").stdout
+    assert script.startswith('kubectl() { command kubectl --context=test "$@"; }\n')
+    assert "kind: SecretStore" in script
+    assert outcome(hooks("why", "pgtenant", "absent")) == (2, "")
+    assert outcome(hooks("adopt", f"team-a/{name}", "--apply=typo")) == (2, "")
+    assert outcome(hooks("list", "--controller-namespace=team-a")) == (1, "")
+
+
+def test_why_runs_locally_for_a_team(shared, team, orders):
+    name = manifests.name(orders[0])
+    for options in (team, (*team, f"--controller-namespace={NAMESPACE}")):
+        result = shared.administrator.hooks("why", "pgtenant", name, *options)
+        assert result.stdout.startswith(f"PostgreSQLTenant team-a/{name} is Ready"), result.stderr
+        assert (result.returncode, "sees less" in result.stderr) == (0, True)
+
+
+def test_import_reads_the_password_from_stdin(shared):
+    wanted, password = tenant(), token_hex(12)
+    name, postgres = manifests.name(wanted), shared.installation.postgres
+    for statement in (
+        f"CREATE ROLE {name} LOGIN PASSWORD '{password}'",
+        f"GRANT {name} TO CURRENT_USER",
+        f"CREATE DATABASE {name} OWNER {name}",
+    ):
+        postgres.sql(statement, login=postgres.admin)
+    shared.administrator.apply(wanted)
+    words = ("adopt", name, "-n", "team-a", "--apply=imported", "--password-stdin")
+    result = shared.administrator.hooks(*words, stdin=f"{password}\n")
+    assert result.returncode == 0, result.stderr
+    assert result.stdout.endswith(f"(done)\npgtenant team-a/{name}: Ready\n")
+    assert shared.secret("team-a", f"shared-{name}-postgresql")["password"] == password
+
+
+def test_sync_returns_when_recreated_table_is_readable(shared, team, orders):
+    owner, reader = orders
+    name = manifests.name(reader)
+
+    def sync():
+        return outcome(shared.administrator.hooks("sync", f"pglogin/{name}", *team))
+
+    sql(shared, owner, "DROP TABLE orders")
+    code, printed = sync()
+    assert (code, printed.split(": ")[1]) == (1, "MissingPrivileges")
+    postgres = shared.installation.postgres
+    waiting = (
+        "SELECT 1 FROM pg_locks WHERE relation = 'tenant_registry.login'::regclass AND NOT granted"
+    )
+    with ThreadPoolExecutor() as pool:
+        with psycopg.connect(**postgres.parameters(postgres.superuser)) as blocker:
+            blocker.execute("LOCK tenant_registry.login")
+            trigger = ("pglogin", name, "-n", "team-a", "sync-requested-at=1", "--overwrite")
+            shared.administrator.kubectl("annotate", *trigger)
+            until(lambda: postgres.sql(waiting))  # that sync is in flight
+            sql(shared, owner, "CREATE TABLE orders AS SELECT 2")
+            callers = [
+                pool.submit(lambda: (sync(), sql(shared, reader, "TABLE orders"))) for _ in range(3)
+            ]
+            until(lambda: requested(shared, name) != "1")
+        expected = (0, f"pglogin team-a/{name}: Ready\n"), [(2,)]
+        assert [each.result() for each in callers] == [expected] * 3
+    found = shared.administrator.get("pglogin", name, "-n", "team-a", "--show-managed-fields")
+    entries = found["metadata"]["managedFields"]
+    managers = [each["manager"] for each in entries if "sync-requested-at" in str(each)]
+    assert managers == ["flux-client-side-apply"]
+
+
+def requested(operation, name):
+    return manifests.annotations(operation.get("pglogin", name, "team-a"))["sync-requested-at"]
+
+
+def test_sync_reports_objects_that_are_not_ready_or_missing(shared, orders):
+    admin, namespace = shared.administrator, f"t{token_hex(4)}"
+    admin.kubectl("create", "namespace", namespace)
+    assert "has no PostgreSQLTenant" in admin.hooks("sync", "--all", "-n", namespace).stderr
+    assert "there is no pgtenant/a" in admin.hooks("sync", "pgtenant/a", "-n", namespace).stderr
+    wanted = tenant(database=manifests.name(orders[0]))
+    wanted["metadata"]["namespace"] = namespace
+    admin.apply(wanted, login(wanted))
+    code, printed = outcome(admin.hooks("sync", "--all", "-n", namespace))
+    name = f"{namespace}/{manifests.name(wanted)}"
+    assert (code, [line.split(": ")[:2] for line in printed.splitlines()]) == (
+        1,
+        [
+            [f"pgtenant {name}", "Conflict"],
+            [f"pglogin {name}-reader", "waits for its Tenant"],
+            ["0 of 2 objects are Ready."],
+        ],
+    )
+    assert outcome(admin.hooks("sync", "pginstance/shared")) == (0, "pginstance shared: Ready\n")
+    admin.kubectl("delete", "pglogin,pgtenant", "--all", "-n", namespace)
+
+
+def test_sync_names_an_older_crd(shared, team, orders):
+    admin, words = shared.administrator, ("sync", f"pglogin/{manifests.name(orders[1])}", *team)
+    status = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties"
+    field, other = f"{status}/lastHandledSyncRequest", f"{status}/other"
+
+    def move(source, path):
+        patch = json.dumps([{"op": "move", "from": source, "path": path}])
+        admin.kubectl("patch", "crd", LOGIN_CRD, "--type=json", "-p", patch)
+        name = path.rpartition("/")[2]
+        until(lambda: f"  {name}\t" in admin.kubectl("explain", "pglogin.status"))
+
+    move(field, other)
+    try:
+        result = admin.hooks(*words)
+    finally:
+        move(other, field)
+    assert (result.returncode, "CRD of PostgreSQLLogin is too old" in result.stderr) == (1, True)
+
+
+class Restored:
+    """A namespace whose Tenants, Secrets and ExternalSecrets have come from a backup."""
+
+    def __init__(self, operation, count, *, with_login=False):
+        self.operation, self.admin = operation, operation.administrator
+        self.name = f"t{token_hex(4)}"
+        set_up_team(operation.installation, self.name)
+        wanted = [tenant() for _ in range(count)]
+        for each in wanted:
+            each["metadata"]["namespace"] = self.name
+        self.admin.apply(*wanted, *([login(wanted[0])] if with_login else []))
+        wait = partial(until, seconds=120 + 10 * count)
+        wait(lambda: self.count_ready() == count + with_login)
+        backup = self.objects("secret,externalsecret,pgtenant,pglogin")
+        self.kubectl("delete", "pgtenant", "--all", "--wait=false")
+        self.kubectl("delete", "pglogin", "--all", "--wait=false")
+        wait(lambda: not self.objects("secret,externalsecret,pgtenant,pglogin"))
+        self.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(map(as_velero_restores, backup)))
+        # Deleting their ExternalSecrets would now delete the Tenants' Secrets.
+        wait(lambda: sum(map(bool, map(manifests.controller_uid, self.objects("secret")))) >= count)
+        self.secrets = self.uids("secret")
+
+    def kubectl(self, *args, stdin=""):
+        return self.admin.kubectl("-n", self.name, *args, stdin=stdin)
+
+    def objects(self, kinds):
+        return self.admin.get(kinds, "-n", self.name)["items"]
+
+    def uids(self, kind):
+        return {manifests.name(each): manifests.uid(each) for each in self.objects(kind)}
+
+    def count_ready(self):
+        found = self.objects("pgtenant,pglogin")
+        return sum(manifests.condition(each, "Ready").get("status") == "True" for each in found)
+
+
+def test_adopt_hands_over_only_what_needs_no_further_step(shared):
+    restored = Restored(shared, 1, with_login=True)
+    admin, before = shared.administrator, restored.uids("externalsecret")
+    (owner,), (reader,) = restored.objects("pgtenant"), restored.objects("pglogin")
+    names = [f"{restored.name}/{manifests.name(each)}" for each in (owner, reader)]
+
+    dry_run = admin.hooks("adopt", restored.name)
+    assert outcome(dry_run) == (0, shared.follow(f"{EXEC} adopt {restored.name}"))
+    assert restored.uids("externalsecret") == before
+
+    code, printed = outcome(admin.hooks("adopt", restored.name, "--apply", "retained"))
+    assert (code, printed.splitlines()[-3:]) == (
+        1,
+        [
+            f"pgtenant {names[0]}: Ready",
+            f"pglogin {names[1]}: not adopted: --apply lacks lost",
+            "1 of 2 objects are Ready.",
+        ],
+    )
+    kept = dict(restored.uids("externalsecret").items() & before.items())
+    assert list(kept) == [f"{manifests.name(reader)}-login"]
+
+    with scaled_to_zero(shared):
+        result = admin.hooks("adopt", restored.name, "--apply", "lost")
+    assert (result.returncode, "external-secrets --replicas=1" in result.stderr) == (1, True)
+
+    code, printed = outcome(admin.hooks("adopt", restored.name, "--apply", "lost"))
+    assert (code, printed.splitlines()[-1]) == (0, "2 of 2 objects are Ready.")
+    assert restored.uids("secret") == restored.secrets
+    assert log_in(shared, restored.objects("pglogin")[0])[1] == manifests.name(owner)
+
+
+@contextmanager
+def scaled_to_zero(operation):
+    admin, name = operation.administrator, "external-secrets"
+    admin.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+    admin.kubectl("create", "deployment", name, "-n", name, "--image=none", "--replicas=0")
+    operation.external_secrets.stop()
+    try:
+        yield
+    finally:
+        operation.external_secrets.start()
+        admin.kubectl("delete", "deployment", name, "-n", name)
+
+
+def test_external_secret_with_another_uid_is_not_deleted(shared, orders, monkeypatch):
+    name = f"shared-{manifests.name(orders[0])}-postgresql"
+    before = manifests.uid(shared.get("externalsecret", name, "team-a"))
+    for variable in ("PATH", "HOME", "KUBECONFIG"):
+        monkeypatch.setenv(variable, shared.administrator.environment[variable])
+    external_secrets.orphan(Kubectl(), Reference("ExternalSecret", "team-a", name, "another"))
+    after = shared.get("externalsecret", name, "team-a")
+    assert (manifests.uid(after), manifests.deleting(after)) == (before, False)
+
+
+def paused_values(admin):
+    pods = admin.get("pods", "-n", NAMESPACE)["items"]
+    variables = (pod["spec"]["containers"][0]["env"] for pod in pods)
+    return [{each["name"]: each.get("value") for each in env}.get("PAUSED") for env in variables]
+
+
+def sync_during_deletion(operation):
+    admin, wanted = operation.administrator, tenant()
+    named = (f"pgtenant/{manifests.name(wanted)}", "-n", "team-a")
+    admin.apply(wanted)
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(admin.hooks, "sync", *named)
+        until(lambda: "sync-requested-at" in manifests.annotations(admin.get(*named)))
+        admin.kubectl("delete", *named, "--wait=false")
+    assert waiting.result().returncode == 1
+    return waiting.result().stdout.strip().partition(": ")[2]
+
+
+def test_pause_holds_objects_until_resume(shared, orders):
+    admin, name = shared.administrator, manifests.name(orders[0])
+    with shared.rollouts():
+        try:
+            assert 'PAUSED: "true"' in admin.kubectl("hooks", "pause")
+            assert paused_values(admin) == ["true", "true"]
+            admin.kubectl("apply", "-k", "../overlay")
+            assert paused_values(admin) == ["true", "true"]
+            code, printed = outcome(
+                admin.hooks("sync", f"tenant/{name}", "-nteam-a", "--timeout=1s")
+            )
+            assert (code, "controller is paused" in printed) == (1, True)
+            result = admin.hooks("adopt", f"team-a/{name}", "--apply=retained")
+            assert (result.returncode, "run kubectl hooks resume" in result.stderr) == (1, True)
+            assert sync_during_deletion(shared) in ("deleted", "being deleted")
+        finally:
+            resumed = admin.kubectl("hooks", "resume")
+    assert (resumed, paused_values(admin)) == ("The controller is not paused.\n", [None, None])
+    admin.kubectl("hooks", "sync", f"pgtenant/{name}", "-n", "team-a")
+
+
+@contextmanager
+def pod_with(operation, **variables):
+    """Give the commands in the Pod other variables, which its Deployment does not show."""
+    path = operation.installation.directory / POD_ENVIRONMENT
+    before = path.read_text()
+    path.write_text(json.dumps(json.loads(before) | variables))
+    try:
+        yield
+    finally:
+        path.write_text(before)
+
+
+def test_resume_fails_if_the_setting_comes_from_elsewhere(shared):
+    with shared.rollouts(), pod_with(shared, PAUSED="true"):
+        result = shared.administrator.hooks("resume")
+    assert (result.returncode, "from a ConfigMap or Secret" in result.stderr) == (1, True)
+
+
+def test_older_controller_is_named_and_left_unchanged(shared, tmp_path):
+    admin = shared.administrator
+    admin.run_shell(f"git -C {ROOT} archive {RELEASE_0_4_0} hooks | tar -x -C {tmp_path}")
+    with shared.rollouts(), pod_with(shared, PYTHONPATH=str(tmp_path)):
+        admin.kubectl("rollout", "status", "deployment/database-hooks", "-n", NAMESPACE)
+        results = [admin.hooks("adopt", "team-a", "--apply=retained"), admin.hooks("pause")]
+    assert [(each.returncode, "is too old" in each.stderr) for each in results] == [(1, True)] * 2
+    assert paused_values(admin) == [None, None]
+
+
+def test_interrupted_adoption_ends_with_all_ready(shared):
+    count = int(os.environ.get("ADOPTED_TENANTS", "3"))  # noqa: TID251  a setting of the test suite
+    restored, admin = Restored(shared, count), shared.administrator
+    command = ["kubectl", "hooks", "adopt", restored.name, "--apply=retained"]
+    before = restored.uids("externalsecret").items()
+    options = {"env": admin.environment, "stdout": subprocess.DEVNULL}
+    with subprocess.Popen(command, **options) as first:
+        until(lambda: restored.uids("externalsecret").items() != before, seconds=120 + 10 * count)
+        first.send_signal(signal.SIGKILL)
+    result = subprocess.run(command, env=admin.environment, capture_output=True, check=False)
+    assert result.stdout.decode().endswith(f"{count} of {count} objects are Ready.\n"), result
+    assert (result.returncode, restored.count_ready()) == (0, count)
+    assert restored.uids("secret") == restored.secrets
