@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import gc
 import shutil
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -34,6 +36,17 @@ settings.register_profile("e2e", settings.get_profile("test"), max_examples=200)
 settings.load_profile("test")
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Keep the garbage collector from scanning the modules and tests, which live until the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
 def pytest_itemcollected(item):
     # The fixture of every real server depends on the certificate authority.
     if {"authority", "openbao_or_vault"} & set(item.fixturenames):
@@ -41,11 +54,25 @@ def pytest_itemcollected(item):
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _temporary_files_in_memory():
-    """Creating and dropping a database is several times faster on tmpfs, if one has room."""
+def _cheap_postgres_servers():
+    """Run initdb once, make logins cheap, and keep the data on tmpfs if one has room."""
+    root = TMPFS if TMPFS.is_dir() and shutil.disk_usage(TMPFS).free > TMPFS_BYTES else None
+    with (
+        tempfile.TemporaryDirectory(prefix="postgres-templates-", dir=root) as templates,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        patch.setattr(PostgresServer, "data_root", root)
+        patch.setattr(PostgresServer, "template_root", Path(templates))
+        patch.setattr(PostgresServer, "scram_iterations", 1)
+        patch.setattr(PostgresServer, "superuser_ssl_mode", "disable")
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _cheap_openbao_servers():
+    """One thread and fewer garbage collections save a third of a request's processor time."""
     with pytest.MonkeyPatch.context() as patch:
-        if TMPFS.is_dir() and shutil.disk_usage(TMPFS).free > TMPFS_BYTES:
-            patch.setattr(PostgresServer, "data_root", TMPFS)
+        patch.setattr(OpenBaoServer, "go_runtime", {"GOMAXPROCS": "1", "GOGC": "400"})
         yield
 
 

@@ -8,6 +8,9 @@ machine.
 
 from __future__ import annotations
 
+import base64
+import hashlib
+import hmac
 import os
 import pwd
 import re
@@ -18,7 +21,7 @@ import subprocess
 import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, ClassVar, Self
 
 import psycopg
 from psycopg import OperationalError, sql
@@ -89,12 +92,21 @@ class PostgresServer:
     hostaddr = "127.0.0.1"
     data_root: Path | None = None
     """The parent of the data directory; None for the system's temporary directory."""
+    scram_iterations = 4096
+    """For the passwords of the superuser and the admin role. Each login repeats them all."""
+    superuser_ssl_mode = "require"
+    """For the statements that `sql` runs as the superuser."""
+    template_root: Path | None = None
+    """Where to keep what initdb creates, so that later servers copy it; None to keep nothing."""
+    _templates: ClassVar[dict[Path, Path]] = {}
+    _template_password = secrets.token_urlsafe(24)
 
     def __init__(self, log: Path, ca_file: Path, programs: Path | None) -> None:
         """Use `start`, which also runs initdb."""
         self.port = free_port()
         self.ca_file = ca_file
-        self.superuser = Credentials("postgres", secrets.token_urlsafe(24))
+        password = self._template_password if self.template_root else secrets.token_urlsafe(24)
+        self.superuser = Credentials("postgres", password)
         self.admin = Credentials("sandbox_tenants", secrets.token_urlsafe(24))
         self._log = log
         self._account = unprivileged_account()
@@ -211,8 +223,9 @@ class PostgresServer:
 
     def _connect(self, login: Credentials, database: str) -> psycopg.Connection:
         parameters = self.parameters(login, database=database)
+        mode = self.superuser_ssl_mode if login == self.superuser else "require"
         # libpq checks the certificate in mode "require" too, if it finds a root certificate.
-        parameters |= {"sslmode": "require", "sslrootcert": str(self._home / "none")}
+        parameters |= {"sslmode": mode, "sslrootcert": str(self._home / "none")}
         parameters["options"] = "-c statement_timeout=0"  # overrides a database's settings
         return psycopg.connect(make_conninfo(**parameters), autocommit=True)
 
@@ -236,9 +249,20 @@ class PostgresServer:
 
     def _create_cluster(self) -> None:
         self._home.chmod(0o711)
+        installation = self.programs
         if self._account and not _is_world_accessible(self.programs):  # installed below /root
             shutil.copytree(self.programs.parent, self._home / "pginstall", symlinks=True)
             self.programs = self._home / "pginstall" / "bin"
+        if self.template_root and installation in self._templates:
+            _copy(self._templates[installation], self._data)
+            return
+        self._initdb()
+        if self.template_root:
+            template = Path(tempfile.mkdtemp(dir=self.template_root)) / "data"
+            _copy(self._data, template)
+            self._templates[installation] = template
+
+    def _initdb(self) -> None:
         self._data.mkdir(mode=0o700)
         self._chown(self._data)
         password_file = self._home / "password"
@@ -265,16 +289,26 @@ class PostgresServer:
 
     def _create_admin(self) -> None:
         """Create the admin role as a managed service would: sufficient, but not a superuser."""
-        name, password = self.admin.name, self.admin.password
         with self._connect(self.superuser, "postgres") as connection:
             connection.execute("SET log_statement = 'none'")
             # Send a verifier anyway, because a failed statement would still be logged.
-            encrypt = connection.pgconn.encrypt_password
-            verifier = encrypt(password.encode(), name.encode(), b"scram-sha-256").decode()
-            role = sql.Identifier(name)
+            role, verifier = sql.Identifier(self.admin.name), self._verifier(self.admin)
             create = sql.SQL("CREATE ROLE {} LOGIN CREATEDB CREATEROLE PASSWORD {}")
             connection.execute(create.format(role, sql.Literal(verifier)))
             connection.execute(sql.SQL("GRANT CREATE ON DATABASE postgres TO {}").format(role))
+            # Not through initdb, which in version 13 truncates a verifier.
+            own = sql.SQL("ALTER ROLE CURRENT_USER PASSWORD {}")
+            connection.execute(own.format(sql.Literal(self._verifier(self.superuser))))
+
+    def _verifier(self, login: Credentials) -> str:
+        """Return a SCRAM verifier. libpq can choose its iteration count only since version 16."""
+        salt, count = secrets.token_bytes(16), self.scram_iterations
+        salted = hashlib.pbkdf2_hmac("sha256", login.password.encode(), salt, count)
+        stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+        parts = (salt, stored, hmac.digest(salted, b"Server Key", "sha256"))
+        return "SCRAM-SHA-256${}:{}${}:{}".format(
+            count, *(base64.b64encode(p).decode() for p in parts)
+        )
 
 
 def unprivileged_account() -> Account | None:
@@ -290,6 +324,11 @@ def unprivileged_account() -> Account | None:
     for entry in nobody + others:
         return Account(entry.pw_uid, entry.pw_gid)
     raise ServerFailed("PostgreSQL cannot run as root, and there is no other account")
+
+
+def _copy(source: Path, target: Path) -> None:
+    """Copy a directory with its owners, which shutil would not keep."""
+    subprocess.run(["/bin/cp", "-Rp", source, target], check=True)
 
 
 def _is_world_accessible(directory: Path) -> bool:
