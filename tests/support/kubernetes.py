@@ -8,15 +8,17 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import cast
 from urllib.parse import urlencode
 
+from hooks.clients.kubernetes.account import Account
 from hooks.clients.kubernetes.api import ApiRequest, ApiResponse, ApiServer, Kubernetes
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks_demo.shipped import crds
+from metalocal.cluster import server
 from metalocal.cluster.kinds import Kind
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.rest import Api
-from metalocal.http_server import Request
+from metalocal.http_server import Request, Respond
 from tests.support.builders import NOW
 
 _EMPTY = MemoryCluster(crds(), lambda: NOW, namespaces=())
@@ -49,9 +51,7 @@ class SimulatedApi:
         if error := self.errors.get(request.resource.plural) or self.errors.get(request.verb):
             raise error
         self.before_request(request)
-        target = f"{request.path}?{urlencode(query)}"
-        response = Api(self.cluster).respond(Request("GET", target, {"Accept": accept}))
-        return ApiResponse(request, response.status, json.loads(response.body), None)
+        return _read(Api(self.cluster).respond, request, {"Accept": accept}, query)
 
     def replace_all(self, kind: Kind, objects: Iterable[Manifest] = ()) -> None:
         """Make these the only objects of a kind, without validating or finalizing any."""
@@ -62,6 +62,32 @@ class SimulatedApi:
     def secrets_read(self) -> list[str]:
         secrets = (one for one in self.requests if one.resource.plural == "secrets")
         return [f"{one.namespace}/{one.name}" for one in secrets]
+
+
+class DirectReads(ApiServer):
+    """A transport that reads from a running simulator in-process, which is several times cheaper.
+
+    Writes use HTTP, and so do reads while the simulator has a fault to inject.
+    """
+
+    def __init__(self, account: Account, simulator: server.ApiServer) -> None:
+        super().__init__(account)
+        self._simulator = simulator
+
+    def get(
+        self, request: ApiRequest, accept: str, query: Mapping[str, str], timeout: float
+    ) -> ApiResponse:
+        if self._simulator.faults:
+            return super().get(request, accept, query, timeout)
+        headers = {"Accept": accept, "Authorization": f"Bearer {self._simulator.token}"}
+        return _read(self._simulator.respond, request, headers, query)
+
+
+def _read(
+    respond: Respond, request: ApiRequest, headers: Mapping[str, str], query: Mapping[str, str]
+) -> ApiResponse:
+    response = respond(Request("GET", f"{request.path}?{urlencode(query)}", headers))
+    return ApiResponse(request, response.status, json.loads(response.body), None)
 
 
 def secret(namespace: str, name: str, data: Mapping[str, bytes], **metadata: object) -> Manifest:

@@ -19,7 +19,7 @@ from typing import NamedTuple, Self
 
 from hooks.clients import Services
 from hooks.clients.druid import DruidClusters
-from hooks.clients.kubernetes import connect
+from hooks.clients.kubernetes import account
 from hooks.clients.openbao import OpenBao, TokenFile
 from hooks.clients.postgres import PostgresServers
 from hooks.commands.onboard import controller_policy, reader_policy
@@ -53,6 +53,7 @@ from tests.support.builders import (
 )
 from tests.support.events import RecordedEvents
 from tests.support.hook_calls import sync_or_finalize
+from tests.support.kubernetes import DirectReads
 
 GROUP = "database.ddupan.top/v1alpha1"
 INSTANCES = Kind(GROUP, "PostgreSQLInstance", "postgresqlinstances", namespaced=False)
@@ -110,7 +111,8 @@ class Controller:
             ca_file=authority.ca_file,
             token="a-token",
         ).__enter__()
-        self._kubernetes = connect(self.api.kubeconfig(directory / "kubeconfig"))
+        kubeconfig = self.api.kubeconfig(directory / "kubeconfig")
+        self._kubernetes = DirectReads(account.find(kubeconfig), self.api)
         self._new_servers = partial(PostgresServers, ca_file=authority.ca_file, schema=schema)
         self._servers = self._new_servers()
         self._store = OpenBao(
@@ -330,7 +332,9 @@ class Controller:
             self.cluster.create(manifest)
         elif manifests.controller_uid(live) == manifests.uid(parent):
             applied = json.loads(manifests.annotations(live).get(LAST_APPLIED, "{}"))
-            self.cluster.replace(merged(merged(live, _removed(applied, child)), manifest))
+            updated = merged(merged(live, _removed(applied, child)), manifest)
+            if updated != live:
+                self.cluster.replace(updated)
 
     def _write_status(self, parent: Manifest, response: Response) -> None:
         live = self.cluster.get(
@@ -338,7 +342,8 @@ class Controller:
             manifests.namespace(parent) or None,
             manifests.name(parent),
         )
-        if live is not None and manifests.uid(live) == manifests.uid(parent):
+        is_same = live is not None and manifests.uid(live) == manifests.uid(parent)
+        if is_same and live.get("status") != response.status:
             self.cluster.replace_status(live | {"status": response.status})
 
 
