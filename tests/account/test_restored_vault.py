@@ -47,7 +47,6 @@ def stamp(env, text):
     env.cluster.replace(merged(env.child(), {"metadata": {"annotations": {"force-sync": text}}}))
 
 
-@pytest.mark.exhaustive
 def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account):
     leaked, backup = account.credentials(), VaultBackup(env.openbao)
     account.start()
@@ -63,7 +62,6 @@ def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account
     assert (account.works(published), account.works(leaked)) == (True, False)
 
 
-@pytest.mark.exhaustive
 def test_replaced_external_secret_does_not_approve_a_restored_password(env, account):
     old, current = restore_before_a_change(account)
     account.reconcile()
@@ -74,7 +72,6 @@ def test_replaced_external_secret_does_not_approve_a_restored_password(env, acco
     assert (account.reconcile(), env.reason(), account.works(current)) == (current, "Ready", True)
 
 
-@pytest.mark.exhaustive
 def test_restore_is_recognized_for_a_login(env):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -87,7 +84,6 @@ def test_restore_is_recognized_for_a_login(env):
     assert (reader.reconcile(), reader.condition("Ready")[0]) == (current, "Ready")
 
 
-@pytest.mark.exhaustive
 def test_edited_stamp_does_not_approve_a_restored_password(env, account):
     _, current = restore_before_a_change(account)
     stamp(env, env.credential().stamp)
@@ -95,7 +91,6 @@ def test_edited_stamp_does_not_approve_a_restored_password(env, account):
     assert (env.reason(), account.works(current)) == ("Conflict", True)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("lost", [SECRET, EXTERNAL_SECRET], ids=lambda kind: kind.kind)
 def test_advised_approval_sets_the_restored_password(env, account, lost):
     old, current = restore_before_a_change(account)
@@ -109,7 +104,6 @@ def test_advised_approval_sets_the_restored_password(env, account, lost):
     assert (env.sync(), env.effects) == (env.sync(), [])
 
 
-@pytest.mark.exhaustive
 def test_version_written_after_a_restore_needs_no_approval(env, account):
     _, current = restore_before_a_change(account)
     env.put(username=env.name, password="unusable\n")  # has the number of the lost version
@@ -118,7 +112,6 @@ def test_version_written_after_a_restore_needs_no_approval(env, account):
     assert (account.reconcile(), env.reason()) == (Credentials(env.name, "usable"), "Ready")
 
 
-@pytest.mark.exhaustive
 def test_revocation_does_not_wait_for_a_refill(env, account):
     old, leaked = restore_before_a_change(account)
     env.annotate(rotate_now="leak")
@@ -161,7 +154,6 @@ def test_pin_avoids_a_number_that_another_version_has(version, year, is_pinned_b
     assert (source["extract"]["version"] == "2") == is_pinned_by_number
 
 
-@pytest.mark.exhaustive
 def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account):
     _, current = restore_before_a_change(account)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")

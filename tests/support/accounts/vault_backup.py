@@ -34,6 +34,7 @@ class VaultBackup:
         root = self._root
         root.secrets.kv.v2.create_or_update_secret(_MARKER, {"a": "b"}, mount_point=MOUNT)
         # OpenBao 2.7.2 deadlocks if a restore begins while it revokes an expired wrapping token.
+        root.sys.revoke_prefix(f"{MOUNT}/")
         until(lambda: root.list(f"sys/leases/lookup/{MOUNT}/") is None)
         root.sys.restore_raft_snapshot(self._snapshot)  # returns before the restore begins
         until(self._is_restored)
