@@ -4,6 +4,7 @@ from contextlib import suppress
 
 import pytest
 
+from hooks.account.external_secret import STALE_REFRESH
 from hooks.commands import why
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.rotation import (
@@ -12,6 +13,7 @@ from tests.support.accounts.rotation import (
     assert_lifecycle_of_both_kinds,
     blocked,
 )
+from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
 
 
@@ -24,7 +26,12 @@ def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     Account(env).start()
     first, injector = env.sync(), FaultInjector()
     env.wait(INTERVAL - 1)
-    assert (env.sync(wrap=injector.services), injector.writes) == (first, [])
+    later = env.sync(wrap=injector.services)
+    (before,), (after,) = first.children, later.children
+    # Only the request for the periodic refresh differs.
+    refresh = {"metadata": {"annotations": {STALE_REFRESH: env.child()["status"]["refreshTime"]}}}
+    assert (after, injector.writes) == (merged(before, refresh), [])
+    assert (later.status, later.recheck, env.sync()) == (first.status, first.recheck, later)
 
 
 def test_username_and_password_are_read_together_before_the_username_changes(env):
