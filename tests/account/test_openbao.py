@@ -183,6 +183,9 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
         backup.restore()
         assert env.login() == before
         env.wait(3600)
+        env.project()
+        assert env.secret()["password"] == "a-new-one"
+        env.change_secret(host="edited")  # before any sync has pinned the ExternalSecret
         env.project()  # projects the restored password, which does not log in yet
         assert env.secret()["password"] == before.password
         Manual(env, tmp_path).follow(*commands("A restored OpenBao"))
