@@ -164,3 +164,10 @@ def test_missing_configmap_permission_is_reported_in_status(env: IngestionEnviro
     create_from_config_map(env, A)
     assert env.condition() == ("False", "InsufficientPrivileges")
     assert env.message() == "Kubernetes: the hooks may not get configmaps"
+
+
+def test_configmap_name_with_a_slash_is_reported_as_not_found(env):
+    env.make(ingestion={"specFrom": {"configMapKeyRef": {"name": "team-a/specs", "key": "a"}}})
+    del env.parents["load"]["spec"]["ingestion"]["spec"]
+    env.settle()
+    assert env.condition() == ("False", "SpecNotFound")

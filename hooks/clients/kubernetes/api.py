@@ -224,6 +224,8 @@ class Kubernetes:
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Manifest | None:
         """Read one object."""
+        if "/" in name or "/" in namespace:
+            return None  # no object has such a name, and the server would take it for a path
         request = ApiRequest("get", resource, namespace, name)
         response = self._get(request, _ACCEPT_OBJECT, {})
         if response.status == _NOT_FOUND and _is_object_not_found(response, name):
