@@ -78,16 +78,9 @@ class Operation:
         )
 
     def trigger_sync(self, kind: str, name: str, namespace: str = "default") -> None:
-        """Trigger a sync with an annotation, as documented, and wait for it."""
+        """Trigger a sync with an annotation that the status does not repeat, and wait for it."""
         before = self.syncs(name)
-        args = (
-            kind,
-            name,
-            "-n",
-            namespace,
-            f"sync-requested-at={next(_sync_counter)}",
-            "--overwrite",
-        )
+        args = (kind, name, "-n", namespace, f"resync={next(_sync_counter)}", "--overwrite")
         self.administrator.kubectl("annotate", *args)
         until(lambda: self.syncs(name) > before)
 
