@@ -1,0 +1,118 @@
+"""`kubectl hooks adopt` when something keeps it from finishing."""
+
+import json
+
+import pytest
+
+from hooks.core import manifests
+from hooks_demo.external_secrets import EXTERNAL_SECRET
+from metalocal.cluster.kinds import SECRET
+from tests.support.accounts.drill import as_velero_restores, rebuild
+from tests.support.builders import merged
+from tests.support.simulated_kubectl import DEPLOYMENT
+
+ADOPT = "adopt --controller-namespace=database-hooks"
+APPLY = f"{ADOPT} --instance shared --apply retained,instance"
+STOPPED = {
+    "apiVersion": "apps/v1",
+    "kind": "Deployment",
+    "metadata": {"name": "external-secrets", "namespace": "external-secrets"},
+    "spec": {"replicas": 0},
+}
+
+
+def uids(env, kind):
+    return {manifests.uid(each) for each in env.cluster.list(kind, "team-a")}
+
+
+@pytest.fixture
+def restored(env):
+    """The UIDs of the ExternalSecrets of a Tenant and a login, all restored from a backup."""
+    env.create_ready_tenant()
+    env.create_ready_login()
+    kinds = (SECRET, EXTERNAL_SECRET)
+    backup = [as_velero_restores(e) for kind in kinds for e in env.cluster.list(kind, "team-a")]
+    rebuild(env)
+    for each in backup:
+        env.cluster.create(each)
+    env.project()
+    return uids(env, EXTERNAL_SECRET)
+
+
+def test_only_a_complete_approval_replaces_the_external_secrets(env, kubectl, restored):
+    secrets = uids(env, SECRET)
+    dry_run = kubectl.plugin(f"{ADOPT} --instance shared --context=green")
+    assert dry_run.stdout[-1] == (
+        "kubectl hooks adopt --instance shared --apply retained,instance --context=green"
+        " --controller-namespace=database-hooks"
+    )
+    partial = kubectl.plugin(f"{ADOPT} {env.name} -n team-a --apply retained")
+    assert (partial.code, uids(env, EXTERNAL_SECRET)) == (1, restored)
+    assert partial.stdout[-3] == f"pgtenant team-a/{env.name}: not adopted: --apply lacks instance"
+
+    complete = kubectl.plugin(f"{APPLY} -o json")
+    assert (complete.code, complete.stderr[-1]) == (0, "2 of 2 objects are Ready.")
+    assert json.loads("".join(complete.stdout))["complete"]
+    assert (uids(env, EXTERNAL_SECRET) & restored, uids(env, SECRET)) == (set(), secrets)
+
+
+@pytest.fixture
+def _stopped(env):
+    yield env.cluster.load(STOPPED)
+    env.cluster.delete(DEPLOYMENT, "external-secrets", "external-secrets")
+
+
+@pytest.mark.usefixtures("restored", "_stopped")
+def test_stopped_external_secrets_may_start_only_when_all_is_adopted(env, kubectl):
+    partial = kubectl.plugin(f"{ADOPT} -n team-a --apply retained")
+    assert (partial.code, "keep it stopped" in partial.stderr[-1]) == (1, True)
+    complete = kubectl.plugin(APPLY)
+    assert (complete.code, "--replicas=1" in complete.stderr[-1]) == (1, True)
+    deleting = list(map(manifests.deleting, env.cluster.list(EXTERNAL_SECRET)))
+    assert (kubectl.seconds, deleting) == (0, [True, True])
+
+
+def test_external_secret_that_is_not_released_is_reported(env, kubectl, restored):
+    held = {"metadata": {"finalizers": ["example.com/hold"]}}
+    env.cluster.replace(merged(env.child(), held))
+    kubectl.forbidden.add("deployments")
+    kubectl.between_polls = env.project
+    outcome = kubectl.plugin(f"{APPLY} --timeout=10s")
+    assert (outcome.code, len(uids(env, EXTERNAL_SECRET) & restored)) == (1, 1)
+    assert f"ExternalSecret {env.target} is still being deleted" in outcome.stdout[-3]
+
+
+def test_refused_or_raced_deletion_loses_no_secret(env, kubectl, restored):
+    secrets = uids(env, SECRET)
+    kubectl.forbidden.add("delete")
+    refused = kubectl.plugin(APPLY)
+    assert (refused.code, refused.stderr[-1]) == (1, "hooks: delete is forbidden")
+    assert uids(env, EXTERNAL_SECRET) == restored
+    kubectl.forbidden.clear()
+    kubectl.before["delete"] = lambda: (env.orphan_secret(), kubectl.before.clear())
+    assert (kubectl.plugin(APPLY).code, uids(env, SECRET)) == (0, secrets)
+
+
+def test_paused_controller_is_reported_instead_of_awaited(env, kubectl):
+    def paused(arguments):
+        code, printed = hooks(arguments)
+        return code, json.dumps(json.loads(printed) | {"paused": True})
+
+    env.create_ready_tenant()
+    hooks, kubectl.hooks = kubectl.hooks, paused
+    outcome = kubectl.plugin(APPLY)
+    assert (outcome.code, kubectl.seconds) == (1, 0)
+    assert "the controller is paused: run kubectl hooks resume" in outcome.stderr[-1]
+
+
+def test_tenant_that_cannot_be_adopted_is_reported_with_its_problem(env, kubectl):
+    empty = kubectl.plugin(f"{ADOPT} team-a")
+    assert empty.stdout == ["team-a: this namespace has no PostgreSQLTenant"]
+    env.as_superuser(
+        f"CREATE ROLE {env.name} SUPERUSER", f"CREATE DATABASE {env.name} OWNER {env.name}"
+    )
+    env.make_tenant()
+    outcome = kubectl.plugin(f"{ADOPT} team-a --apply retained")
+    assert outcome.code == 1
+    assert outcome.stdout[-1].startswith(f"pgtenant team-a/{env.name}: not adopted: ")
+    assert "disallowed attribute SUPERUSER" in outcome.stdout[-1]

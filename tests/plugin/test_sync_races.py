@@ -1,0 +1,73 @@
+"""`kubectl hooks sync` while objects change, disappear or are never synced."""
+
+from hooks.core.report import HANDLED_SYNC_REQUEST
+from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
+from tests.support.builders import merged
+
+ALL = f"sync --all -n {NAMESPACE}"
+
+
+def first(kubectl, accident):
+    """Let an accident take the place of the first syncs."""
+    usual = kubectl.between_polls
+
+    def once():
+        kubectl.between_polls = usual
+        accident()
+
+    kubectl.between_polls = once
+
+
+def test_request_that_another_client_removed_is_repeated(env, kubectl):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    stripped = {"metadata": {"annotations": None}}
+    first(kubectl, lambda: env.cluster.replace(merged(env.tenant(), stripped)))
+    outcome = kubectl.plugin(ALL)
+    lines = [f"pgtenant team-a/{env.name}: Ready", "pglogin team-a/reader: Ready"]
+    assert (outcome.code, outcome.stdout) == (0, [*lines, "2 of 2 objects are Ready."])
+
+
+def test_ready_status_from_before_the_request_does_not_count(env, kubectl):
+    env.create_ready_tenant()
+    kubectl.between_polls = lambda: None
+    outcome = kubectl.plugin(f"sync pgtenant/{env.name} -n team-a --timeout=30s")
+    assert (outcome.code, kubectl.seconds) == (1, 30)
+    assert outcome.stdout[0].startswith(f"pgtenant team-a/{env.name}: timed out")
+
+
+def test_objects_that_are_deleted_meanwhile_fail_without_a_timeout(env, kubectl):
+    env.make_tenant()
+    gone = env.make_tenant(f"{env.name}gone")
+    login = env.make_login()
+    kubectl.before["annotate"] = lambda: (env.remove(TENANTS, gone), kubectl.before.clear())
+    first(kubectl, lambda: (env.delete(), env.remove(LOGINS, login)))
+    outcome = kubectl.plugin(ALL)
+    states = [line.partition(": ")[2] for line in outcome.stdout[:-1]]
+    assert (outcome.code, states) == (1, ["being deleted", "deleted", "deleted"])
+    assert "has no PostgreSQLTenant" in kubectl.plugin(ALL).stderr[0]
+
+
+def test_login_is_not_awaited_if_its_tenant_fails(env, kubectl):
+    env.as_superuser(f"CREATE ROLE {env.name}")
+    env.make_tenant()
+    env.make_login()
+    outcome = kubectl.plugin(ALL)
+    states = [line.split(": ")[1] for line in outcome.stdout[:-1]]
+    assert (outcome.code, states) == (1, ["Conflict", "waits for its Tenant"])
+
+
+def test_obstacles_are_named_before_any_wait(env, kubectl):
+    def error(name):
+        outcome = kubectl.plugin(f"sync pgtenant/{name} -n team-a")
+        assert (outcome.code, kubectl.seconds) == (1, 0)
+        return outcome.stderr[0]
+
+    env.make_tenant()
+    assert "there is no pgtenant/absent" in error("absent")
+    kubectl.forbidden.add("annotate")
+    assert error(env.name) == "hooks: annotate is forbidden"
+    crd = next(each for each in kubectl.crds if each["spec"]["names"]["kind"] == TENANTS.kind)
+    schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    del schema["properties"]["status"]["properties"][HANDLED_SYNC_REQUEST]
+    assert "the CRD of PostgreSQLTenant is too old" in error(env.name)

@@ -1,0 +1,165 @@
+"""Runs the plugin in-process, with a kubectl that acts on metalocal's simulated cluster.
+
+The clock is simulated too, so a test decides what happens between two polls. That produces the
+races and timeouts that tests/e2e/apiserver/test_plugin.py cannot arrange with the real kubectl.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import subprocess
+from collections.abc import Callable
+from contextlib import redirect_stderr, redirect_stdout
+from typing import NamedTuple
+
+import pytest
+
+from hooks.core import manifests
+from hooks.plugin import waiting
+from hooks.plugin.__main__ import main
+from hooks.plugin.kubectl import Kubectl
+from hooks_demo.shipped import crds
+from metalocal.cluster.kinds import ApiError, Kind
+from metalocal.cluster.memory import MemoryCluster
+from tests.support.builders import merged
+
+DEPLOYMENT = Kind("apps/v1", "Deployment", "deployments", namespaced=True)
+
+
+class Outcome(NamedTuple):
+    code: int
+    stdout: list[str]
+    stderr: list[str]
+
+
+class SimulatedKubectl:
+    """The subcommands of kubectl that the plugin runs.
+
+    Attributes:
+        hooks: runs `hooks` in the Pod, and returns its exit code and output.
+        between_polls: what the cluster does while the plugin waits.
+        before: what happens just before a subcommand, by its name.
+        forbidden: the subcommands and plurals for which the user has no permission.
+    """
+
+    def __init__(self, cluster: MemoryCluster) -> None:
+        self.cluster, self.crds, self.seconds = cluster, crds(), 0.0
+        self.hooks: Callable[[list[str]], tuple[int, str]] = lambda _: (1, "")
+        self.between_polls: Callable[[], object] = lambda: None
+        self.before: dict[str, Callable[[], object]] = {}
+        self.forbidden: set[str] = set()
+
+    def plugin(self, line: str) -> Outcome:
+        """Run `kubectl hooks` with these arguments."""
+        stdout, stderr = io.StringIO(), io.StringIO()
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(Kubectl, "call", lambda _, args, **streams: self._call(args, **streams))
+            patch.setattr(waiting, "time", self)
+            with redirect_stdout(stdout), redirect_stderr(stderr):
+                code = main(line.split())
+        return Outcome(code, stdout.getvalue().splitlines(), stderr.getvalue().splitlines())
+
+    def monotonic(self) -> float:
+        return self.seconds
+
+    def sleep(self, seconds: float) -> None:
+        self.seconds += seconds
+        self.between_polls()
+
+    def _call(self, args, *, stdin=b"", stdout=subprocess.PIPE, **_):
+        verb, *words = (each for each in args if not each.startswith("--"))
+        options = dict(each[2:].partition("=")[::2] for each in args if each.startswith("--"))
+        self.before.get(verb, lambda: None)()
+        try:
+            self._authorize(verb)
+            if verb == "exec":
+                code, printed = self.hooks(list(args[args.index("--") + 4 :]))
+            else:
+                code, printed = 0, json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
+        except ApiError as error:
+            return subprocess.CompletedProcess(args, 1, b"", str(error).encode())
+        if stdout is None:
+            print(printed, end="")  # noqa: T201  the inherited stream
+        return subprocess.CompletedProcess(args, code, printed.encode(), b"")
+
+    def _authorize(self, name):
+        if name in self.forbidden:
+            raise ApiError(403, "Forbidden", f"{name} is forbidden")
+
+    def _kind(self, word):
+        name = word.lower().partition(".")[0]
+        kind = next(k for k in self.cluster.kinds if name in (k.plural, k.kind.lower()))
+        self._authorize(kind.plural)
+        return kind
+
+    def _select(self, words, options, stdin=b""):
+        """Return the objects that the arguments name; None stands for a missing one."""
+        if "filename" in options:
+            items = json.loads(stdin)["items"]
+            named = [(e["kind"], manifests.namespace(e), manifests.name(e)) for e in items]
+        else:
+            split = (each.partition("/") for word in words for each in word.split(","))
+            named = [(kind, options.get("namespace", "default"), name) for kind, _, name in split]
+        found = []
+        for word, namespace, name in named:
+            kind = self._kind(word)
+            scope = namespace if kind.namespaced else None
+            found += (
+                [self.cluster.get(kind, scope, name)] if name else self.cluster.list(kind, scope)
+            )
+        return found
+
+    def _get(self, words, options, stdin):
+        if "raw" in options:
+            specs = (each["spec"] for each in self.crds)
+            schemas = {
+                s["names"]["kind"]: s["versions"][0]["schema"]["openAPIV3Schema"] for s in specs
+            }
+            return {"components": {"schemas": schemas}}
+        return {"items": list(filter(None, self._select(words, options, stdin)))}
+
+    def _annotate(self, words, options, stdin):
+        found = self._select([], options, stdin)
+        change = {"metadata": {"annotations": dict([words[0].split("=")])}}
+        for each in filter(None, found):
+            self.cluster.replace(merged(each, change))
+        if None in found:
+            raise ApiError(404, "NotFound", "not found")
+
+    def _delete(self, _words, options, stdin):
+        *_, namespace, plural, name = options["raw"].partition("?")[0].split("/")
+        given = json.loads(stdin)
+        uid, propagation = given["preconditions"]["uid"], given["propagationPolicy"]
+        self.cluster.delete(self._kind(plural), namespace, name, uid=uid, propagation=propagation)
+
+    def _set(self, words, options, _stdin):
+        _, deployment, change = words
+        (found,) = self._select([deployment], options)
+        name, _, value = change.removesuffix("-").partition("=")
+        self.cluster.load(with_variable(found, name, value or None, options["field-manager"]))
+
+    def _patch(self, words, options, _stdin):
+        (found,) = self._select(words, options)
+        test, remove = json.loads(options["patch"])
+        entries, index = found["metadata"]["managedFields"], int(remove["path"].rpartition("/")[2])
+        if entries[index]["manager"] != test["value"]:
+            raise ApiError(422, "Invalid", "the test of the patch failed")
+        del entries[index]
+        self.cluster.load(found)
+
+
+def with_variable(deployment, name, value, manager):
+    """Return a Deployment in which a field manager has set a variable; None removes it."""
+    container = deployment["spec"]["template"]["spec"]["containers"][0]
+    container["env"] = [each for each in container["env"] if each["name"] != name]
+    entries = deployment["metadata"].get("managedFields", [])
+    entries = [each for each in entries if name not in json.dumps(each)]
+    if value is not None:
+        container["env"].append({"name": name, "value": value})
+        fields = {"f:env": {f'k:{{"name":"{name}"}}': {"f:value": {}}}}
+        for key in (f'k:{{"name":"{container["name"]}"}}', "f:containers", "f:spec", "f:template"):
+            fields = {key: fields}
+        entries.append({"manager": manager, "fieldsV1": {"f:spec": fields}})
+    deployment["metadata"]["managedFields"] = entries
+    return deployment
