@@ -135,6 +135,7 @@ def test_update_keeps_supervisor_suspended(
 def test_idle_sync_writes_nothing(
     env: RealIngestionEnvironment, server: DruidServer, datasource: str, idle: Document
 ) -> None:
+    idle["spec"]["ioConfig"]["startDelay"] = "PT1H"  # its first run would change its state
     env.make(idle, "kafka")
     env.until("Suspended")
     env.sync()
