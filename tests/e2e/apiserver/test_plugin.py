@@ -198,16 +198,19 @@ class Restored:
         for each in wanted:
             each["metadata"]["namespace"] = self.name
         self.admin.apply(*wanted, *([login(wanted[0])] if with_login else []))
-        wait = partial(until, seconds=120 + 10 * count)
+        self.wait = wait = partial(until, seconds=120 + 10 * count)
         wait(lambda: self.count_ready() == count + with_login)
         backup = self.objects("secret,externalsecret,pgtenant,pglogin")
-        self.kubectl("delete", "pgtenant", "--all", "--wait=false")
-        self.kubectl("delete", "pglogin", "--all", "--wait=false")
-        wait(lambda: not self.objects("secret,externalsecret,pgtenant,pglogin"))
+        self.delete()
         self.kubectl("create", "-f", "-", stdin=yaml.safe_dump_all(map(as_velero_restores, backup)))
         # Deleting their ExternalSecrets would now delete the Tenants' Secrets.
         wait(lambda: sum(map(bool, map(manifests.controller_uid, self.objects("secret")))) >= count)
         self.secrets = self.uids("secret")
+
+    def delete(self):
+        self.kubectl("delete", "pgtenant", "--all", "--wait=false")
+        self.kubectl("delete", "pglogin", "--all", "--wait=false")
+        self.wait(lambda: not self.objects("secret,externalsecret,pgtenant,pglogin"))
 
     def kubectl(self, *args, stdin=""):
         return self.admin.kubectl("-n", self.name, *args, stdin=stdin)
@@ -253,6 +256,7 @@ def test_adopt_hands_over_only_what_needs_no_further_step(shared):
     assert (code, printed.splitlines()[-1]) == (0, "2 of 2 objects are Ready.")
     assert restored.uids("secret") == restored.secrets
     assert log_in(shared, restored.objects("pglogin")[0])[1] == manifests.name(owner)
+    restored.delete()
 
 
 @contextmanager
@@ -358,3 +362,4 @@ def test_interrupted_adoption_ends_with_all_ready(shared):
     assert result.stdout.decode().endswith(f"{count} of {count} objects are Ready.\n"), result
     assert (result.returncode, restored.count_ready()) == (0, count)
     assert restored.uids("secret") == restored.secrets
+    restored.delete()
