@@ -102,7 +102,8 @@ e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentic
 	@$(BIN)/python -m tests.support.druid.real.artifacts
 	@$(PYTEST) $(MATRIX) tests/e2e/druid tests/clients/druid
 
-e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus and kube-state-metrics
+e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus, and kube-state-metrics if KUBE_STATE_METRICS_BIN is set
+	@command -v promtool >/dev/null || { echo "promtool is needed; Debian's package is prometheus" >&2; exit 1; }
 	@$(PYTEST) -m e2e tests/e2e/monitoring
 
 e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node (needs root)

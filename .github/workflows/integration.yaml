@@ -1,5 +1,5 @@
-# Runs the released binaries of Metacontroller, External Secrets and Flux. The other suites simulate
-# the first two.
+# Runs the released binaries of Metacontroller, External Secrets, Flux and kube-state-metrics. The
+# other suites simulate the first two.
 name: Integration
 on:
   schedule:
@@ -17,11 +17,12 @@ jobs:
       METACONTROLLER: v4.17.2
       EXTERNAL_SECRETS: v2.9.0
       FLUX: source-controller:v1.9.1 kustomize-controller:v1.9.4 helm-controller:v1.6.2
+      KUBE_STATE_METRICS: v2.20.0
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
           fetch-depth: 0
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends pgbouncer
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends pgbouncer prometheus
       - name: Take the binaries from the published images, and the CRDs from the same tags
         working-directory: ${{ runner.temp }}
         run: |
@@ -45,6 +46,10 @@ jobs:
             cat "$name-source"/config/crd/bases/*.yaml >>flux-crds.yaml
           done
 
+          git clone --quiet --depth 1 --branch "$KUBE_STATE_METRICS" "$GITHUB_SERVER_URL/kubernetes/kube-state-metrics" metrics-source
+          image=$(yq '.spec.template.spec.containers[0].image' metrics-source/examples/standard/deployment.yaml)
+          extract "$image" /kube-state-metrics
+
           cat >>"$GITHUB_ENV" <<END
           METACONTROLLER_BIN=$PWD/metacontroller
           METACONTROLLER_CRDS=$manifests/metacontroller-crds-v1.yaml
@@ -52,7 +57,9 @@ jobs:
           EXTERNAL_SECRETS_CRDS=$deploy/crds/bundle.yaml
           FLUX_BIN=$PWD
           FLUX_CRDS=$PWD/flux-crds.yaml
+          KUBE_STATE_METRICS_BIN=$PWD/kube-state-metrics
           END
       - run: make e2e-apiserver
       - run: make e2e-gitops
       - run: make e2e-rotation
+      - run: make e2e-monitoring

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.manifests.monitoring import DASHBOARD, RULES
-from tests.support.tools.programs import program
 
 UP = {'hooks_build_info{version="1"}': "1x600"}
 CALLS = "hooks_duration_seconds_count"
@@ -118,7 +117,7 @@ DAYS = {
 
 def promtool(*arguments: str | Path) -> None:
     ended = subprocess.run(
-        [str(program("promtool")), *map(str, arguments)],
+        ["promtool", *map(str, arguments)],  # noqa: S607  from PATH
         capture_output=True,
         text=True,
         check=False,

@@ -25,7 +25,10 @@ from tests.support.cluster.control_plane import ControlPlane
 from tests.support.docs.pages import ROOT
 from tests.support.manifests.files import SAMPLES, load
 from tests.support.server.process import until
-from tests.support.tools.programs import program
+from tests.support.tools.programs import path_from_env, program
+
+PROGRAM = path_from_env("KUBE_STATE_METRICS_BIN")
+pytestmark = pytest.mark.skipif(not PROGRAM, reason="set KUBE_STATE_METRICS_BIN")
 
 VALUES = yaml.safe_load((ROOT / "metacontroller" / "kube-state-metrics.yaml").read_text())
 NOW = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
@@ -78,7 +81,7 @@ def kube_state_metrics(
         "telemetry-port": free_port(),
     }
     process = Process(
-        [str(program(name)), *(f"--{flag}={value}" for flag, value in flags.items())],
+        [str(PROGRAM), *(f"--{flag}={value}" for flag, value in flags.items())],
         log=directory / "kube-state-metrics.log",
         env={"PATH": os.defpath, "HOME": str(directory)},
     )
