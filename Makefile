@@ -68,7 +68,7 @@ format: $(STAMP) ## Format the code
 	@$(BIN)/ruff format --quiet .
 	@$(BIN)/ruff check --quiet --fix .
 
-e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-monitoring e2e-faults e2e-pooler ## Run all end-to-end suites except e2e-gitops and e2e-rotation
+e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-faults e2e-pooler e2e-monitoring ## Run all end-to-end suites except e2e-gitops and e2e-rotation
 
 e2e-package: $(STAMP) ## Test the installed package, also with the oldest supported dependencies
 	@$(PYTEST) -m e2e tests/e2e/package
