@@ -68,6 +68,7 @@ def _install(installation: InitSqlInstallation, address: str, token: str) -> Man
     admin.kubectl(*args, f"--from-literal=token={token}")
     admin.kubectl("create", "serviceaccount", "metacontroller", "-n", HOOKS)
     admin.apply(*METACONTROLLER_RBAC, team(TEAM))
+    admin.await_service_account(TEAM)
     controller = manifest(_COMPONENT / "decoratorcontroller-init-sql.yaml", address)
     admin.apply(controller)
     return controller

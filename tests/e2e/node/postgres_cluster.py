@@ -32,6 +32,7 @@ def make_namespace(admin: Administrator) -> None:
             "metadata": {"name": NAMESPACE, "labels": labels},
         }
     )
+    admin.await_service_account(NAMESPACE)
 
 
 def start(admin: Administrator, name: str) -> None:

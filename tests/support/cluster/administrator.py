@@ -65,6 +65,11 @@ class Administrator:
         """Apply objects that must be rejected, and return the error."""
         return self.is_refused("apply", "-f", "-", stdin=yaml.safe_dump_all(objects))
 
+    def await_service_account(self, namespace: str) -> None:
+        """Wait for a new namespace's default ServiceAccount, without which Pods are refused."""
+        account = ("serviceaccount/default", "-n", namespace)
+        self.kubectl("wait", "--for=create", *account, "--timeout=120s")
+
     def get(self, *args: str) -> Manifest:
         """Return the result of `kubectl get`."""
         found: Manifest = json.loads(self.kubectl("get", *args, "-o", "json"))

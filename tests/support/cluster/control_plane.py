@@ -50,19 +50,21 @@ class ControlPlane:
 
 @contextmanager
 def started(directory: Path, authority: Authority) -> Iterator[ControlPlane]:
-    """Start the three components; leaving the block stops them."""
+    """Start the three components and wait until they work; leaving the block stops them."""
     directory.mkdir(parents=True, exist_ok=True)
+    tokens = {name: secrets.token_urlsafe(24) for name in ("admin", _CONTROLLERS)}
     with (
         etcd(program("etcd"), directory) as storage,
-        _api_server(directory, authority, storage) as control_plane,
-        _controller_manager(directory, control_plane),
+        _api_server(directory, authority, storage, tokens) as control_plane,
+        _controller_manager(directory, control_plane, tokens["admin"]),
     ):
         yield control_plane
 
 
 @contextmanager
-def _api_server(directory: Path, authority: Authority, storage: str) -> Iterator[ControlPlane]:
-    tokens = {name: secrets.token_urlsafe(24) for name in ("admin", _CONTROLLERS)}
+def _api_server(
+    directory: Path, authority: Authority, storage: str, tokens: Mapping[str, str]
+) -> Iterator[ControlPlane]:
     port = free_port()
     control_plane = ControlPlane(
         url=f"https://127.0.0.1:{port}",
@@ -78,16 +80,17 @@ def _api_server(directory: Path, authority: Authority, storage: str) -> Iterator
         "audit-log-path": control_plane.audit_file,
     }
     with running(program("kube-apiserver"), flags, directory) as process:
-        headers = {"Authorization": f"Bearer {tokens['admin']}"}
-        ready = f"{control_plane.url}/readyz"
         process.wait_until(
-            lambda: (
-                requests.get(ready, headers=headers, verify=str(authority.ca_file), timeout=5).ok
-            ),
+            lambda: _get(control_plane, tokens["admin"], "/readyz").ok,
             despite=(requests.RequestException,),
-            timeout=120,
         )
         yield control_plane
+
+
+def _get(control_plane: ControlPlane, token: str, path: str) -> requests.Response:
+    headers = {"Authorization": f"Bearer {token}"}
+    url, ca_file = control_plane.url + path, str(control_plane.ca_file)
+    return requests.get(url, headers=headers, verify=ca_file, timeout=5)
 
 
 def _flags(directory: Path, authority: Authority, tokens: Mapping[str, str]) -> dict[str, object]:
@@ -122,7 +125,7 @@ def _group(name: str) -> str:
 
 
 @contextmanager
-def _controller_manager(directory: Path, control_plane: ControlPlane) -> Iterator[None]:
+def _controller_manager(directory: Path, control_plane: ControlPlane, token: str) -> Iterator[None]:
     kubeconfig = directory / "controllers.kubeconfig"
     flags = {
         "kubeconfig": kubeconfig,
@@ -140,7 +143,12 @@ def _controller_manager(directory: Path, control_plane: ControlPlane) -> Iterato
         "kube-api-qps": 300,
         "kube-api-burst": 600,
     }
-    with running(program("kube-controller-manager"), flags, directory):
+    with running(program("kube-controller-manager"), flags, directory) as process:
+        # A Pod is refused until its ServiceAccount exists.
+        account = "/api/v1/namespaces/default/serviceaccounts/default"
+        process.wait_until(
+            lambda: _get(control_plane, token, account).ok, despite=(requests.RequestException,)
+        )
         yield
 
 
