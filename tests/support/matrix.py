@@ -43,14 +43,17 @@ def pytest_generate_tests(metafunc):
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    """Keep the tests of a server together, and otherwise those of a module."""
+    """Keep the tests of a server together, and otherwise those of a module.
+
+    Within a module, pytest's order stays: it sets up each parameter of a shared fixture once.
+    """
     if not config.getoption("matrix"):
         return (yield)
-    order = {item: index for index, item in enumerate(items)}
+    modules = {item.path: index for index, item in enumerate(items)}
     groups = {item: item.get_closest_marker("xdist_group") for item in items}
     for item in items:
         if groups[item] is None:
             item.add_marker(pytest.mark.xdist_group(item.path.stem))
     result = yield
-    items.sort(key=lambda item: (groups[item].args if groups[item] else (), order[item]))
+    items.sort(key=lambda item: (groups[item].args if groups[item] else (), modules[item.path]))
     return result

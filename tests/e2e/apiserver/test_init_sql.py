@@ -123,18 +123,20 @@ def test_failure_is_reported_and_configmap_fix_retries_immediately(
 def test_deleted_pod_reports_sql_as_possibly_applied(
     env: InitSqlInstallation,
 ) -> None:
-    env.start_cluster("okapi", SQL)
-    pod = env.attempt("okapi")
+    env.start_cluster("bongo", SQL)
+    pod = env.attempt("bongo")
     env.admin.kubectl("delete", "pod", manifests.name(pod), "-n", TEAM)
     expected = "JobFailed: the Job failed: BackoffLimitExceeded; the SQL may have been applied"
-    until(lambda: env.state("okapi") == expected, seconds=60)
+    until(lambda: env.state("bongo") == expected, seconds=60)
 
 
 def test_job_blocked_by_quota_reports_waiting_for_pod(env: InitSqlInstallation) -> None:
     env.start("kudu")
     env.admin.apply(NO_MORE_PODS)
+    enforced = "--for=jsonpath={.status.used.pods}"
+    env.admin.kubectl("wait", "resourcequota/no-more-pods", "-n", TEAM, enforced, "--timeout=60s")
     env.create_cluster("kudu", SQL)
-    until(lambda: any(event["reason"] == "FailedCreate" for event in env.events("Job")))
+    until(lambda: any("exceeded quota" in event["message"] for event in env.events("Job")))
     env.resync_twice("kudu")
     expected = "Reconciling: waiting for the Pod of the init SQL Job"
     assert (env.state("kudu"), env.created("kudu", "pods")) == (expected, [])
