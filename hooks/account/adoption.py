@@ -38,8 +38,7 @@ def advice(steps: Collection[StepName], command: str, noun: str, asset: str) -> 
 
 def command_for(facts: AccountFacts, tenant: str) -> str:
     """Return the dry run for a Tenant in the account's namespace."""
-    spec = facts.spec
-    return messages.adopt_command(spec.config.controller_namespace, spec.identity.namespace, tenant)
+    return messages.adopt_tenant_command(facts.spec.identity.namespace, tenant)
 
 
 def password_steps(row: Row, credential: object, candidate: object) -> list[StepName]:

@@ -15,7 +15,6 @@ def commands(
     short: str,
     child: str,
     tenant: str,
-    controller_namespace: str,
 ) -> list[str]:
     """Return the commands for a remedy.
 
@@ -25,16 +24,15 @@ def commands(
         short: the short name of its kind.
         child: the name of its ExternalSecret.
         tenant: the name of the Tenant that is adopted for it.
-        controller_namespace: where the CLI runs.
     """
     here, target = kubectl(found), f"{short} {manifests.name(found)}"
     namespace = manifests.namespace(found)
-    onboard = f"{messages.PROGRAM.format(controller_namespace)} onboard {namespace}"
+    onboard = f"{messages.PLUGIN} onboard {namespace}"
     describe_child = f"{here} describe externalsecret {child}"
     return {
         Remedy.EDIT: [f"{here} edit {target}"],
         Remedy.WATCH: [f"{here} get {target} --watch"],
-        Remedy.ADOPT: [messages.adopt_command(controller_namespace, namespace, tenant)],
+        Remedy.ADOPT: [messages.adopt_tenant_command(namespace, tenant)],
         Remedy.INSPECT_SERVER: ["kubectl get pginstance -o wide"],
         Remedy.INSPECT_STORE: [
             f"{here} get secretstore",

@@ -31,6 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="NAMESPACE[/NAME]",
         help="a Tenant, or all Tenants of a namespace",
     )
+    parser.add_argument("-n", "--namespace", help="namespace of pgtenant/NAME")
     parser.add_argument(
         "--apply",
         default="",
@@ -68,6 +69,8 @@ def main(arguments: argparse.Namespace) -> int:
 
 
 def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
+    if arguments.namespace and arguments.target:
+        arguments.target = f"{arguments.namespace}/{arguments.target.removeprefix('pgtenant/')}"
     requested = _split(arguments.apply)
     approved = frozenset(step for step in STEP_NAMES if step in requested)
     if requested - approved:
@@ -138,10 +141,10 @@ def _adopt_instance(
     approved: frozenset[StepName],
     choices: Choices,
 ) -> tuple[int, Manifest]:
-    instance, namespace = arguments.instance, wiring.tenant_config(settings).controller_namespace
+    instance = arguments.instance
     document = adopt_instance.run(settings, instance, approved, choices)
     if arguments.output == "text":
-        sys.stdout.write(adopt_instance.text(document, instance, namespace, applied=bool(approved)))
+        sys.stdout.write(adopt_instance.text(document, instance, applied=bool(approved)))
     return 0 if document["complete"] else EXIT_FAILURE, document
 
 

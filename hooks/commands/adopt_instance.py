@@ -55,19 +55,13 @@ def run(
     }
 
 
-def text(document: Manifest, instance: str, controller_namespace: str, *, applied: bool) -> str:
+def text(document: Manifest, instance: str, *, applied: bool) -> str:
     """Return the table, and the commands to run next."""
-
-    def command(arguments: Sequence[str]) -> str:
-        reads = "--password-stdin" in arguments
-        program = messages.PROGRAM_WITH_STDIN if reads else messages.PROGRAM
-        return f"{program.format(controller_namespace)} {shlex.join(arguments)}"
-
     tenants = document["tenants"]
     lines = [adopt_text.overview(tenants)]
     if applied:
         lines += ["", *_syncs(instance, has_logins=any(each["logins"] for each in tenants))]
-    lines += adopt_text.remaining(document, command)
+    lines += adopt_text.remaining(document, lambda words: f"{messages.PLUGIN} {shlex.join(words)}")
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -118,13 +112,13 @@ def _syncs(instance: str, *, has_logins: bool) -> Iterator[str]:
 
 def _to_review(plans: Mapping[Target, Plan]) -> Iterator[list[str]]:
     """Yield the arguments for each Tenant that needs a step that --instance cannot apply."""
-    for target, plan in plans.items():
+    for (namespace, name), plan in plans.items():
         if plan.required <= STEPS:
             continue
         steps, options = plan.required, []
         if plan.has_step("imported"):  # keep the password of its current clients
             steps, options = steps - {"credential"}, ["--password-stdin"]
-        yield ["adopt", "/".join(target), *options, "--apply", _joined(steps)]
+        yield ["adopt", f"pgtenant/{name}", "-n", namespace, *options, "--apply", _joined(steps)]
 
 
 def _to_apply(

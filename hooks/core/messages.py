@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+PLUGIN = "kubectl hooks"
+"""How advice names the command line."""
 PROGRAM = "kubectl -n {} exec deploy/database-hooks -- python -m hooks"
 """Runs the CLI in the controller's pod, given the controller's namespace."""
-PROGRAM_WITH_STDIN = "kubectl -n {} exec -i deploy/database-hooks -- python -m hooks"
-"""The same, for a command that reads its standard input."""
 
 PAUSED = (
     "the controller is paused, so nothing is reconciled, deleted, revoked or rotated until PAUSED"
@@ -17,9 +17,19 @@ PAUSED = (
 _FEW = 3
 
 
-def adopt_command(controller_namespace: str, *target: str) -> str:
-    """Return the `hooks adopt` command for a namespace, or for a namespace and a name."""
-    return f"{PROGRAM.format(controller_namespace)} adopt {'/'.join(target)}"
+def adopt_command(_controller_namespace: str, namespace: str, tenant: str) -> str:
+    """Return `adopt_tenant_command`."""
+    return adopt_tenant_command(namespace, tenant)
+
+
+def adopt_tenant_command(namespace: str, tenant: str) -> str:
+    """Return the dry run of the adoption of a Tenant and its logins."""
+    return f"{PLUGIN} adopt pgtenant/{tenant} -n {namespace}"
+
+
+def adopt_instance_command(instance: str) -> str:
+    """Return the dry run of the adoption of all Tenants of an Instance."""
+    return f"{PLUGIN} adopt --instance {instance}"
 
 
 def few(names: Iterable[str]) -> str:

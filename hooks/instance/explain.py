@@ -24,7 +24,7 @@ _NO_SWEEP = 1e9
 """A sweep interval, in seconds, with which no sweep is ever due."""
 
 
-def diagnose(found: Manifest, services: Services, config: Config, adopt: str) -> Diagnosis:
+def diagnose(found: Manifest, services: Services, config: Config) -> Diagnosis:
     """Observe and evaluate an Instance as a sync does, without changing anything."""
     if manifests.deleting(found):
         return KIND.by_status(found)
@@ -48,7 +48,7 @@ def diagnose(found: Manifest, services: Services, config: Config, adopt: str) ->
                 *warnings.reachable_standby(observed, options, admin, services),
             )
             observed = replace(observed, connection_notes=notes)
-    decision = warnings.with_warnings(decision, observed, options, adopt)
+    decision = warnings.with_warnings(decision, observed, options)
     why = diagnosis.of_decision(gates.GATES, decision, found, services.now)
     doing = f"setting the connection limit of role {roles}"
     return diagnosis.with_pending_action(why, doing, found) if roles else why

@@ -49,7 +49,6 @@ class InstanceHooks:
         self._config = config
         self._on_effect = on_effect
         self._reserved = ReservedSessions()
-        self._adopt = messages.adopt_command(config.controller_namespace, "--instance")
 
     def customize(self, request: Request) -> list[Manifest]:  # noqa: ARG002  required by the interface
         """Watch nothing: Tenants change too often to sync their Instance each time."""
@@ -78,7 +77,7 @@ class InstanceHooks:
         if met or connections.is_full(observed) or connections.awaits_standby(observed):
             notes = self._limit_connections(observed, options, services)
             observed = replace(observed, connection_notes=notes)
-        decision = warnings.with_warnings(result.decision, observed, options, self._adopt)
+        decision = warnings.with_warnings(result.decision, observed, options)
         reported = status.present(observed, decision, parent, services.now)
         if is_result(decision) and not result.busy:
             reported = acknowledged(reported, parent)
@@ -137,7 +136,7 @@ class InstanceHooks:
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose an Instance without changing anything."""
-        return explain.diagnose(found, services, self._config, self._adopt)
+        return explain.diagnose(found, services, self._config)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Wait until no Tenant or login uses the Instance. Nothing on the server changes."""
@@ -169,7 +168,7 @@ class InstanceHooks:
             return (
                 f"PostgreSQLTenants still use this Instance: {messages.few(in_use)}. Delete them."
                 " To keep the Instance instead, remove its finalizer, recreate it, and run"
-                f" {self._adopt} {name}"
+                f" {messages.adopt_instance_command(name)}"
             )
         if tenants:
             return (

@@ -24,14 +24,14 @@ _MAX_RETAINED_GIB = 1
 
 
 def with_warnings(
-    decision: Decision[Action], facts: Facts, options: InstanceOptions, adopt: str
+    decision: Decision[Action], facts: Facts, options: InstanceOptions
 ) -> Decision[Action]:
-    """Return the decision to report; `adopt` followed by an Instance lists its steps."""
+    """Return the decision to report."""
     reported = ignoring_maintenance(decision)
     if not isinstance(reported.verdict, Met):
         return reported.reworded(lambda failure: "; ".join((failure, *facts.connection_notes)))
     notes = [*options.problems, *_unsupported(options, facts), *facts.connection_notes]
-    return replace(reported, verdict=Met("; ".join([*notes, *_notes(facts, decision, adopt)])))
+    return replace(reported, verdict=Met("; ".join([*notes, *_notes(facts, decision)])))
 
 
 def unknown_exceptions(
@@ -74,7 +74,7 @@ def _unsupported(options: InstanceOptions, facts: Facts) -> Iterator[str]:
             yield f"this server has no {name}: remove it from annotation {DATABASE_DEFAULTS}"
 
 
-def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str]:
+def _notes(facts: Facts, decision: Decision[Action]) -> Iterator[str]:
     """Yield what an administrator should know although the Instance is Ready."""
     if decision.gate == MIGRATED and isinstance(decision.verdict, Wait | Stuck):
         yield decision.verdict.message
@@ -92,7 +92,7 @@ def _notes(facts: Facts, decision: Decision[Action], adopt: str) -> Iterator[str
         yield (
             f"databases of {messages.few(facts.inherited)} belong to another PostgreSQLInstance"
             " of this name: if this Instance replaces it, list the adoption steps with"
-            f" {adopt} {facts.spec.name}"
+            f" {messages.adopt_instance_command(facts.spec.name)}"
         )
     if isinstance(facts.leftover_logins, dict) and facts.leftover_logins:
         statements = "; ".join(islice(facts.leftover_logins.values(), _MAX_LEFTOVERS))
@@ -114,4 +114,4 @@ def _retained_wal(slots: Sequence[ReplicationSlot]) -> Iterator[str]:
             f" needed, have a superuser run {slot.drop_statement}"
         )
     if large[_MAX_LEFTOVERS:]:
-        yield "further replication slots retain as much: see hooks list"
+        yield f"further replication slots retain as much: see {messages.PLUGIN} list"

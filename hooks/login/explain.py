@@ -13,7 +13,7 @@ from hooks.core.manifests import Manifest
 from hooks.diagnosis import Diagnosis, Kind, kubectl
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by Kind
     """Yield the commands to run next."""
     if why.ready.reason == TENANT_NOT_READY:
         yield f"{kubectl(found)} get pgtenant -o wide"
@@ -25,7 +25,6 @@ def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> It
         short="pglogin",
         child=child,
         tenant=tenant,
-        controller_namespace=controller_namespace,
     )
 
 

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 
 from hooks.commands import EXIT_FAILURE, USAGE, adopt_text, print_errors
-from hooks.core import manifests, messages
+from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.plugin import controller, external_secrets, objects, sync_requests
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
@@ -31,7 +31,7 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
             return result.returncode or EXIT_FAILURE
         raise Failure(
             "the controller is too old for kubectl hooks adopt, and nothing was changed: upgrade"
-            f" it, or run {messages.PROGRAM.format(pod.namespace)} adopt"
+            " it, or see docs/start/plugin.md#without-the-plugin"
         )
     try:
         document = json.loads(result.stdout)
@@ -56,6 +56,7 @@ def _target(arguments: argparse.Namespace) -> str:
         raise Usage("--instance covers all namespaces: remove -n")
     if target is None:
         return str(namespace)
+    target = target.removeprefix("pgtenant/")
     if "/" in target and not target.startswith(f"{namespace}/"):
         raise Usage(f"{target} is not in the namespace of -n")
     return f"{namespace}/{target.removeprefix(f'{namespace}/')}"

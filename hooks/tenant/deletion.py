@@ -24,9 +24,7 @@ def gather(parent: Manifest, config: Config, session: AccountSession) -> Deletio
     """Observe what is left of a Tenant."""
     identity, instance = Identity.of(TENANT, parent), manifests.spec_text(parent, "instanceRef")
     path = config.kv_path(identity.namespace, identity.name)
-    facts = DeletionFacts(
-        identity, status.previous(parent), recovery(identity, config), path, instance
-    )
+    facts = DeletionFacts(identity, status.previous(parent), recovery(identity), path, instance)
     return deletion.observe(facts, session, lambda row: child_name(row.instance_name, row.name))
 
 

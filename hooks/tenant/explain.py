@@ -13,7 +13,7 @@ from hooks.diagnosis import Diagnosis, Kind
 from hooks.tenant.spec import child_name
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
+def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by Kind
     """Yield the commands to run next."""
     name = manifests.name(found)
     child = child_name(found["spec"]["instanceRef"], name)
@@ -24,7 +24,6 @@ def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> It
         short="pgtenant",
         child=child,
         tenant=name,
-        controller_namespace=controller_namespace,
     )
 
 

@@ -92,7 +92,7 @@ def _unregistered_conflict(facts: AccountFacts) -> Stuck | None:
     if facts.server.database is None and facts.server.role is None:
         return None
     what = "role" if facts.server.database is None else "database"
-    fix = "import it with hooks adopt, as described in docs/operate/import.md"
+    fix = "import it with kubectl hooks adopt, as described in docs/operate/import.md"
     if facts.server.database is None:
         fix = (
             "set spec.database to the database that it owns, and import that"

@@ -76,7 +76,7 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         secret_name=child if secret_name is None else secret_name,
         external_secret_name=child,
         kv_path=config.kv_path(identity.namespace, identity.name),
-        recovery=recovery(identity, config),
+        recovery=recovery(identity),
         config=config,
         options=options,
         database_owner=(identity.namespace, identity.name),
@@ -128,9 +128,9 @@ def child_name(instance: str, tenant: str) -> str:
     return f"{instance}-{tenant}-postgresql"
 
 
-def recovery(identity: Identity, config: Config) -> Recovery:
+def recovery(identity: Identity) -> Recovery:
     """Return the advice for one known step; `steps.with_adoption_advice` has the full one."""
-    command = messages.adopt_command(config.controller_namespace, identity.namespace, identity.name)
+    command = messages.adopt_tenant_command(identity.namespace, identity.name)
     step = partial(advice, command=command, noun=TENANT.noun, asset=TENANT.asset)
     return Recovery(
         instance_replaced=step(["instance"]),

@@ -93,7 +93,7 @@ def test_warning_is_bounded_and_only_on_the_instance_of_a_retained_database(env)
     assert (env.settle(), len(listed(env))) == ({}, 4)
     message = warning(env)
     assert re.findall(rf"_slot\('{env.name}_(\d)'\)", message) == ["0", "1", "2"]
-    assert message.endswith("further replication slots retain as much: see hooks list")
+    assert message.endswith("further replication slots retain as much: see kubectl hooks list")
     other = env.make_instance(name=env.name)
     assert warning(env, env.name) == ""
     env.remove(INSTANCES, other)

@@ -46,7 +46,7 @@ def steps(kind: Kind, found: Manifest, reason: str, held: str | Remedy) -> Itera
             tenant(),
             "Conflict",
             "",
-            "-n database-hooks exec deploy/database-hooks -- python -m hooks adopt team-a/orders",
+            "hooks adopt pgtenant/orders -n team-a",
         ),
         (why.TENANT, tenant(), "Reconciling", "", "-n team-a get pgtenant orders --watch"),
         (why.LOGIN, login(), "TenantNotReady", "TenantFound", "-n team-a get pgtenant -o wide"),
@@ -191,4 +191,4 @@ def test_every_reason_has_a_next_step(kind: Kind, found: Manifest, reasons: set[
 @pytest.mark.parametrize(("kind", "found"), [(why.TENANT, tenant()), (why.LOGIN, login())])
 def test_failed_projection_suggests_onboarding_the_namespace(kind, found):
     _, command, _ = steps(kind, found, "CredentialProjectionFailed", "")
-    assert "python -m hooks onboard team-a " in command
+    assert command.startswith("kubectl hooks onboard team-a ")

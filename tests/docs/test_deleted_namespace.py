@@ -51,7 +51,7 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     _, _, owner, (kept, previous, _) = drill.clients
     delete_and_restore(env, *kinds)
     restored = secret_uids(env)
-    assert env.settled_status()[1].endswith("adopt team-a/NAME --apply lost")
+    assert env.settled_status()[1].endswith("adopt pgtenant/NAME -n team-a --apply lost")
     assert (env.snapshot()["database"], drill.failures([owner])) == ([], [])
 
     dry_run, _ = follow_steps("Restore the namespace from a backup", manual.follow)
@@ -97,7 +97,7 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     delete_and_restore(env, SECRET)
     code, rows, output = table(env, "--apply", "retained")
     assert (code, rows) == (1, [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")])
-    assert output.endswith(f"adopt team-a/{env.name} --apply retained,lost\n")
+    assert output.endswith(f"adopt pgtenant/{env.name} -n team-a --apply retained,lost\n")
     env.settle()
     reason, message = env.login_status("reader")
     assert (reason, env.login_resources()) == ("Conflict", set())

@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=18)]
 
 def accept(env: TenantEnvironment, message: str) -> None:
     """Run the adoption that the message names: three times with an interruption, then fully."""
-    advised = re.search(r"python -m hooks adopt team-a/(\w+) --apply (\w+)", message)
+    advised = re.search(r"kubectl hooks adopt pgtenant/(\w+) -n team-a --apply (\w+)", message)
     assert advised is not None, message
     assert (advised[1], advised[2]) == (env.name, "restored")
     for _ in range(3):
@@ -77,7 +77,7 @@ def test_login_names_adopt_command_after_legacy_tenant_adoption(
     assert env.settled_status()[0] == "Ready"
     _, message = env.login_status("reader")
     found = env.get(LOGINS, "reader", NAMESPACE)
-    preview = f"python -m hooks adopt team-a/{env.name}\n"
+    preview = f"kubectl hooks adopt pgtenant/{env.name} -n team-a\n"
     assert preview in text(
         LOGIN, found, env.logins.explain(found, env.services()), "database-hooks"
     )
@@ -175,7 +175,7 @@ def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnviron
     env.request_deletion("worker")
     for name in ("reader", "worker"):
         reason, message = env.login_status(name)
-        assert (reason, f"adopt team-a/{env.name} --apply instance" in message) == (
+        assert (reason, f"adopt pgtenant/{env.name} -n team-a --apply instance" in message) == (
             "Conflict",
             True,
         ), message

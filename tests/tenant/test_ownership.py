@@ -198,15 +198,14 @@ def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> 
 
 NOT_OURS = (
     "database 'NAME' is not the one that was created for this Tenant, or has another owner, and"
-    " PUBLIC can connect to it: if it was restored from a dump, run kubectl -n database-hooks exec"
-    " deploy/database-hooks -- python -m hooks adopt team-a/NAME --apply restored"
+    " PUBLIC can connect to it: if it was restored from a dump, run kubectl hooks adopt"
+    " pgtenant/NAME -n team-a --apply restored"
 )
 
 
 DROPPED = (
     "database 'NAME' was dropped: restore it; or to start over with an empty database, run kubectl"
-    " -n database-hooks exec deploy/database-hooks -- python -m hooks adopt team-a/NAME --apply"
-    " lost"
+    " hooks adopt pgtenant/NAME -n team-a --apply lost"
 )
 
 

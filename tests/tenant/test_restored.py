@@ -58,7 +58,7 @@ def adopted(env: TenantEnvironment, *names: str) -> set[str]:
     """Adopt these restored Tenants in turn, and return their reasons."""
     for name in names:
         env.settle(name)
-        assert env.ready(name)["message"].endswith(f"{NAMESPACE}/{name} --apply restored")
+        assert env.ready(name)["message"].endswith(f"/{name} -n {NAMESPACE} --apply restored")
         adopt(env.services(), env.config, (NAMESPACE, name), frozenset({"restored"}))
         env.settle(name)
     return {env.reason(name) for name in names}

@@ -33,7 +33,7 @@ def test_omitted_names_are_derived() -> None:
         secret_name="shared-orders-postgresql",
         external_secret_name="shared-orders-postgresql",
         kv_path="postgresql/team-a/orders",
-        recovery=recovery(identity, CONFIG),
+        recovery=recovery(identity),
         config=CONFIG,
         options=TenantOptions(),
         database_owner=("team-a", "orders"),

@@ -64,8 +64,8 @@ def _other_owner(facts: AccountFacts, owner: Owner | None) -> Iterator[str]:
         yield f"{problem}: recreate the Tenant with spec.loginRole: {owner.name}"
     elif exists:
         yield (
-            f"{problem}: recreate the Tenant with an unused spec.loginRole, then rerun hooks adopt"
-            " for the SQL that replaces the owner"
+            f"{problem}: recreate the Tenant with an unused spec.loginRole, then repeat the dry"
+            " run for the SQL that replaces the owner"
         )
     else:
         invalid = f"{problem}, and {owner.name!r} is not a valid spec.loginRole"

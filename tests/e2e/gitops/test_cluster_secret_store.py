@@ -5,14 +5,12 @@ import json
 import pytest
 from hvac.exceptions import Forbidden
 
-from hooks.core.messages import PROGRAM
-from tests.support.cluster.installation import NAMESPACE, install, write_overlay
+from tests.support.cluster.installation import install, write_overlay
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import API, log_in
 from tests.support.docs.pages import commands
 from tests.support.server.process import until
 
-HOOKS = PROGRAM.format(NAMESPACE)
 SECRET = "shared-orders-postgresql"
 WAIT = "--timeout=170s"
 
@@ -22,7 +20,7 @@ def installed(installation):
     write_overlay(installation, cluster_store=True)
     install(installation)
     with run_installation(installation) as operation:
-        operation.follow(f"{HOOKS} onboard --all-namespaces | sh")
+        operation.follow("kubectl hooks onboard --all-namespaces | sh")
         operation.administrator.apply(*installation.sample("postgresqlinstance-minimal"))
         operation.await_ready("pginstance", "shared")
     return installation
@@ -148,7 +146,7 @@ def test_why_reports_a_deleted_store(operation):
     admin.kubectl("delete", "clustersecretstore", "database-hooks")
     admin.apply(*namespace_with_tenant("storeless"))
     admin.kubectl("wait", "-n", "storeless", f"externalsecret/{SECRET}", "--for=create", WAIT)
-    printed = operation.follow(f"{HOOKS} why pgtenant storeless/orders -o json || true")
+    printed = operation.follow("kubectl hooks why pgtenant/orders -n storeless -o json || true")
     admin.kubectl("apply", "-k", "../overlay")
     operation.await_ready("pgtenant", "orders", "storeless")
     missing = "ClusterSecretStore database-hooks does not exist"

@@ -8,8 +8,6 @@ configured.
 from __future__ import annotations
 
 import base64
-import shlex
-import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
@@ -18,7 +16,6 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from hooks.core.manifests import Manifest
-from hooks.core.messages import PROGRAM
 from tests.support.cluster import kubelet, pod, third_party
 from tests.support.cluster.administrator import Administrator
 from tests.support.cluster.installation import NAMESPACE, Installation
@@ -42,11 +39,8 @@ class Operation:
         return self.installation.administrator
 
     def follow(self, *blocks: str) -> str:
-        """Run shell blocks of the manual. What they run in the controller's Pod runs locally."""
-        variables = (f"{name}={value}" for name, value in self.pod.environment.items())
-        local = shlex.join(("env", "-i", *variables, sys.executable, "-m", "hooks"))
-        in_pod = PROGRAM.format(NAMESPACE)
-        return self.administrator.run_shell(*(block.replace(in_pod, local) for block in blocks))
+        """Run shell blocks of the manual."""
+        return self.administrator.run_shell(*blocks)
 
     def rollouts(self) -> AbstractContextManager[None]:
         """Complete the Deployment's rollouts during a block, as `pause` and `resume` need."""

@@ -215,7 +215,7 @@ def test_conflict_names_adopt_command_that_resolves_it(ready: TenantEnvironment,
     ready.annotate(rotate_every="30d" if ready.is_rotated else None)
     reason, message = ready.settled_status()
     assert reason == "Conflict"
-    assert f"python -m hooks adopt {NAMESPACE}/NAME --apply {step_name}" in message
+    assert f"kubectl hooks adopt pgtenant/NAME -n team-a --apply {step_name}" in message
     before = ready.snapshot()
     assert [step.name for step in run_adoption(ready).steps] == [step_name]
     assert ready.snapshot() == before  # without approval, nothing is written
@@ -243,7 +243,7 @@ def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironm
     heir = f"{ready.name}heir"
     ready.make_tenant(heir, **names)
     ready.settle(heir)
-    assert f"python -m hooks adopt team-a/{heir} --apply moved" in ready.ready(heir)["message"]
+    assert f"adopt pgtenant/{heir} -n team-a --apply moved" in ready.ready(heir)["message"]
     decided = adopt(ready.services(), ready.config, (NAMESPACE, heir), frozenset({"moved"}))
     assert decided.problems == ()
     ready.settle(heir)

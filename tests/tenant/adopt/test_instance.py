@@ -9,7 +9,7 @@ from tests.support.accounts.adoption import create_unmanaged, run_cli
 from tests.support.accounts.drill import rebuild
 from tests.support.faults import FaultInjector
 
-COMMAND = "kubectl -n database-hooks exec deploy/database-hooks -- python -m hooks adopt"
+COMMAND = "kubectl hooks adopt"
 APPLY = ("--apply", "retained,instance")
 
 
@@ -79,14 +79,14 @@ def test_failing_objects_do_not_stop_the_others(env):
         },
     )
     assert f"pgtenant team-a/{name}a: role '{name}a' has the disallowed attribute" in output
-    assert output.splitlines()[-1] == f"{COMMAND} team-a/{name}b --apply lost"
+    assert output.splitlines()[-1] == f"{COMMAND} pgtenant/{name}b -n team-a --apply lost"
 
 
 def test_import_is_left_to_a_command_that_keeps_the_password(env):
     create_unmanaged(env)
     code, _, output = adopt(env, *APPLY)
     words = output.splitlines()[-1].split()
-    assert (code, words[3:5]) == (1, ["exec", "-i"])
+    assert (code, "--password-stdin" in words) == (1, True)
     assert run_cli(env, *words[words.index("adopt") :])[0] == 0
     assert env.settled_status()[0] == "Ready"
 

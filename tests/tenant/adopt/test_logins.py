@@ -31,7 +31,7 @@ def role_of(env):
 
 
 def follow_advice(env, message):
-    (steps,) = re.findall(rf"adopt team-a/{env.name} --apply (\S+)$", message)
+    (steps,) = re.findall(rf"adopt pgtenant/{env.name} -n team-a --apply (\S+)$", message)
     code, output = adoption.adopt(env, "--apply", steps)
     assert code == 0, output
     return steps
