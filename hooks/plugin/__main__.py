@@ -103,7 +103,10 @@ def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
         top.parse_args([word for word in words[:index] if word in _OWN_OPTIONS] + words[index:])
         top.error("specify a command")
     name = words.pop(index)
-    return COMMANDS[name], of_commands[name].parse_intermixed_args(words)
+    given = of_commands[name].parse_intermixed_args(words)
+    if name == "adopt":  # until it uses adopt_targets
+        given.target = next(iter(given.objects), None)
+    return COMMANDS[name], given
 
 
 def parsers() -> tuple[argparse.ArgumentParser, dict[str, argparse.ArgumentParser]]:

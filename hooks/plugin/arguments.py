@@ -64,12 +64,11 @@ def onboard(parser: ArgumentParser) -> None:
 
 def adopt(parser: ArgumentParser) -> None:
     """Add the arguments of `adopt`."""
-    parser.add_argument(
-        "target",
-        nargs="?",
-        metavar="NAMESPACE[/NAME]",
-        help="a Tenant, or all Tenants of a namespace; with -n, the name of a Tenant",
+    _objects(
+        parser,
+        "a pgtenant with its logins, a pglogin for its Tenant, or a pginstance for all of its Tenants",
     )
+    _all(parser, "all Tenants of the namespace; -n alone selects them too")
     parser.add_argument(
         "--apply",
         default="",
@@ -87,11 +86,7 @@ def adopt(parser: ArgumentParser) -> None:
         help="the roles that keep the database privileges that they have through PUBLIC:"
         " comma-separated names, all or none; a dry run shows the default",
     )
-    parser.add_argument(
-        "--instance",
-        help="instead of a target: all Tenants and PostgreSQLLogins of this PostgreSQLInstance",
-    )
-    _namespace(parser, "namespace of the Tenants")
+    parser.add_argument("--instance", metavar="NAME", help="the same as pginstance/NAME")
     _output(parser)
     _timeout(parser, "15m")
     _controller(parser)
@@ -101,6 +96,27 @@ def rollout(parser: ArgumentParser) -> None:
     """Add the arguments of `pause` and `resume`."""
     _timeout(parser, "5m")
     _controller(parser)
+
+
+def _objects(
+    parser: ArgumentParser,
+    text: str,
+    *,
+    namespace: str = "namespace of the objects (default: that of the context)",
+    all_namespaces: str = "select objects in all namespaces",
+) -> None:
+    """Add the arguments that `selection.parse` reads."""
+    parser.add_argument("objects", nargs="*", metavar="TYPE/NAME", help=text)
+    _namespace(parser, namespace)
+    parser.add_argument("-A", "--all-namespaces", action="store_true", help=all_namespaces)
+    parser.add_argument(
+        "-l", "--selector", type=_not_empty, help="select by labels, such as app=shop,tier!=test"
+    )
+    parser.set_defaults(all=False)
+
+
+def _all(parser: ArgumentParser, text: str) -> None:
+    parser.add_argument("--all", action="store_true", help=text)
 
 
 def _namespace(parser: ArgumentParser, text: str) -> None:

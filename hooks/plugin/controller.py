@@ -47,12 +47,15 @@ class Controller:
         stdin: bytes | None = b"",
         stdout: int | None = None,
         stderr: int | None = None,
+        timeout: float | None = None,
     ) -> subprocess.CompletedProcess[bytes]:
         """Run `hooks` in a Pod. A stream that is None is inherited."""
         options = [*self.deployment, f"--container={CONTAINER}"]
         options += [] if stdin == b"" else ["--stdin"]
         command = ["exec", *options, "--", "python", "-m", "hooks", *arguments]
-        return self.kubectl.call(command, stdin=stdin, stdout=stdout, stderr=stderr)
+        return self.kubectl.call(
+            command, stdin=stdin, stdout=stdout, stderr=stderr, timeout=timeout
+        )
 
 
 def find(kubectl: Kubectl, namespace: str | None) -> Controller:

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import json
+import shlex
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from hooks.core.manifests import Manifest
+
+_POD_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
 class Failure(Exception):
@@ -20,7 +24,7 @@ class Usage(Failure):
 
 @dataclass(frozen=True, slots=True)
 class Kubectl:
-    """kubectl, with the options that select the cluster."""
+    """kubectl, with the options that select the cluster and the user."""
 
     options: tuple[str, ...] = ()
 
@@ -37,6 +41,22 @@ class Kubectl:
         found = json.loads(printed) if printed.strip() else {"items": []}
         return list(found.get("items", [found]))
 
+    def namespace(self) -> str:
+        """Return the namespace that kubectl uses without -n."""
+        path = "--output=jsonpath={.contexts[0].context.namespace}"
+        try:
+            return self.run("config", "view", "--minify", path) or "default"
+        except Failure:
+            if not _POD_NAMESPACE.exists():  # in a Pod, kubectl needs no kubeconfig
+                raise
+            return _POD_NAMESPACE.read_text().strip()
+
+    def command(self, *args: str) -> str:
+        """Return a command for the user to run, as the same user on the same cluster."""
+        if args[0] == "hooks":  # kubectl accepts no options before the name of a plugin
+            return shlex.join(["kubectl", *args, *self.options])
+        return shlex.join(["kubectl", *self.options, *args])
+
     def call(
         self,
         args: Sequence[str],
@@ -44,10 +64,15 @@ class Kubectl:
         stdin: bytes | None = b"",
         stdout: int | None = subprocess.PIPE,
         stderr: int | None = None,
+        timeout: float | None = None,
     ) -> subprocess.CompletedProcess[bytes]:
-        """Run a command. A stream that is None is inherited."""
+        """Run a command. A stream that is None is inherited; the timeout is in seconds."""
         command = ["kubectl", *self.options, *args]
         try:
-            return subprocess.run(command, input=stdin, stdout=stdout, stderr=stderr, check=False)  # noqa: S603  no shell
+            return subprocess.run(  # noqa: S603  no shell
+                command, input=stdin, stdout=stdout, stderr=stderr, timeout=timeout, check=False
+            )
+        except subprocess.TimeoutExpired:
+            raise Failure(f"kubectl {args[0]} did not finish in {timeout:g} seconds") from None
         except FileNotFoundError:
             raise Failure("kubectl is not in PATH") from None

@@ -16,6 +16,10 @@ def report(problems: Mapping[Reference, str | None], stream: TextIO) -> int:
     lines += (f"{each}: {problem}" for each, problem in failed.items())
     if len(problems) > 1:
         lines.append(f"{len(problems) - len(failed)} of {len(problems)} objects are Ready.")
-    for line in lines:  # teams can influence the messages in a status
-        stream.write("".join(each if each.isprintable() else " " for each in line) + "\n")
+    stream.writelines(f"{printable(line)}\n" for line in lines)
     return EXIT_FAILURE if failed else 0
+
+
+def printable(text: str) -> str:
+    """Replace control characters, because teams can influence the messages in a status."""
+    return "".join(each if each.isprintable() else " " for each in text)

@@ -23,10 +23,10 @@ def exit_code(line):
 
 
 @pytest.mark.parametrize("command", ["why", "list", "onboard", "adopt"])
-def test_commands_take_the_arguments_of_hooks(command):
+def test_commands_take_the_options_of_hooks(command):
     def arguments(parser):
         actions = parser._actions  # noqa: SLF001  argparse has no public accessor
-        return {(each.metavar, each.nargs, *each.option_strings) for each in actions}
+        return {(each.nargs, name) for each in actions for name in each.option_strings}
 
     _, in_pod = hooks_cli._parsers(command)  # noqa: SLF001  what --help prints
     assert arguments(in_pod) <= arguments(parsers()[1][command])

@@ -41,6 +41,7 @@ class SimulatedKubectl:
         between_polls: what the cluster does while the plugin waits.
         before: what happens just before a subcommand, by its name.
         forbidden: the subcommands and plurals for which the user has no permission.
+        namespace: that of the context.
     """
 
     def __init__(self, cluster: MemoryCluster) -> None:
@@ -49,6 +50,7 @@ class SimulatedKubectl:
         self.between_polls: Callable[[], object] = lambda: None
         self.before: dict[str, Callable[[], object]] = {}
         self.forbidden: set[str] = set()
+        self.namespace = "default"
 
     def plugin(self, line: str) -> Outcome:
         """Run `kubectl hooks` with these arguments."""
@@ -75,6 +77,8 @@ class SimulatedKubectl:
             self._authorize(verb)
             if verb == "exec":
                 code, printed = self.hooks(list(args[args.index("--") + 4 :]))
+            elif verb == "config":
+                code, printed = 0, self.namespace
             else:
                 code, printed = 0, json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
         except ApiError as error:
@@ -100,7 +104,10 @@ class SimulatedKubectl:
             named = [(e["kind"], manifests.namespace(e), manifests.name(e)) for e in items]
         else:
             split = (each.partition("/") for word in words for each in word.split(","))
-            named = [(kind, options.get("namespace", "default"), name) for kind, _, name in split]
+            scope = (
+                None if "all-namespaces" in options else options.get("namespace", self.namespace)
+            )
+            named = [(kind, scope, name) for kind, _, name in split]
         found = []
         for word, namespace, name in named:
             kind = self._kind(word)
@@ -117,7 +124,9 @@ class SimulatedKubectl:
                 s["names"]["kind"]: s["versions"][0]["schema"]["openAPIV3Schema"] for s in specs
             }
             return {"components": {"schemas": schemas}}
-        return {"items": list(filter(None, self._select(words, options, stdin)))}
+        labels = {tuple(each.split("=")) for each in options.get("selector", "").split(",") if each}
+        found = filter(None, self._select(words, options, stdin))
+        return {"items": [e for e in found if labels <= e["metadata"].get("labels", {}).items()]}
 
     def _annotate(self, words, options, stdin):
         found = self._select([], options, stdin)

@@ -1,0 +1,55 @@
+"""The kinds that commands accept, and the ways to spell them."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+GROUP = "database.ddupan.top"
+_VERSION = re.compile(r"v\d+((alpha|beta)\d+)?(\.|$)")
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """A kind.
+
+    Attributes:
+        short: the spelling that commands print.
+        alias: a further spelling, such as one that kubectl does not know.
+    """
+
+    name: str
+    group: str
+    short: str
+    alias: str
+    namespaced: bool = True
+
+    @property
+    def resource(self) -> str:
+        """The unambiguous name for kubectl."""
+        return f"{self.name.lower()}s.{self.group}".removesuffix(".")
+
+    def is_spelled(self, word: str) -> bool:
+        """Return whether a word is NAME[.VERSION][.GROUP]. Like kubectl, accept a group's start."""
+        name, _, group = word.lower().partition(".")
+        if version := _VERSION.match(group):
+            group = group[version.end() :]
+        singular = self.name.lower(), self.short, self.alias
+        return bool({name, name.removesuffix("s")} & {*singular}) and self.group.startswith(group)
+
+
+INSTANCE = Kind("PostgreSQLInstance", GROUP, "pginstance", "instance", namespaced=False)
+TENANT = Kind("PostgreSQLTenant", GROUP, "pgtenant", "tenant")
+LOGIN = Kind("PostgreSQLLogin", GROUP, "pglogin", "login")
+INGESTION = Kind("DruidIngestion", "druid.apache.org", "druidin", "ingestion")
+CLUSTER = Kind("PostgresCluster", "postgres-operator.crunchydata.com", "postgrescluster", "cluster")
+NAMESPACE = Kind("Namespace", "", "namespace", "ns", namespaced=False)
+
+POSTGRESQL = (INSTANCE, TENANT, LOGIN)
+MANAGED = (*POSTGRESQL, INGESTION, CLUSTER)
+BY_NAME = {each.name: each for each in (*MANAGED, NAMESPACE)}
+
+
+def spelled(word: str) -> Kind | None:
+    """Return the kind that a word names."""
+    return next((each for each in BY_NAME.values() if each.is_spelled(word)), None)
