@@ -8,7 +8,7 @@ import yaml
 
 from hooks.settings import SETTINGS
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import INSTALL, fenced, label, pages, section
+from tests.support.docs.pages import KUSTOMIZE, blocks, label, pages
 from tests.support.manifests.files import (
     BASE,
     ROOT,
@@ -19,16 +19,15 @@ from tests.support.manifests.files import (
     unknown_fields,
 )
 
-KUSTOMIZE = "kustomize.config.k8s.io/"
+KUSTOMIZE_GROUP = "kustomize.config.k8s.io/"
 OURS = {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 OURS |= {"DruidIngestion", "PostgresCluster"}
 
 
 def example(kind: str) -> Manifest:
-    """Return the object of a kind in the overlay of the installation guide."""
-    overlay = fenced(section(INSTALL, "Install with Kustomize"), "yaml")
-    (found,) = (one for block in overlay if (one := yaml.safe_load(block.text))["kind"] == kind)
-    return found
+    """Return the first object of a kind in the Kustomize guide."""
+    overlay = blocks(KUSTOMIZE, "yaml")
+    return next(one for block in overlay if (one := yaml.safe_load(block.text))["kind"] == kind)
 
 
 def container(deployment: Manifest) -> Any:
@@ -47,7 +46,7 @@ def test_examples_match_crd_schemas(page: Path) -> None:
 
 @pytest.mark.parametrize("page", pages(), ids=label)
 def test_overlay_directories_exist(page: Path) -> None:
-    overlays = [each for each in examples(page) if each["apiVersion"].startswith(KUSTOMIZE)]
+    overlays = [each for each in examples(page) if each["apiVersion"].startswith(KUSTOMIZE_GROUP)]
     named = [path for each in overlays for path in each["resources"] + each.get("components", [])]
     inside = [path.removeprefix("../database-hooks/") for path in named]
     assert [path for path in inside if not (ROOT / path / "kustomization.yaml").is_file()] == []

@@ -14,7 +14,6 @@ from tests.e2e.chart.admin import Admin
 from tests.e2e.chart.rendering import objects, run
 from tests.support.cluster.installation import document
 from tests.support.docs.pages import (
-    INSTALL,
     OPERATIONS,
     ROOT,
     TROUBLESHOOTING,
@@ -55,7 +54,7 @@ def found(admin: Admin) -> tuple[list[str], set[str]]:
 
 
 def test_druid_only_install_omits_postgresql(admin: Admin) -> None:
-    (text,) = commands("Only Druid", INSTALL)
+    (text,) = commands("Only Druid")
     run_shell(admin, text)
     controllers, settings = found(admin)
     assert controllers == ["druidingestions.druid.apache.org"]
@@ -66,7 +65,7 @@ def test_druid_only_install_omits_postgresql(admin: Admin) -> None:
 
 
 def test_reinstall_succeeds_after_uninstall(admin: Admin) -> None:
-    (install,) = commands("Only Druid", INSTALL)
+    (install,) = commands("Only Druid")
     _, uninstall = commands("Uninstall")
     run_shell(admin, install + uninstall)
     assert admin.get(CONTROLLERS)["items"] == []
@@ -101,7 +100,7 @@ def test_druid_only_overlay_builds_without_extra_files(tmp_path: Path) -> None:
 
 def without_the_crds() -> str:
     """Return the second of the two commands."""
-    (text,) = commands("Only Druid", INSTALL)
+    (text,) = commands("Only Druid")
     return f"helm install{text.split('helm install')[2].rstrip()} --create-namespace"
 
 

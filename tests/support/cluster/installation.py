@@ -24,7 +24,15 @@ from metalocal.processes import free_port
 from tests.support.cluster import third_party
 from tests.support.cluster.administrator import Administrator, administrator
 from tests.support.cluster.control_plane import ControlPlane
-from tests.support.docs.pages import INSTALL, PREREQUISITES, ROOT, blocks, fenced, section
+from tests.support.docs.pages import (
+    INSTALL,
+    KUSTOMIZE,
+    PREREQUISITES,
+    ROOT,
+    blocks,
+    fenced,
+    section,
+)
 
 NAMESPACE = "database-hooks"
 ADMIN_SECRET = "shared-postgresql-admin"
@@ -138,13 +146,23 @@ def _enable_kubernetes_auth(installation: Installation) -> None:
 def commands() -> list[str]:
     """Return the shell commands of the guide, one by one, except those that `supply` replaces."""
     skipped = fenced(section(INSTALL, PREREQUISITES), "sh")
-    text = "".join(block.text for block in blocks(INSTALL, "sh") if block not in skipped)
+    text = "".join(
+        block.text
+        for page in (INSTALL, KUSTOMIZE)
+        for block in blocks(page, "sh")
+        if block not in skipped
+    )
     return re.findall(r"(?:.*\\\n)*.+\n", text)
 
 
 def document(name: str) -> str:
     """Return a YAML block of the guide, by the file name in its first line."""
-    (found,) = (b.text for b in blocks(INSTALL, "yaml") if b.text.startswith(f"# {name}\n"))
+    (found,) = (
+        b.text
+        for page in (INSTALL, KUSTOMIZE)
+        for b in blocks(page, "yaml")
+        if b.text.startswith(f"# {name}\n")
+    )
     return found
 
 

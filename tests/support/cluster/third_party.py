@@ -104,7 +104,7 @@ def _hook_token(installation: Installation, controller: Manifest) -> str:
 
 @contextmanager
 def external_secrets(installation: Installation, directory: Path) -> Iterator[None]:
-    """Run External Secrets, as docs/start/openbao.md recommends."""
+    """Run External Secrets, as docs/operate/openbao.md recommends."""
     program, kubeconfig = (
         path_from_env("EXTERNAL_SECRETS_BIN"),
         installation.control_plane.kubeconfig,

@@ -34,7 +34,7 @@ class Provider:
     """The characteristics of a provider.
 
     Attributes:
-        title: its row in docs/start/postgresql.md.
+        title: its row in docs/guides/managed-services.md.
         host: the host name of a server.
         group: the group role of its admins.
         roles: other roles that its admins can grant.

@@ -12,13 +12,13 @@ from psycopg.conninfo import make_conninfo
 
 from hooks.core.manifests import Manifest
 from hooks_demo.servers.postgres import Credentials
-from tests.support.docs.pages import POSTGRESQL, rows, section, sql_blocks
+from tests.support.docs.pages import MANAGED_SERVICES, rows, section, sql_blocks
 from tests.support.providers.servers import ManagedServer, Provider
 
 
 def _documented(provider: Provider) -> tuple[str, Manifest]:
     """Return the role to grant and the endpoint's fields, from the provider's row."""
-    table = {name: cells for name, *cells in rows(section(POSTGRESQL, "Managed services"))}
+    table = {name: cells for name, *cells in rows(section(MANAGED_SERVICES, "Managed services"))}
     role, fields = (re.findall("`(.+?)`", cell)[0] for cell in table[provider.title][:2])
     return role, yaml.safe_load(fields)
 
