@@ -8,3 +8,5 @@ resources:
   - postgresqllogins.database.ddupan.top.yaml
   - postgresqltenants.database.ddupan.top.yaml
   - druidingestions.druid.apache.org.yaml
+  # To omit this: kubectl apply -k crds -l 'app.kubernetes.io/component!=option-warnings'
+  - option-warnings

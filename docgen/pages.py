@@ -10,28 +10,16 @@ import yaml
 
 from docgen import ROOT, docstrings
 from docgen.markdown import code, definitions, escaped, slug, table
+from docgen.options import annotations_by_kind
 from hooks import __main__ as hooks_cli
 from hooks.commands import adopt_document
-from hooks.core.instance_options import InstanceOptions
-from hooks.core.options import MAX_VALUE, PREFIX, Options
-from hooks.login.spec import LoginOptions
+from hooks.core.options import MAX_VALUE, PREFIX
 from hooks.plugin import __main__ as plugin_cli
 from hooks.serving.telemetry import Metrics
 from hooks.settings import SETTINGS
-from hooks.tenant.options import TenantOptions
 from metalocal import cli as metalocal_cli
 
 _CRDS = ("postgresqlinstances", "postgresqltenants", "postgresqllogins", "druidingestions")
-_OPTIONS: Mapping[str, tuple[type[Options], tuple[str, ...]]] = {
-    "PostgreSQLInstance": (InstanceOptions, ("core/instance_options",)),
-    "PostgreSQLTenant": (TenantOptions, ("account/options", "tenant/options")),
-    "PostgreSQLLogin": (LoginOptions, ("account/options", "login/spec")),
-}
-_OTHER_ANNOTATIONS = {
-    "DruidIngestion": ("ingestion/spec/model",),
-    "Secret of a DruidIngestion": ("ingestion/connection/secrets",),
-    "PostgresCluster": ("initsql/spec", "initsql/status"),
-}
 _CONDITIONS = ("core/report", "account/facts", "account/rotation_status", "login/privileges")
 
 
@@ -74,24 +62,17 @@ def annotations() -> Iterator[str]:
         " an unknown name is reported with the fix, and does not undo what was configured before."
         f" A value can have {MAX_VALUE:,} characters, unless another limit is given."
     )
-    for kind, (options, modules) in _OPTIONS.items():
-        found, texts = docstrings.of_modules(*modules), {}
-        for name, declared in options.declared().items():
-            limit = ""
-            if declared["limit"] != MAX_VALUE:
-                limit = f"Up to {declared['limit']:,} characters."
-            text = found[name.replace("-", "_")]
-            texts[PREFIX + name] = text.replace("Example:", f"{limit} Example:")
-        yield from _annotations(kind, texts)
-    for kind, others in _OTHER_ANNOTATIONS.items():
-        found = docstrings.of_modules(*others)
-        texts = {key: text for key, text in found.items() if "Example:" in text}
-        yield from _annotations(kind, texts)
-
-
-def _annotations(kind: str, texts: Mapping[str, str]) -> Iterator[str]:
-    yield f"## {kind}"
-    yield definitions((f"**{code(name)}**", text) for name, text in texts.items())
+    yield (
+        "When you add an annotation with a wrong name or prefix, or to the wrong kind, `kubectl`"
+        " prints a warning and still applies the object. To fail a pipeline instead, run"
+        " `kubectl apply --dry-run=server --warnings-as-errors` first. The warnings come from a"
+        " ValidatingAdmissionPolicy that is installed with the CRDs, and does not check Secrets."
+        " To omit it, set `optionWarnings=false` in the CRD chart, or run"
+        " `kubectl apply -k crds -l 'app.kubernetes.io/component!=option-warnings'`."
+    )
+    for kind, texts in annotations_by_kind().items():
+        yield f"## {kind}"
+        yield definitions((f"**{code(name)}**", text) for name, text in texts.items())
 
 
 def settings() -> Iterator[str]:

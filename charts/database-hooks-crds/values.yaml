@@ -10,3 +10,8 @@ druid: false
 
 # PostgresCluster. Never enable this if PGO or another operator provides the CRD. See crds/init-sql.
 initSql: false
+
+# A ValidatingAdmissionPolicy and its binding, with which kubectl warns about a mistyped annotation
+# on any of these kinds. It rejects nothing, and uninstalling removes it. Disable this if the
+# installer may not manage those two cluster-scoped kinds.
+optionWarnings: true

@@ -138,4 +138,4 @@ def test_helm_uninstall_keeps_crd(kind: str) -> None:
 def test_kustomization_lists_every_crd_in_its_directory(directory: Path) -> None:
     (kustomization,) = load(directory / "kustomization.yaml")
     files = {path.name for path in directory.glob("*.yaml")} - {"kustomization.yaml"}
-    assert set(kustomization["resources"]) == files
+    assert set(kustomization["resources"]) - {"option-warnings"} == files

@@ -19,3 +19,7 @@
 ---
 {{ include "database-hooks-crds.file" (list . "init-sql/postgresclusters.postgres-operator.crunchydata.com.yaml") }}
 {{- end }}
+{{- if .Values.optionWarnings }}
+---
+{{ include "database-hooks-crds.file" (list . "option-warnings/policy.yaml") }}
+{{- end }}

@@ -86,7 +86,8 @@ def test_crd_chart_matches_crd_files() -> None:
 
 
 def test_crd_chart_defaults_to_postgresql_crds() -> None:
-    names = {manifest["spec"]["names"]["kind"] for manifest in templated(CRD_CHART)}
+    crds = templated(CRD_CHART, "optionWarnings=false")
+    names = {manifest["spec"]["names"]["kind"] for manifest in crds}
     assert names == {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 
 
@@ -111,4 +112,5 @@ def test_charts_have_no_symbolic_links():
 
 def test_crd_kustomization_excludes_postgrescluster() -> None:
     files = [path for path in CRDS.glob("*.yaml") if path.name != "kustomization.yaml"]
+    files.append(CRDS / "option-warnings" / "policy.yaml")
     assert comparable(objects(run("kubectl", "kustomize", CRDS))) == comparable(load(*files))
