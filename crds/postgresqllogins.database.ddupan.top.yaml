@@ -167,7 +167,9 @@ spec:
                     type: object
                     required: [schema]
                     x-kubernetes-validations:
-                      - rule: "!has(self.allTables) || !has(self.tables) || size(self.tables) == 0"
+                      - rule: >-
+                          !has(self.allTables) || !self.allTables ||
+                          !has(self.tables) || size(self.tables) == 0
                         message: "allTables is not allowed with listed tables: remove either"
                         fieldPath: .allTables
                     properties:
@@ -201,12 +203,13 @@ spec:
                           pattern: ^[^\x00]*$
                       allTables:
                         description: >-
-                          Covers all current and future tables, views and sequences of the schema.
-                          Not allowed with listed tables.
+                          If true, covers all current and future tables, views and sequences of the
+                          schema, and is not allowed with listed tables. If false, the entry covers
+                          only the listed tables, or none.
                         type: boolean
                         # A null is kept, so that the enum rejects it.
                         nullable: true
-                        enum: [true]
+                        enum: [true, false]
                       access:
                         description: >-
                           ReadOnly (the default) allows SELECT. ReadWrite also allows INSERT, UPDATE

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Annotated, Literal
+from typing import Annotated
 
-from pydantic import ConfigDict, Field
+from pydantic import ConfigDict, Field, StrictBool
 
 from hooks.account.spec import Model
 from hooks.clients import Access, LoginAccess
@@ -31,7 +31,7 @@ class _Grant(Model):
 
     schema_name: Annotated[_Name, Field(alias="schema")]
     tables: Annotated[list[_Name], Field(max_length=MAX_TABLES)] | None = None
-    all_tables: Literal[True] | None = None
+    all_tables: StrictBool | None = None
     access: Level = "ReadOnly"
 
 

@@ -124,7 +124,6 @@ def test_grants_are_validated_and_applied(shared: Operation) -> None:
         ({"access": "Custom", "grants": [{"schema": "pg_catalog"}]}, SYSTEM_SCHEMA),
         ({"access": "Custom", "grants": [{"schema": "a\0"}]}, r"should match '^[^\x00]*$'"),
         ({"access": "Custom", "grants": [grants[0] | {"allTables": True}]}, ALL_AND_SOME),
-        ({"access": "Custom", "grants": [{"schema": "a", "allTables": False}]}, 'values: "true"'),
     ):
         (refusal,) = refusals(shared, login(tenant, **spec))
         assert refusal.endswith(message)
@@ -145,6 +144,8 @@ def test_all_tables_is_never_null_but_allows_a_list_without_names(shared: Operat
     assert "allTables: Unsupported value" in admin.is_refused(*command, **create(allTables=None))
     for tables in ([], None):
         assert "created" in admin.kubectl(*command, **create(allTables=True, tables=tables))
+    for fields in ({}, {"tables": None}, {"tables": ["t"]}):
+        assert "created" in admin.kubectl(*command, **create(allTables=False, **fields))
 
 
 APPLY, CREATE = "kubectl apply -f $FILE", "kubectl create -f $FILE"

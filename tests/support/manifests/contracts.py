@@ -189,7 +189,7 @@ LOGIN = Contract(
     enums=CONDITION_STATUS
     | {
         "spec.access": ["ReadOnly", "ReadWrite", "Custom"],
-        "spec.grants[].allTables": [True],
+        "spec.grants[].allTables": [True, False],
         "spec.grants[].access": ["ReadOnly", "ReadWrite"],
         "status.access": ["ReadOnly", "ReadWrite", "Custom"],
         "status.phase": [
