@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from hooks.clients import Privileges
-from hooks.clients.postgres.privileges.access import INCLUDED
+from hooks.clients.postgres.privileges.access import INCLUDED, Level
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
-from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote
+from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, ViewDependency, quote
+from hooks.core.errors import EffectError
 
 _MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
 _MAX_SHOWN = 5
@@ -85,8 +86,34 @@ def missing(found: Privileges) -> Iterator[Difference]:
 def missing_for_types(found: Privileges) -> Iterator[Difference]:
     """Yield the schemas of extension types that the spec should list, each with its entry."""
     for schema in found.type_schemas:
-        entry = f"{{schema: {json.dumps(schema, ensure_ascii=False)}, tables: []}}"
+        entry = f"{{schema: {_yaml(schema)}, tables: []}}"
         yield Difference(f"schema {quote(schema)} (add the entry {entry})")
+
+
+def missing_for_views(found: Privileges) -> Iterator[Difference]:
+    """Yield what the listed views need and the role lacks, with an entry or a statement for it."""
+    if not isinstance(found.view_dependencies, EffectError):
+        yield from (_view_dependency(found, each) for each in found.view_dependencies)
+
+
+def _view_dependency(found: Privileges, used: ViewDependency) -> Difference:
+    privileges = ", ".join(used.privileges)
+    description = f"{privileges} on {used.kind} {used.identity} for {used.needed_by}"
+    # A grant on a system object, such as pg_authid, can expose the whole server.
+    if used.is_system or len(description) > _MAX_LENGTH:
+        return Difference(description)
+    if used.routine_owner:
+        grant = f"GRANT EXECUTE ON ROUTINE {used.identity} TO {quote(found.role)}"
+        return Difference(description, grant, used.routine_owner)
+    level: Level = "ReadOnly" if used.privileges == ("SELECT",) else "ReadWrite"
+    if found.access.covers(used.schema, used.name, level):  # `missing` has the fix
+        return Difference(description)
+    entry = f"{{schema: {_yaml(used.schema)}, tables: [{_yaml(used.name)}], access: {level}}}"
+    return Difference(f"{description} (add the entry {entry})")
+
+
+def _yaml(name: str) -> str:
+    return json.dumps(name, ensure_ascii=False)
 
 
 def _runnable(found: Privileges, group: ObjectGroup, difference: Difference) -> Difference:
@@ -136,7 +163,7 @@ def open_schema(found: Privileges) -> str | None:
     return None
 
 
-def describe(differences: list[Difference]) -> str:
+def describe(differences: Sequence[Difference]) -> str:
     """List the first differences, each with its statement and the role that must run it."""
     shown = [each.description[:_MAX_LENGTH] + _advice(each) for each in differences[:_MAX_SHOWN]]
     return "; ".join(shown) + ("; and more" if len(differences) > _MAX_SHOWN else "")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from hooks.account import role
 from hooks.account.facts import Provision
@@ -35,7 +35,8 @@ schema without `allTables`.
 - `AsSpecified` (`True`): they agree.
 - `ExcessPrivileges` (`False`): the role can do more. It may lack privileges too.
 - `MissingPrivileges` (`False`): the role can do less, a listed object does not exist, or the role
-  cannot use the schema of an extension type in a listed table.
+  cannot use the schema of an extension type in a listed table, or an object that a listed view
+  uses with the role's privileges.
 - `NotVerified` (`Unknown`): the catalog could not be read, for example with no free connection.
 """
 
@@ -182,22 +183,37 @@ def conditions(facts: LoginFacts) -> dict[str, Condition | None]:
     if found is None:
         return {}
     if isinstance(found, EffectError):
-        message = f"the privileges were not verified: {found}"
-        unknown = Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)
-        return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
+        return _not_verified(found)
+    is_missing = _is_missing(found)
+    if isinstance(found.view_dependencies, EffectError) and not is_missing:
+        return _not_verified(found.view_dependencies, list(drift.excess(found)))
     message = f"see the condition {PRIVILEGES_MATCH}"
     missing = Condition(PRIVILEGES_MISSING, "True", "MissingPrivileges", message)
-    is_missing = any(drift.missing(found)) or found.absent or found.type_schemas
     return {
         PRIVILEGES_MATCH: _match(facts, found),
         PRIVILEGES_MISSING: missing if is_missing else None,
     }
 
 
+def _not_verified(
+    error: EffectError, excess: Sequence[drift.Difference] = ()
+) -> dict[str, Condition | None]:
+    message = f"the privileges were not verified: {error}"
+    if excess:
+        message += f". The role exceeds its spec: {drift.describe(excess)}"
+    unknown = Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)
+    return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
+
+
+def _is_missing(found: Privileges) -> bool:
+    lacks = any(drift.missing(found)) or any(drift.missing_for_views(found))
+    return bool(lacks or found.absent or found.type_schemas)
+
+
 def _match(facts: LoginFacts, found: Privileges) -> Condition:
     access = facts.spec.access
     excess, missing = list(drift.excess(found)), list(drift.missing(found))
-    if not (excess or missing or found.absent or found.type_schemas):
+    if not (excess or _is_missing(found)):
         message = f"the role has the privileges of {access}{_whole_schemas(facts)}"
         return Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)
     parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
@@ -210,6 +226,8 @@ def _match(facts: LoginFacts, found: Privileges) -> Condition:
             "cannot use the operators of extension types in its tables, so comparisons can fail or"
             f" return wrong rows, without USAGE on {drift.describe(for_types)}"
         )
+    if for_views := list(drift.missing_for_views(found)):
+        parts.append(f"cannot fully use its views without {drift.describe(for_views)}")
     message = f"role {found.role!r} {'. It '.join(parts)}{_whole_schemas(facts)}"
     if missing and not access.is_authoritative:
         message += f". {_REVOKES_ARE_LOST}"

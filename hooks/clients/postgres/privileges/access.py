@@ -67,6 +67,15 @@ class Access:
         """Whether an entry lists tables, which lose their privileges when they are recreated."""
         return any(entry.tables for entry in self.entries)
 
+    def covers(self, schema: str, table: str, level: Level) -> bool:
+        """Return whether an entry gives at least this level on a table."""
+        return any(
+            entry.schema in (None, schema)
+            and (entry.tables is None or table in entry.tables)
+            and entry.level in (level, "ReadWrite")
+            for entry in self.entries
+        )
+
     def __str__(self) -> str:
         return "spec.grants" if self.name == "Custom" else self.name
 

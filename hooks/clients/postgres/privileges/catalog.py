@@ -3,24 +3,33 @@
 Any role can run the query, and it locks no user table. Objects are grouped by ACL and by the level
 that the login should have on them, so the size of the result does not depend on the number of
 tables.
+
+Few databases have views that need more than a privilege on the view. Only for those, `views` runs a
+second statement. It is separate so that its failure cannot delay a grant or a revocation.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 from hooks.clients.postgres.connection import Connection
 from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.privileges import views
 from hooks.clients.postgres.privileges.access import INCLUDED, Access
-from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, Privileges, quote
-from hooks.core.errors import Blocked
+from hooks.clients.postgres.privileges.model import (
+    FIRST_USER_OID,
+    Grant,
+    ObjectGroup,
+    Privileges,
+    quote,
+)
+from hooks.core.errors import Blocked, read_or_error
 
 MAX_GROUPS = 2000
 SAMPLE_NAMES = 6
-
-_FIRST_USER_OID = 16384
 
 _LEVELS = tuple(INCLUDED)
 """The query refers to a level by its index: 0 for none, 1 for ReadOnly and 2 for ReadWrite."""
@@ -117,6 +126,7 @@ _QUERY = """
             WHERE classid = 'pg_class'::regclass::oid
                 AND objid IN (SELECT oid FROM relations WHERE level > 0)
             ORDER BY 1 LIMIT %(names)s),
+        {views_to_follow},
         (SELECT json_agg(g) FROM (
             SELECT kind, scope, col AS "column", pg_get_userbyid(owner) AS owner, level, used,
                 lockable AS is_lockable, expected AS is_expected, visible AS is_visible,
@@ -193,6 +203,12 @@ _EXTENSION_TYPES = """
     )
 """
 
+_VIEWS_TO_FOLLOW = """(
+    SELECT CASE WHEN count(*) > 0 AND {any_needs_more} THEN json_object_agg(oid, level = 2) END
+    FROM (SELECT oid, level FROM relations WHERE relkind = 'v' AND level > 0 AND expected
+        ORDER BY oid LIMIT {limit}) v)
+"""
+
 # Other routines run with the caller's privileges, and trigger functions cannot be called.
 # The EXECUTE that PUBLIC has from an extension's script is left out; pg_init_privs has a row only
 # if the script changed the default. The database owner could add its own routines to an extension.
@@ -224,8 +240,22 @@ _ALL_OTHER_KINDS = """
 """
 
 
-@translating("cannot read the login's privileges")
-def read(
+def read(connection: Connection, role: str, access: Access) -> Privileges:
+    """Read what a role can do in the connected database, including through its listed views."""
+    to_follow = "NULL"
+    if access.is_authoritative:  # the other levels cover all base relations
+        to_follow = _VIEWS_TO_FOLLOW.format(
+            any_needs_more=views.any_needs_more(connection), limit=views.MAX_DEPENDENCIES + 1
+        )
+    values = {"names": SAMPLE_NAMES, "first": str(FIRST_USER_OID)}
+    found, listed = _read(connection, role, access, _query(_SECURITY_DEFINERS, to_follow), values)
+    if not listed:
+        return found
+    lacking = read_or_error(lambda: views.read(connection, role, listed, names=SAMPLE_NAMES))
+    return replace(found, view_dependencies=lacking)
+
+
+def read_acls(
     connection: Connection,
     role: str,
     access: Access,
@@ -233,7 +263,7 @@ def read(
     names: int = SAMPLE_NAMES,
     exhaustive: bool = False,
 ) -> Privileges:
-    """Read what a role can do in the connected database.
+    """Read what a role can do in the connected database, without following its views.
 
     Args:
         connection: of any role.
@@ -242,12 +272,28 @@ def read(
         names: how many object names to return per group.
         exhaustive: include system objects, and the kinds that no access level covers.
     """
-    others = _ALL_OTHER_KINDS if exhaustive else _SECURITY_DEFINERS
-    query = _QUERY.format(sequences=_SEQUENCES, extension_types=_EXTENSION_TYPES, others=others)
-    first = 0 if exhaustive else _FIRST_USER_OID
-    values = {"role": role, "names": names, "groups": MAX_GROUPS + 1, "first": str(first)}
-    (row,) = connection.rows(query, values | _levels(access))
-    owner, predefined, present, type_schemas, found = row
+    query = _query(_ALL_OTHER_KINDS if exhaustive else _SECURITY_DEFINERS)
+    values = {"names": names, "first": str(0 if exhaustive else FIRST_USER_OID)}
+    found, _ = _read(connection, role, access, query, values)
+    return found
+
+
+def _query(others: str, views_to_follow: str = "NULL") -> str:
+    return _QUERY.format(
+        sequences=_SEQUENCES,
+        extension_types=_EXTENSION_TYPES,
+        others=others,
+        views_to_follow=views_to_follow,
+    )
+
+
+@translating("cannot read the login's privileges")
+def _read(
+    connection: Connection, role: str, access: Access, query: str, values: dict[str, object]
+) -> tuple[Privileges, dict[str, bool] | None]:
+    """Return the privileges, and the argument for `views.read` if that is needed."""
+    values = values | _levels(access) | {"role": role, "groups": MAX_GROUPS + 1}
+    ((owner, predefined, present, type_schemas, to_follow, found),) = connection.rows(query, values)
     database = connection.session_info.database
     if len(found) > MAX_GROUPS:
         raise Blocked(
@@ -258,7 +304,7 @@ def read(
         )
     groups = [_group(each) for each in found]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
-    return Privileges(
+    privileges = Privileges(
         role,
         database,
         owner,
@@ -268,6 +314,7 @@ def read(
         absent=tuple(dict.fromkeys(_absent(access, set(present)))),
         type_schemas=tuple(type_schemas),
     )
+    return privileges, to_follow
 
 
 def _key(*names: str) -> str:

@@ -40,7 +40,7 @@ def remove_from_policies(connection: Connection, role: str) -> None:
 def require_none(connection: Connection, role: str) -> None:
     """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
     for dependency, example in connection.rows(_REMAINING, [role]):
-        found = catalog.read(connection, role, NO_ACCESS, exhaustive=True)
+        found = catalog.read_acls(connection, role, NO_ACCESS, exhaustive=True)
         statements = [*_delegated_revokes(found)[:_MAX_STATEMENTS], f"DROP OWNED BY {quote(role)}"]
         where = f"in database {found.database!r}, such as {example}"
         if dependency == "o":

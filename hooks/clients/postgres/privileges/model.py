@@ -7,6 +7,9 @@ from dataclasses import dataclass
 from typing import Literal
 
 from hooks.clients.postgres.privileges.access import Access
+from hooks.core.errors import EffectError
+
+FIRST_USER_OID = 16384
 
 
 def quote(role: str | None) -> str:
@@ -89,6 +92,29 @@ class ObjectGroup:
 
 
 @dataclass(frozen=True, slots=True)
+class ViewDependency:
+    """An object that a listed view uses with the login's privileges, which are not sufficient.
+
+    Attributes:
+        kind: such as `table`, `view` or `routine`.
+        identity: its name in SQL, quoted and qualified; `schema` and `name` are not quoted.
+        privileges: those that the login lacks.
+        needed_by: one of the objects that use it directly, such as `view app.v`.
+        routine_owner: None for a relation.
+        is_system: it is part of PostgreSQL.
+    """
+
+    kind: str
+    identity: str
+    schema: str
+    name: str
+    privileges: tuple[str, ...]
+    needed_by: str
+    routine_owner: str | None
+    is_system: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Privileges:
     """What a login's role can do in one database, from one catalog snapshot.
 
@@ -99,6 +125,7 @@ class Privileges:
         absent: the objects that `access` names and that do not exist, such as `schema "app"`.
         type_schemas: the unlisted schemas, not quoted, that the role cannot use although listed
             relations have columns of their extension types.
+        view_dependencies: the first few objects that keep the role from using its listed views.
     """
 
     role: str
@@ -109,6 +136,7 @@ class Privileges:
     predefined_roles: tuple[str, ...] = ()
     absent: tuple[str, ...] = ()
     type_schemas: tuple[str, ...] = ()
+    view_dependencies: tuple[ViewDependency, ...] | EffectError = ()
 
     def direct(self, group: ObjectGroup) -> list[Grant]:
         """Return the grants that name the role itself."""

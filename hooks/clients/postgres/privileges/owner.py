@@ -165,7 +165,7 @@ class OwnerSession:
         previous: list[list[str]] = []
         repeats = 0
         while repeats < _ATTEMPTS:
-            found = catalog.read(
+            found = catalog.read_acls(
                 self._connection, self._role, access, names=_BATCH, exhaustive=exhaustive
             )
             plans = (plan.steps(found, planner, defaults=defaults) for planner in planners)

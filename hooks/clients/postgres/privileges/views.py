@@ -1,0 +1,200 @@
+"""Find the privileges that a role lacks on the objects that its views use.
+
+PostgreSQL checks a view's base relations against the view's owner. These are checked against the
+role that runs the query instead, however deeply they are nested:
+
+- the base relations of a `security_invoker` view, also below an ordinary view;
+- the functions that any view calls, and the sequences that it advances;
+- what those functions use, unless they are SECURITY DEFINER;
+- what the row security policies of those base relations use.
+
+No USAGE on their schemas is needed, because a view refers to them by OID. The catalog does not show
+what a function uses unless it has an SQL-standard body (BEGIN ATOMIC or RETURN).
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+
+from hooks.clients.postgres.connection import Connection
+from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.privileges.model import FIRST_USER_OID, ViewDependency
+from hooks.core.errors import Blocked
+
+MAX_DEPENDENCIES = 20_000
+
+_IS_INVOKER = """(
+    SELECT option_value::bool FROM pg_options_to_table(reloptions)
+    WHERE option_name = 'security_invoker') IS TRUE"""
+
+# Whether any view of the database can need more than the privileges on the view itself.
+_ANY_NEEDS_MORE = """(
+    EXISTS (SELECT FROM pg_class WHERE oid >= {first}::oid AND relkind = 'v' AND {is_invoker})
+    OR EXISTS (
+        SELECT FROM pg_proc p, LATERAL (
+            SELECT FROM pg_depend WHERE (refclassid, refobjid) = (p.tableoid, p.oid)
+                AND classid IN ('pg_rewrite'::regclass::oid, 'pg_operator'::regclass::oid)
+            LIMIT 1) d
+        WHERE p.oid >= {first}::oid AND ({body} IS NOT NULL AND NOT prosecdef
+            OR NOT has_function_privilege(%(role)s::name, p.oid, 'EXECUTE')))
+    OR EXISTS (
+        SELECT FROM pg_sequence, LATERAL (
+            SELECT FROM pg_depend
+            WHERE (refclassid, refobjid, classid)
+                = ('pg_class'::regclass::oid, seqrelid, 'pg_rewrite'::regclass::oid) LIMIT 1) d))
+"""
+
+# A row of `reached` is one privilege on one object. `is_checked` is whether the role itself needs
+# it, and `needed_by` is set only if the role lacks it. So UNION visits a shared object once.
+_QUERY = """
+    WITH RECURSIVE operations (privilege, acl_bit, rule_event, trigger_bit, policy_command,
+        updatable_bit) AS (
+        VALUES ('SELECT', 2, '1'::"char", 0, 'r'::"char", 0), ('UPDATE', 4, '2', 16, 'w', 4),
+            ('INSERT', 1, '3', 4, 'a', 8), ('DELETE', 8, '4', 8, 'd', 16)
+    ), reached (oid, privilege, is_checked, needed_by) AS (
+        SELECT key::oid, privilege, false, NULL::text COLLATE "C"
+        FROM json_each_text(%(views)s::json), operations WHERE value::bool OR privilege = 'SELECT'
+        UNION
+        SELECT used.oid, used.privilege, used.is_checked,
+            CASE WHEN used.is_checked AND NOT {is_granted} THEN code.name END
+        FROM reached r LEFT JOIN operations o USING (privilege),
+            LATERAL ({code} OFFSET 0) code (name, tree, is_invoker, is_forwarded),
+            LATERAL ({used} OFFSET 0) used (oid, privilege, is_checked, columns)
+    ), bounded AS (TABLE reached LIMIT %(limit)s)
+    SELECT (SELECT count(*) FROM bounded), (SELECT json_agg(d) FROM (
+        SELECT CASE WHEN is_routine THEN 'routine' ELSE type END AS kind, identity,
+            (SELECT nspname FROM pg_namespace WHERE oid = to_regnamespace(schema)) AS schema,
+            CASE WHEN is_routine THEN (SELECT proname FROM pg_proc WHERE oid = lacking.oid)
+                ELSE (SELECT relname FROM pg_class WHERE oid = lacking.oid) END AS name,
+            (SELECT pg_get_userbyid(proowner) FROM pg_proc WHERE is_routine AND oid = lacking.oid)
+                AS routine_owner,
+            oid < {first}::oid AS is_system, privileges, needed_by
+        FROM (
+            SELECT oid, privilege = 'EXECUTE' AS is_routine, min(needed_by) AS needed_by,
+                array_agg(DISTINCT privilege) AS privileges
+            FROM bounded WHERE needed_by IS NOT NULL GROUP BY 1, 2) lacking,
+            pg_identify_object(
+                CASE WHEN is_routine THEN 'pg_proc' ELSE 'pg_class' END::regclass::oid, oid, 0)
+        WHERE identity IS NOT NULL ORDER BY identity COLLATE "C" LIMIT %(names)s) d)
+"""
+
+# The parse trees that PostgreSQL expands for the privilege `r`: a view's rules, a function's body,
+# or a table's policies. A write is forwarded to the base relation of an updatable view, unless a
+# trigger or a rule replaces it. pg_relation_is_updatable briefly locks views, but no table.
+_CODE = """
+    SELECT 'view ' || c.oid::regclass::text, ev_action::text, ev_type = '1' AND {is_invoker},
+        ev_type <> o.rule_event
+    FROM pg_class c JOIN pg_rewrite ON ev_class = c.oid
+    WHERE c.oid = r.oid AND CASE
+        WHEN relkind <> 'v' OR o.privilege IS NULL THEN false
+        WHEN ev_type = o.rule_event THEN true
+        WHEN ev_type <> '1'
+            OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = r.oid
+                AND tgtype::int & (64 + o.trigger_bit) = 64 + o.trigger_bit)  -- INSTEAD OF
+            OR EXISTS (SELECT FROM pg_rewrite
+                WHERE ev_class = r.oid AND ev_type = o.rule_event AND is_instead) THEN false
+        ELSE pg_relation_is_updatable(c.oid::regclass, true) & o.updatable_bit > 0 END
+    UNION ALL
+    SELECT 'routine ' || oid::regprocedure::text, {body}::text, true, false FROM pg_proc
+    WHERE r.privilege = 'EXECUTE' AND oid = r.oid AND {body} IS NOT NULL AND NOT prosecdef
+    UNION ALL
+    SELECT 'a policy on ' || c.oid::regclass::text, CASE r.privilege
+            WHEN 'INSERT' THEN coalesce(polwithcheck, polqual)::text
+            WHEN 'UPDATE' THEN concat(polqual, polwithcheck) ELSE polqual::text END, true, false
+    FROM pg_class c JOIN pg_policy ON polrelid = c.oid
+    WHERE r.is_checked AND o.privilege IS NOT NULL AND c.oid = r.oid AND relrowsecurity
+        AND polcmd IN ('*', o.policy_command)
+        AND NOT (SELECT rolbypassrls FROM pg_roles WHERE rolname = %(role)s::name)
+        AND (relforcerowsecurity OR NOT pg_has_role(%(role)s::name, relowner, 'USAGE'))
+        AND EXISTS (SELECT FROM unnest(polroles) grantee
+            WHERE grantee = 0::oid OR pg_has_role(%(role)s::name, grantee, 'USAGE'))
+"""
+
+# What a parse tree uses. pg_depend cannot tell a read from a write or from a regclass constant, and
+# omits system catalogs. For each relation, a tree has the fields that the executor checks:
+#     :relid 16390 ... :requiredPerms 2 :checkAsUser 0 :selectedCols (b 8 9)
+# Spaces in names are escaped, so a name cannot imitate them. An updatable view's first relation is
+# its base relation. Before PostgreSQL 16, a view's tree also names the view itself.
+_USED = r"""
+    SELECT relid, privilege, code.is_invoker, string_to_array(fields[2], ' ')::int[]
+    FROM (
+        SELECT relid, fields
+        FROM unnest(string_to_array(code.tree, ' :relid ')) WITH ORDINALITY parts (part, position),
+            LATERAL (SELECT substring(left(part, 11) FROM '^(\d+) ')::oid AS relid) id,
+            regexp_match(substr(part, strpos(part, ' :checkAsUser ') - 30),
+                ' :requiredPerms (\d+) :checkAsUser \d+ :selectedCols \(b ?([ \d]*)\)') fields
+        WHERE strpos(part, ' :checkAsUser ') > 0 AND fields IS NOT NULL
+            AND (relid <> r.oid OR relid IS NOT NULL AND r.privilege = 'EXECUTE')
+        ORDER BY position LIMIT CASE WHEN code.is_forwarded THEN 1 END) relations
+    JOIN operations ON CASE WHEN code.is_forwarded THEN privilege = r.privilege
+        ELSE fields[1]::int & acl_bit > 0 END
+    UNION ALL
+    SELECT DISTINCT id[1]::oid, 'EXECUTE', true, NULL::int[]
+    FROM regexp_matches(code.tree, ' :(?:funcid|opfuncid|aggfnoid|winfnoid) (\d+) ', 'g') id
+    WHERE NOT code.is_forwarded AND (id[1]::oid >= {first}::oid OR code.is_invoker)
+    UNION ALL
+    SELECT seqrelid, 'USAGE', true, NULL FROM pg_rewrite w
+        JOIN pg_depend ON (classid, objid, refclassid) = (w.tableoid, w.oid, 'pg_class'::regclass)
+        JOIN pg_sequence ON seqrelid = refobjid
+    WHERE r.privilege = 'SELECT' AND ev_class = r.oid AND ev_type = '1'
+        AND strpos(code.tree, ' :funcid ' || 'nextval(regclass)'::regprocedure::oid || ' ') > 0
+"""
+
+# `columns` has attribute numbers plus 7, so 7 is the whole row. Which columns a write needs depends
+# on the statement, so any column is enough.
+_IS_GRANTED = """CASE
+    WHEN used.privilege = 'EXECUTE' THEN has_function_privilege(%(role)s::name, used.oid, 'EXECUTE')
+    WHEN used.privilege = 'USAGE'
+        THEN has_sequence_privilege(%(role)s::name, used.oid, 'USAGE, UPDATE')
+    WHEN has_table_privilege(%(role)s::name, used.oid, used.privilege) THEN true
+    WHEN used.privilege = 'DELETE' THEN false
+    WHEN used.privilege <> 'SELECT' OR cardinality(used.columns) = 0
+        THEN has_any_column_privilege(%(role)s::name, used.oid, used.privilege)
+    ELSE NOT EXISTS (
+        SELECT FROM pg_attribute WHERE attrelid = used.oid AND NOT attisdropped
+            AND (attnum + 7 = ANY(used.columns) OR attnum > 0 AND 7 = ANY(used.columns))
+            AND NOT has_column_privilege(%(role)s::name, attrelid, attnum, 'SELECT')) END
+"""
+
+
+def any_needs_more(connection: Connection) -> str:
+    """Return an SQL condition that is false if `read` would find nothing for any view."""
+    return _format(_ANY_NEEDS_MORE, connection)
+
+
+@translating("cannot read what the login's views use")
+def read(
+    connection: Connection, role: str, views: Mapping[str, bool], *, names: int
+) -> tuple[ViewDependency, ...]:
+    """Return the objects that the views use, and on which the role lacks a privilege for that.
+
+    Args:
+        connection: of any role.
+        role: whose privileges are checked.
+        views: by the OID of each view, whether the role should also write to it.
+        names: how many objects to return.
+
+    Raises:
+        Blocked: the views use too many objects, and nothing is missing on the first of them.
+    """
+    parts = {"code": _CODE, "used": _USED, "is_granted": _IS_GRANTED}
+    query = _format(_QUERY, connection, **{k: _format(v, connection) for k, v in parts.items()})
+    limit = MAX_DEPENDENCIES + 1
+    values = {"role": role, "views": json.dumps(views), "limit": limit, "names": names}
+    ((count, found),) = connection.rows(query, values)
+    if count == limit and not found:
+        raise Blocked(
+            SYSTEM,
+            f"the login's views involve more than {MAX_DEPENDENCIES} privileges, which is the most"
+            " that the controller evaluates: list fewer views",
+        )
+    return tuple(
+        ViewDependency(**each | {"privileges": tuple(each["privileges"])}) for each in found or ()
+    )
+
+
+def _format(query: str, connection: Connection, **parts: str) -> str:
+    has_bodies = connection.pgconn.server_version >= 140000  # noqa: PLR2004  PostgreSQL 14
+    body = "prosqlbody" if has_bodies else "NULL"
+    return query.format(first=FIRST_USER_OID, is_invoker=_IS_INVOKER, body=body, **parts)
