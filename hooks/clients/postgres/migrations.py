@@ -1,18 +1,24 @@
-"""The tables of the ownership registry, and their migrations.
+"""The SQL that creates the ownership registry, and migrates it to the current version.
 
-Several releases use the tables at once during an upgrade or a rollback. So a migration only adds,
-with defaults that are correct for rows written by older releases. `min_code` is the lowest registry
-version that a release must support to use the tables.
+The registry is a schema with four tables:
 
-1: `tenant` has either `approvals` or `opened`, depending on the release.
-2: both.
-3: the table `credentials`.
-4: `salt` and `rotation` in both tables.
+- `tenant` and `login` have a row for each PostgreSQLTenant and PostgreSQLLogin; see `values.Row`.
+- `meta` has one row. `schema_version` is the last migration that ran, and `min_code` the lowest
+  `REGISTRY_VERSION` with which a release may use the tables.
+- `handoff` passes a password verifier to a statement unlogged; see `Roles.with_verifier`.
+
+A new registry is created as version 1 and then migrated, so it is the same as an upgraded one.
+
+Several releases use the tables at once during an upgrade or a rollback. So a migration only adds
+tables and columns, with defaults that are correct for the rows that older releases write, and
+`min_code` stays 1.
+
+The statements are templates: `{schema}` is the registry's schema, and `{{}}` a literal `{}`.
 """
 
 from __future__ import annotations
 
-TABLES = """
+VERSION_1 = """
     CREATE TABLE {schema}.meta (
         singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
         schema_version integer NOT NULL,
@@ -44,7 +50,7 @@ TABLES = """
     INSERT INTO {schema}.meta (schema_version, min_code) VALUES (1, 1);
 """
 
-COLUMNS = (
+ADDED_COLUMNS = (
     "tenant.approvals",
     "tenant.opened",
     "login.access",
@@ -54,9 +60,11 @@ COLUMNS = (
     "login.salt",
     "login.rotation",
 )
-"""The columns that were added after version 1."""
+"""The columns that the migrations add. If one is missing, the registry is migrated again."""
 
-# Releases without `opened` enable LOGIN immediately, so true is correct for their rows.
+# Version 1 has either `approvals` or `opened`, depending on the release that created it. Only such
+# early releases read `approvals`. `opened` records that the role has had LOGIN. Releases without it
+# create the role with LOGIN, so it is true for each of their rows that has a role.
 TO_VERSION_2 = """
     ALTER TABLE {schema}.tenant
         ADD COLUMN IF NOT EXISTS approvals text[] NOT NULL DEFAULT '{{}}',
@@ -66,9 +74,12 @@ TO_VERSION_2 = """
     UPDATE {schema}.meta SET schema_version = 2
 """
 
-# `login` has the columns of `tenant`, so the same statements serve both. `database_oid` permits
-# dropping a database, so a login has none. Grants are copied from `tenant`, because a superuser may
-# own both tables. Functions are qualified, because that superuser may run this by hand.
+# `login` has all columns of `tenant`, so that the same queries serve both tables. A row with a
+# `database_oid` authorizes dropping that database, so a login's database is in `rights_in` instead.
+#
+# If a superuser owns the registry, it runs the migration by hand and owns the new table too. The DO
+# block therefore grants access to each role that can write `tenant`. It qualifies its functions,
+# because that superuser's search_path is unknown.
 TO_VERSION_3 = """
     CREATE TABLE IF NOT EXISTS {schema}.login (
         LIKE {schema}.tenant INCLUDING DEFAULTS INCLUDING CONSTRAINTS,
@@ -92,6 +103,7 @@ TO_VERSION_3 = """
     UPDATE {schema}.meta SET schema_version = 3
 """
 
+# `salt` is that of the role's SCRAM verifier, and `rotation` is a `values.Rotation`.
 TO_VERSION_4 = """
     ALTER TABLE {schema}.tenant
         ADD COLUMN IF NOT EXISTS salt text, ADD COLUMN IF NOT EXISTS rotation jsonb;

@@ -75,7 +75,7 @@ class Registry:
             schema = "SELECT oid FROM pg_namespace WHERE nspname = %s"
             if not self._connection.rows(schema, [self._table.schema]):
                 self._table.read("CREATE SCHEMA {schema}")
-            self._table.read(migrations.TABLES + migrations.TO_CURRENT)
+            self._table.read(migrations.VERSION_1 + migrations.TO_CURRENT)
 
     @translating("cannot change its tables")
     def migrate(self) -> None:
@@ -102,7 +102,7 @@ class Registry:
                 WHERE n.nspname = %s AND c.relname || '.' || a.attname = ANY(%s))
             FROM {schema}.meta
         """
-        columns = list(migrations.COLUMNS)
+        columns = list(migrations.ADDED_COLUMNS)
         version = REGISTRY_VERSION
         values = [version, version, len(columns), self._table.schema, columns]
         return bool(self._table.read(query, values)[0][0])

@@ -63,7 +63,7 @@ def _rendered(statement: str, schema: str, table: str) -> bytes:
 
 
 class Table:
-    """The table `tenant` or `credentials` of the registry, on an admin connection."""
+    """The table `tenant` or `login` of the registry, on an admin connection."""
 
     def __init__(self, connection: Connection, schema: str, name: str) -> None:
         self.connection = connection
@@ -107,7 +107,7 @@ class Table:
             return change()
 
     def has_logins(self) -> bool:
-        """Return whether the table `credentials` exists; it does from version 3."""
+        """Return whether the table `login` exists; it does from version 3."""
         return bool(self.connection.rows(_LOGIN_TABLE, [self.schema]))
 
     def registered(self) -> sql.Composed:
