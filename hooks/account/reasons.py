@@ -1,9 +1,9 @@
 """The condition reasons besides Ready and Reconciling. Alerts and scripts depend on them."""
 
 INVALID_SPEC = "InvalidSpec"
-"""The spec or an annotation cannot be applied, or the Instance does not accept the object because
-of `allowed-namespaces` or `max-logins`. Correct what the message names. Existing credentials keep
-working, and a password change can still proceed.
+"""The spec cannot be applied, a new object has an invalid annotation, or the Instance does not
+accept the object because of `allowed-namespaces` or `max-logins`. Correct what the message names.
+Existing credentials keep working, and a password change can still proceed.
 """
 IMMUTABLE_FIELD = "ImmutableField"
 """The Instance reference or the database, role or Secret name was changed after the password was

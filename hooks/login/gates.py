@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hooks.account import gates, limits, role, secret
+from hooks.account import first_provisioning, gates, limits, role, secret
 from hooks.account.credential import credential_stored
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
@@ -79,14 +79,15 @@ def _not_ready(message: str, *, grace: float = 0) -> Wait:
 
 
 def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
-    """The role name is valid, and is not that of the Tenant's role or the admin role."""
+    """The role name is valid and not reserved, and a new PostgreSQLLogin's options are valid."""
     name = facts.account.spec.role
     if name == facts.owner.role:
         taken = f"spec.loginRole: {name!r} is the Tenant's own role: choose another name"
         return Stuck(INVALID_SPEC, taken)
     default = "the Tenant's role and metadata.name"
-    problem = next(identifier_problems("spec.loginRole", name, default=default), None)
-    return role.name_allowed(facts.account) if problem is None else Stuck(INVALID_SPEC, problem)
+    if problem := next(identifier_problems("spec.loginRole", name, default=default), None):
+        return Stuck(INVALID_SPEC, problem)
+    return first_provisioning.hold(facts) or role.name_allowed(facts.account)
 
 
 def within_quota(facts: LoginFacts) -> Verdict[Provision]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from hooks.account import limits
 from hooks.account.facts import AccountFacts, Provision
-from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
+from hooks.account.reasons import CONFLICT, PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients import Available, Database, Row
 from hooks.clients.postgres import locales
@@ -40,21 +40,6 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
             f" another owner{', and PUBLIC can connect to it' if is_open else ''}:"
         )
     return _state(database, row) or _open(facts) or _contents(facts, database)
-
-
-def invalid_options(facts: TenantFacts) -> Stuck | None:
-    """Report an invalid encoding, locale or list of schemas until the database is created."""
-    options, row = facts.spec.options, facts.row_if_read
-    if facts.account.server.database or (row and row.database_oid):
-        return None
-    if options.has_invalid_locale:
-        subject = "an encoding or locale annotation"
-    elif "schemas" in options.invalid:  # the application would create its tables in public
-        subject = "the list of schemas"
-    else:
-        return None
-    problem = f"the database is not created while {subject} is invalid"
-    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
 
 
 def _contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from fnmatch import fnmatchcase
 
-from hooks.account import gates, limits, role, secret
+from hooks.account import first_provisioning, gates, limits, role, secret
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
 from hooks.account.reasons import FAILURES, IMMUTABLE_FIELD, INSTANCE_NOT_READY, INVALID_SPEC
 from hooks.core.decision import Gate, Met, Stuck, Verdict
 from hooks.core.instance_options import ALLOWED_NAMESPACES
-from hooks.tenant.database import database_ready, invalid_options
+from hooks.tenant.database import database_ready
 from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.ownership import credential_stored, registered
@@ -41,7 +41,7 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
 
 
 def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
-    """The names are not the admin role's or its database's, and the options are valid."""
+    """The names are not reserved on the server, and a new Tenant's options are valid."""
     database, instance = facts.spec.account.database, facts.account.instance
     if database == instance.endpoint.database:
         return Stuck(
@@ -49,7 +49,7 @@ def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
             f"spec.database: {database!r} is the administrative database of PostgreSQLInstance"
             f" {instance.name}: choose another name",
         )
-    return invalid_options(facts) or role.name_allowed(facts.account)
+    return first_provisioning.hold(facts) or role.name_allowed(facts.account)
 
 
 PROVISIONING_GATES: tuple[Gate[TenantFacts, Provision], ...] = (

@@ -16,7 +16,6 @@ from hooks.core.options import PREFIX, option
 SCHEMAS = f"{PREFIX}schemas"
 
 _MAX_SCHEMAS = 64
-_LOCALE_OPTIONS = frozenset({"encoding", "locale", "lc_collate", "lc_ctype", "icu_locale"})
 _ABOUT_LOCALE = re.compile("locale|collat|ctype|encod|charset|^icu|^lc[-_]", re.IGNORECASE)
 
 # The server encodings that can be converted to UTF8, which the controller's sessions use.
@@ -100,11 +99,6 @@ class TenantOptions(AccountOptions):
         if any(map(_ABOUT_LOCALE.search, names - cls.declared().keys())):
             return replace(options, invalid=options.invalid | {"locale"})
         return options
-
-    @property
-    def has_invalid_locale(self) -> bool:
-        """Whether an encoding or locale annotation is invalid or misspelt."""
-        return bool(self.invalid & _LOCALE_OPTIONS)
 
     @property
     def database_locale(self) -> Locale:

@@ -132,7 +132,7 @@ def test_database_is_not_created_while_the_list_is_invalid(env, annotation):
     env.annotate(**annotation)
     reason, message = env.settled_status()
     assert (reason, env.resources()) == ("InvalidSpec", {"PostgreSQLTenant"})
-    assert message.startswith("the database is not created while the list of schemas is invalid")
+    assert message.startswith("a new Tenant is not provisioned while an annotation is invalid")
 
 
 @pytest.mark.matrix

@@ -1,0 +1,44 @@
+"""Hold the first provisioning of an account until all of its options can be applied.
+
+An existing account keeps the last valid value of an invalid option, and has a warning. A new one
+has no such value, and would become Ready with less than it asked for.
+"""
+
+from __future__ import annotations
+
+from hooks.account.facts import AccountFacts, Observed
+from hooks.account.reasons import INVALID_SPEC
+from hooks.clients import Secret, StoredCredential
+from hooks.core.decision import Stuck
+
+_UNFINISHED_PHASES = ("Planned", "CredentialCreated", "RoleCreated")
+
+
+def hold(facts: Observed) -> Stuck | None:
+    """Report the mistakes in the annotations of a new account."""
+    account, options = facts.account, facts.account.spec.options
+    if not (options.invalid and is_new(account)):
+        return None
+    subject = f"a new {account.spec.identity.kind.noun}"
+    problem = f"{subject} is not provisioned while an annotation is invalid"
+    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
+
+
+def is_new(facts: AccountFacts) -> bool:
+    """Return whether nothing indicates that the account was provisioned before.
+
+    A recovery can lose the status, the Secret, the registry row, the role or the credential, so
+    any one of them is enough.
+    """
+    server, previous, stored = facts.server, facts.previous, facts.credential
+    has_secret = isinstance(facts.secret, Secret) or isinstance(facts.external_secret, dict)
+    if previous.was_published or has_secret:
+        return False
+    if server.row is not None:
+        # The row of the adoption step `lost` is not enabled either, but it has no such status.
+        return not server.row.was_enabled and previous.phase in _UNFINISHED_PHASES
+    # If OpenBao could not be read, the registration waits for it.
+    has_no_password = stored is None or (
+        isinstance(stored, StoredCredential) and not stored.version
+    )
+    return has_no_password and not (previous.provisioned or server.conflicts or server.role)

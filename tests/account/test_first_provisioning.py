@@ -1,0 +1,139 @@
+"""An invalid annotation holds a new Tenant or login, and never one that was provisioned before."""
+
+import pytest
+
+from hooks.core import manifests
+from hooks.login.spec import LoginOptions
+from hooks.tenant.options import TenantOptions
+from hooks_demo.servers.openbao import MOUNT
+from tests.support.accounts.adoption import IMPORT, adopt, create_unmanaged
+from tests.support.accounts.controller import LOGINS
+from tests.support.accounts.drill import rebuild
+from tests.support.accounts.environment import NOTHING
+from tests.support.accounts.restore import run_adoption
+
+MISTAKE = {"secret_keys": "URL: $(url)"}
+TOO_LONG = "x" * 20_000
+
+
+def mistakes(options):
+    """Yield an invalid value and a misspelt name for each option of a kind."""
+    for name in options.declared():
+        yield name, TOO_LONG, f"{name} is invalid"
+        yield name + name[-1], "x", f"rename it to database.ddupan.top/{name}"
+
+
+def test_each_option_holds_a_new_tenant(env):
+    env.make_tenant()
+    for name, value, fix in mistakes(TenantOptions):
+        env.annotate(**{name: value})
+        env.sync()
+        reason, message = env.current_status()
+        assert (reason, fix in message, env.effects) == ("InvalidSpec", True, []), message
+        env.annotate(**{name: None})
+    assert (env.snapshot(), env.resources()) == (NOTHING, {"PostgreSQLTenant"})
+
+
+def test_each_option_holds_a_new_login(env):
+    env.create_ready_tenant()
+    env.make_login()
+    for name, value, fix in mistakes(LoginOptions):
+        env.annotate("reader", kind=LOGINS, **{name: value})
+        ready = manifests.condition({"status": env.sync_login().status}, "Ready")
+        assert (ready["reason"], fix in ready["message"]) == ("InvalidSpec", True), ready
+        env.annotate("reader", kind=LOGINS, **{name: None})
+    assert env.login_resources() == set()
+
+
+def test_first_secret_has_the_keys_once_they_are_corrected(env):
+    env.make_tenant()
+    env.annotate(**MISTAKE)
+    assert env.settled_status()[0] == "InvalidSpec"
+    env.annotate(secret_keys="URL: $(uri)")
+    env.sync()
+    env.project()
+    assert env.secret()["URL"] == env.secret()["uri"]
+
+
+def test_name_that_resembles_no_option_is_only_a_warning(env):
+    env.make_tenant()
+    env.annotate(ticket="4711")
+    reason, message = env.settled_status()
+    assert (reason, "ticket is unknown" in message) == ("Ready", True)
+
+
+def test_unfinished_tenant_is_held_and_can_be_deleted(env):
+    env.make_tenant(deletionPolicy="Delete")
+    env.annotate(locale="xx_YY.UTF-8")
+    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.annotate(locale=None, lcoale="C")
+    for _ in range(2):
+        env.sync()
+        assert (env.reason(), "database" in env.resources()) == ("InvalidSpec", False)
+    env.delete()
+    assert (env.settle(), env.snapshot()) == ({}, NOTHING)
+
+
+def test_held_objects_can_be_deleted(env):
+    env.make_tenant(deletionPolicy="Delete")
+    env.annotate(**MISTAKE)
+    assert env.settled_status()[0] == "InvalidSpec"
+    env.delete()
+    assert env.settle() == {}
+    env.create_ready_tenant()
+    env.make_login()
+    env.annotate("reader", kind=LOGINS, **MISTAKE)
+    assert env.login_status("reader")[0] == "InvalidSpec"
+    env.delete_login()
+
+
+def lose_registry(env):
+    for table in ("login", "tenant"):
+        statement = f"DELETE FROM tenant_registry.{table} WHERE database_name = %s"  # noqa: S608
+        env.postgres.sql(statement, [env.name])
+
+
+def lose_server(env):
+    env.as_superuser("DROP DATABASE {me}", "DROP ROLE {me}", f"DROP ROLE {env.name}_reader")
+
+
+def lose_vault(env):
+    for path in (f"{env.path}/reader", env.path):
+        env.kv.delete_metadata_and_all_versions(path, mount_point=MOUNT)
+
+
+@pytest.mark.parametrize(
+    "losses",
+    [
+        [rebuild],
+        [lose_registry],
+        [lose_vault],
+        [lose_server, lose_registry],
+        [rebuild, lose_vault],
+        [rebuild, lose_server],
+    ],
+    ids=lambda losses: "+".join(each.__name__ for each in losses),
+)
+def test_recovery_is_not_held(env, losses):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    env.annotate(locale="'", **MISTAKE)
+    env.annotate("reader", kind=LOGINS, **MISTAKE)
+    for lose in losses:
+        lose(env)
+    assert env.settled_status()[0] == "Conflict"
+    assert env.login_status("reader")[0] != "InvalidSpec"
+    for _ in range(2):  # the logins of a lost database are adopted once it exists again
+        steps = ("retained", "instance", "restored", "refill", "credential", "lost")
+        assert run_adoption(env, *steps).problems == ()
+        env.settle()
+    for reason, message in (env.settled_status(), env.login_status("reader")):
+        assert (reason, "secret-keys is invalid" in message) == ("Ready", True), message
+
+
+def test_import_is_not_held(env):
+    create_unmanaged(env)
+    env.annotate(**MISTAKE)
+    assert env.settled_status()[0] == "Conflict"
+    assert adopt(env, *IMPORT)[0] == 0
+    assert env.settled_status()[0] == "Ready"
