@@ -216,7 +216,7 @@ class CredentialStore:
         token: str = "",
     ) -> StoredCredential:
         """Write the next version."""
-        if after and self._transport.is_vault(self._deadline):
+        if after == 1:  # older releases also reserved with a first version on OpenBao 2.4 and 2.5
             self._finish_reserving(path)
         values = {"username": credentials.username, "password": credentials.password}
         if staged is not None:

@@ -6,7 +6,6 @@ The meaning of 400, 403 and 404 depends on the request, so those are returned to
 from __future__ import annotations
 
 import json
-import re
 import ssl
 from collections.abc import Mapping
 from contextlib import suppress
@@ -16,6 +15,7 @@ from typing import Any
 from urllib.parse import quote
 
 from hooks.clients.http import Call, HttpResponse, Server
+from hooks.clients.openbao.health import Health
 from hooks.clients.tls import create_tls_context
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
@@ -29,8 +29,6 @@ _FORWARD_TO_ACTIVE = {"X-Vault-Wrap-TTL": "1s"}
 
 OpenBao has no header to force forwarding, and Vault rejects its own unless the server enables it.
 """
-_NOT_FORWARDING = re.compile(r"2\.(5\.\d+|6\.[01])\b")
-"""The OpenBao versions whose standbys handle such a request: they return 500, or their own 404."""
 _HEALTH = "sys/health"
 _ALWAYS_OK_QUERY = "standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
 _FIRST_REDIRECT, _FIRST_CLIENT_ERROR, _FIRST_SERVER_ERROR = 300, 400, 500
@@ -70,8 +68,7 @@ class Transport:
         self._server = Server(SYSTEM, address, trust, check=check)
         self._namespace = {"X-Vault-Namespace": namespace} if namespace else {}
         self._has_responded = False
-        self._vault: bool | None = None
-        self._has_standbys = False
+        self._health: Health | None = None
 
     def send(self, request: OpenBaoRequest, deadline: Deadline, *, token: str = "") -> HttpResponse:
         """Send one request; raise for any status that the caller does not interpret."""
@@ -105,34 +102,32 @@ class Transport:
             EffectError: it is not the required active node, or is a Vault that would ignore the
                 namespace.
         """
-        if self._vault is None or (active and self._has_standbys):
-            request = OpenBaoRequest("GET", _HEALTH, query=_ALWAYS_OK_QUERY)
-            found = body(self.send(request, deadline))
-            is_vault = "performance_standby" in found  # OpenBao lacks this field
-            version = str(found.get("version"))
-            if is_vault:
-                self._has_standbys, is_standby = "+ent" in version, found["performance_standby"]
-            else:
-                self._has_standbys = _NOT_FORWARDING.match(version) is not None
-                is_standby = self._has_standbys and found.get("standby")
-            self._vault = is_vault
-            if active and is_standby:
+        health = self._health
+        if health is None or (active and health.has_stale_standbys):
+            health = self.health(deadline)
+            if active and health.is_stale_standby:
                 raise self.stale_read_error("a standby responded")
-        if self._vault and self._namespace and not self._has_standbys:
+        if self._namespace and not health.has_namespaces:
             raise Misconfigured(
                 SYSTEM, "this edition of Vault has no namespaces: unset OPENBAO_NAMESPACE"
             )
-        return self._vault
+        return health.is_vault
+
+    def health(self, deadline: Deadline) -> Health:
+        """Read the health of the node that responds now."""
+        request = OpenBaoRequest("GET", _HEALTH, query=_ALWAYS_OK_QUERY)
+        health = self._health = Health.of(body(self.send(request, deadline)))
+        return health
 
     def named(self, text: str, deadline: Deadline) -> str:
         """Replace the product name and CLI command in a message if the server is Vault.
 
         A server that has not responded yet is assumed to be OpenBao.
         """
-        if self._vault is None and self._has_responded and SYSTEM in text:
+        if self._health is None and self._has_responded and SYSTEM in text:
             with suppress(EffectError):
                 self.is_vault(deadline)
-        if not self._vault:
+        if self._health is None or not self._health.is_vault:
             return text
         return text.replace(SYSTEM, "Vault").replace("bao kv ", "vault kv ")
 

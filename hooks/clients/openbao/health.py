@@ -1,0 +1,57 @@
+"""What the health response reveals about a server: its product, its edition and its state."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Self
+
+_NOT_FORWARDING = re.compile(r"2\.(5\.\d+|6\.[01])\b")
+"""The OpenBao versions whose standbys handle a wrapped read: they return 500, or their own 404."""
+
+
+@dataclass(frozen=True, slots=True)
+class Health:
+    """The response of one node to `sys/health`.
+
+    Attributes:
+        is_vault: it is HashiCorp Vault rather than OpenBao.
+        version: empty if the listener redacts it.
+        has_namespaces: false for Vault Community Edition, which ignores the namespace header.
+        has_stale_standbys: standbys of this release respond to a wrapped read with their own data.
+        is_stale_standby: this node is such a standby.
+    """
+
+    is_vault: bool
+    version: str
+    is_unsealed: bool
+    is_standby: bool
+    has_namespaces: bool
+    has_stale_standbys: bool
+    is_stale_standby: bool
+
+    @classmethod
+    def of(cls, found: Mapping[str, object]) -> Self:
+        """Interpret the body of the response."""
+        version, is_standby = str(found.get("version") or ""), bool(found.get("standby"))
+        # OpenBao sends performance_standby too until 2.5. But its first version is 2.0, and by
+        # that version Vault sends enterprise, which OpenBao never does.
+        is_vault = "performance_standby" in found and (
+            "enterprise" in found or not version.startswith("2.")
+        )
+        is_enterprise = bool(found.get("enterprise")) or "+ent" in version
+        if is_vault:
+            has_stale, is_stale = is_enterprise, bool(found["performance_standby"])
+        else:
+            has_stale = _NOT_FORWARDING.match(version) is not None
+            is_stale = has_stale and is_standby
+        return cls(
+            is_vault,
+            version,
+            is_unsealed=bool(found.get("initialized")) and not found.get("sealed"),
+            is_standby=is_standby,
+            has_namespaces=is_enterprise or not is_vault,
+            has_stale_standbys=has_stale,
+            is_stale_standby=is_stale,
+        )
