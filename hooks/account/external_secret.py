@@ -8,11 +8,12 @@ from urllib.parse import quote
 from hooks.account.facts import FORCE_SYNC
 from hooks.account.options import AccountOptions
 from hooks.account.secret_options import MANAGED_BY, Entries
-from hooks.account.secret_template import DIRECT, PASSWORD, expand, literal
+from hooks.account.secret_template import DIRECT, PASSWORD, expand, literal, placeholders_in
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credentials, Endpoint, StoredCredential
 from hooks.clients.openbao.store import version_of
 from hooks.core import conditions, manifests
+from hooks.core.contract import MAX_CA_KIB
 from hooks.core.manifests import Manifest
 from hooks.core.options import PREFIX
 
@@ -58,6 +59,7 @@ def render(
         for part in ("labels", "annotations", "keys")
     }
     placeholders = data | {"role": spec.role} | {f"direct-{key}": direct[key] for key in DIRECT}
+    placeholders["ca.crt"] = "" if _ca_problem(ca, custom["keys"]) else ca
     data |= {key: expand(text, placeholders) for key, text in custom["keys"].values.items()}
     metadata = {"labels": {**custom["labels"].values, **labels}}
     if annotations := custom["annotations"].values:
@@ -91,6 +93,28 @@ def render(
             **_source(spec, observed, rotating=rotating),
         },
     }
+
+
+def warnings(spec: AccountSpec) -> tuple[str, ...]:
+    """Return the mistakes in annotations, including a `$(ca.crt)` that has no value."""
+    keys = spec.options.secret_keys
+    problem = keys and _ca_problem(spec.config.authorities(), keys)
+    empty = f"annotation {PREFIX}secret-keys: $(ca.crt) is empty, because {problem}"
+    return (*spec.options.warnings, empty) if problem else spec.options.warnings
+
+
+def _ca_problem(ca: str, keys: Entries) -> str:
+    """Return why the `$(ca.crt)` in these keys cannot be filled in, if they have any."""
+    copies = sum(placeholders_in(text).count("$(ca.crt)") for text in keys.values.values())
+    if copies and not ca:
+        return "the controller has no CA: remove it, or have an administrator set POSTGRES_CA_FILE"
+    # An ExternalSecret that is too large cannot be written, which would also block new passwords.
+    if copies and (1 + copies) * len(ca) > MAX_CA_KIB * 1024:
+        return (
+            f"the Secret would have more than {MAX_CA_KIB} KiB of certificates: use the key ca.crt,"
+            " or have an administrator reduce POSTGRES_CA_FILE to the CAs in use"
+        )
+    return ""
 
 
 def _last_valid(option: str, spec: AccountSpec, observed: Manifest) -> Entries:

@@ -67,7 +67,7 @@ def parse_keys(text: str) -> Entries:
         if key in secret_template.STANDARD_KEYS:
             raise ValueError(f"rename {key}, which is a standard key of the Secret")
         try:
-            placeholders += secret_template.count_placeholders(value)
+            placeholders += len(secret_template.placeholders_in(value))
         except ValueError as error:
             raise ValueError(f"in {key}, {error}") from None
     if placeholders > MAX_PLACEHOLDERS:

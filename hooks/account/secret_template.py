@@ -1,4 +1,15 @@
-"""Turn user text into External Secrets templates, without letting it be evaluated."""
+"""Translate a value of the `secret-keys` annotation into an External Secrets template.
+
+The controller never puts a password into an ExternalSecret. It writes a Go template, which External
+Secrets evaluates with the username and password from OpenBao to produce the Secret:
+
+    the user's value    db://$(username)@$(host)/{x}
+    the template        db://{{ .username }}@db.example{{ "/{x}" }}
+    in the Secret       db://orders@db.example/{x}
+
+Only placeholders become template code. Other text with a brace is quoted, as above, so that a user
+cannot call template functions or read other fields of the credential.
+"""
 
 from __future__ import annotations
 
@@ -7,22 +18,23 @@ import re
 from collections.abc import Mapping
 
 
-def _password(*replacements: tuple[str, str], quote: str = "") -> str:
-    steps = (f" | replace {json.dumps(old)} {json.dumps(new)}" for old, new in replacements)
+def _password(escapes: Mapping[str, str], quote: str = "") -> str:
+    """Return a template of the password that replaces these characters, in order, and quotes it."""
+    steps = (f" | replace {json.dumps(old)} {json.dumps(new)}" for old, new in escapes.items())
     return quote + "{{ .password" + "".join(steps) + " }}" + quote
 
 
-_BACKSLASH = ("\\", "\\\\")
+_BACKSLASH = {"\\": "\\\\"}  # must come first, or it would double those of the other escapes
 
 PASSWORD = {
     "url": '{{ .password | urlquery | replace "+" "%20" }}',  # parsers disagree on what + means
-    "libpq": _password(_BACKSLASH, ("'", "\\'"), quote="'"),
-    "dotnet": _password(('"', '""'), quote='"'),
-    "json": _password(_BACKSLASH, ('"', '\\"'), quote='"'),
-    "pgpass": _password(_BACKSLASH, (":", "\\:")),
-    "raw": _password(),
+    "libpq": _password(_BACKSLASH | {"'": "\\'"}, quote="'"),
+    "dotnet": _password({'"': '""'}, quote='"'),
+    "json": _password(_BACKSLASH | {'"': '\\"'}, quote='"'),
+    "pgpass": _password(_BACKSLASH | {":": "\\:"}),
+    "raw": _password({}),
 }
-"""The template of a password, which is printable ASCII, by the format that it is escaped for."""
+"""The template of `$(password:<format>)`, by format. A password is always printable ASCII."""
 
 _DOTNET_SSL_MODES = {
     "disable": "Disable",
@@ -33,50 +45,69 @@ _DOTNET_SSL_MODES = {
 
 _DETAILS = ("username", "host", "port", "database", "sslmode", "uri", "jdbc-uri")
 STANDARD_KEYS = frozenset({*_DETAILS, "password", "pgpass", "ca.crt"})
+"""The keys that the controller puts into a Secret, and that an extra key cannot replace."""
 DIRECT = ("host", "port", "uri", "jdbc-uri")
-"""The details that also have a placeholder with the server's own address, to bypass a pooler."""
-PLACEHOLDERS = (
-    *_DETAILS,
-    *(f"direct-{each}" for each in DIRECT),
-    "role",
-    "sslmode:dotnet",
-    *(f"password:{each}" for each in PASSWORD),
-)
+"""The keys that also have a placeholder such as `$(direct-host)`, which bypasses a pooler."""
 
-_TOKEN = re.compile(r"(\$\$\(|\$\([^()]*\)?)")
+_ESCAPED_PASSWORDS = tuple(f"$(password:{each})" for each in PASSWORD)
+_PLACEHOLDERS = (
+    *(f"$({name})" for name in (*_DETAILS, "ca.crt", "role", "sslmode:dotnet")),
+    *(f"$(direct-{name})" for name in DIRECT),
+    *_ESCAPED_PASSWORDS,
+)
+"""The placeholders that are valid anywhere in a value."""
+_BARE_PASSWORD = "$(password)"  # noqa: S105  a placeholder
+"""Valid only as an entire value: inside a longer one, the user must choose how to escape it."""
+
 _ESCAPE = "$$("
-_ONLY_PASSWORD = "$(password)"  # noqa: S105  a placeholder
+_TOKEN = re.compile(r"(\$\$\(|\$\([^()]*\)?)")
+"""The escape, or what is meant as a placeholder, even if its closing parenthesis is missing."""
 
 _NAMES = "|".join((*_DETAILS, "password", "user", "role", "dbname", "hostname"))
 _FOREIGN = re.compile(rf"(\$\{{|\{{\{{-?) *\.?({_NAMES})(?![\w.])", re.IGNORECASE)
 
 
 def has_foreign_placeholder(text: str) -> bool:
-    """Return whether a value names a connection detail in the syntax of shells or Go templates."""
+    """Return whether a value has another tool's placeholder, such as `${host}` or `{{ .User }}`."""
     return _FOREIGN.search(text) is not None
 
 
 def literal(text: str) -> str:
-    """Return a template that yields this text, whatever template follows it."""
+    """Return a template that yields exactly this text.
+
+    A single brace needs quoting too, because the template that follows may start with another.
+    """
     return "{{ " + json.dumps(text, ensure_ascii=False) + " }}" if "{" in text else text
 
 
-def count_placeholders(text: str) -> int:
-    """Count the placeholders of a value. Raises ValueError with the fix if one is invalid."""
-    known = [f"$({name})" for name in PLACEHOLDERS]
-    tokens = [token for token in _TOKEN.findall(text) if token != _ESCAPE]
-    if text == _ONLY_PASSWORD or set(tokens).issubset(known):
-        return len(tokens)
-    if _ONLY_PASSWORD in tokens:
-        formats = ", ".join(f"$(password:{each})" for each in PASSWORD)
+def placeholders_in(text: str) -> list[str]:
+    """Return each placeholder of a value, such as `$(host)`.
+
+    Raises:
+        ValueError: one is invalid; the message has the fix.
+    """
+    found = [token for token in _TOKEN.findall(text) if token != _ESCAPE]
+    if text == _BARE_PASSWORD or set(found).issubset(_PLACEHOLDERS):
+        return found
+    if _BARE_PASSWORD in found:
+        formats = ", ".join(_ESCAPED_PASSWORDS)
         raise ValueError(f"specify how to escape the password, with one of {formats}")
-    raise ValueError(f"use only the placeholders {', '.join(known)}; write $$( for a literal $(")
+    raise ValueError(
+        f"use only the placeholders {', '.join(_PLACEHOLDERS)}, or {_BARE_PASSWORD} as the entire"
+        " value; write $$( for a literal $("
+    )
 
 
-def expand(text: str, standard: Mapping[str, str]) -> str:
-    """Return the template of a valid value, given those of the other placeholders."""
-    templates = {f"$({name})": template for name, template in standard.items()}
+def expand(text: str, by_name: Mapping[str, str]) -> str:
+    """Return the template of a value that `placeholders_in` has accepted.
+
+    Args:
+        text: the user's value.
+        by_name: the template of each placeholder without a format, such as `{{ .username }}` for
+            "username" and `5432` for "port". Those with a format are derived here.
+    """
+    templates = {f"$({name})": template for name, template in by_name.items()}
     templates |= {f"$(password:{name})": template for name, template in PASSWORD.items()}
-    templates |= {"$(sslmode:dotnet)": _DOTNET_SSL_MODES[standard["sslmode"]], _ESCAPE: "$("}
-    parts = enumerate(_TOKEN.split(text))
-    return "".join(templates[part] if index % 2 else literal(part) for index, part in parts)
+    templates |= {"$(sslmode:dotnet)": _DOTNET_SSL_MODES[by_name["sslmode"]], _ESCAPE: "$("}
+    parts = _TOKEN.split(text)
+    return "".join(templates[part] if _TOKEN.fullmatch(part) else literal(part) for part in parts)

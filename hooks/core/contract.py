@@ -20,6 +20,8 @@ from hooks.core.manifests import Manifest
 MAX_CHILD_BYTES = 250 * 1024
 """A child is repeated in its last-applied annotation; all annotations of an object
 may hold 256 KiB."""
+MAX_CA_KIB = 240
+"""The limit for the certificates in a Secret, which are part of such a child."""
 
 Objects = Mapping[str, Mapping[str, Manifest]]
 """Objects as Metacontroller groups them: `Kind.group/version` -> `namespace/name` -> object."""

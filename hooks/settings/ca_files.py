@@ -7,9 +7,7 @@ from pathlib import Path
 
 import structlog
 
-MAX_CA_KIB = 240
-"""The limit for the certificates in a Secret. Its ExternalSecret repeats them in an annotation, and
-the annotations of an object are limited to 256 KiB in total."""
+from hooks.core.contract import MAX_CA_KIB
 
 _CERTIFICATE = re.compile(
     r"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----.+?-----END \1-----", re.DOTALL

@@ -9,6 +9,7 @@ from hooks.core import manifests
 from hooks.core.options import PREFIX
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.secret_templates import PAGE, random_texts
+from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.tenants import create_ready_tenant
 from tests.support.cluster.third_party import BASE_PATH
 from tests.support.docs.examples import examples
@@ -64,3 +65,31 @@ def test_entries_are_escaped_never_evaluated_and_removed(shared):
     found = shared.get("secret", target, "team-a")
     assert "app.kubernetes.io/part-of" not in found["metadata"]["labels"]
     assert not texts.keys() & manifests.annotations(found).keys()
+
+
+def test_ca_placeholder_follows_the_controllers_ca(shared):
+    name, admin = manifests.name(create_ready_tenant(shared)), shared.administrator
+    target, keys = f"shared-{name}-postgresql", f"{PREFIX}secret-keys=root.crt: $(ca.crt)"
+    ca = shared.installation.postgres.ca_file.read_text()
+    admin.kubectl("annotate", "pgtenant", name, "-n", "team-a", keys)
+    until(lambda: shared.secret("team-a", target).get("root.crt") == ca)
+
+    deployment = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
+    (container,) = deployment["spec"]["template"]["spec"]["containers"]
+    variables = [each for each in container["env"] if each["name"] != "POSTGRES_CA_FILE"]
+
+    def configure(ssl_mode, container):
+        shared.pod.update(container)
+        patch = json.dumps({"spec": {"endpoint": {"sslMode": ssl_mode}}})
+        admin.kubectl("patch", "pginstance", "shared", "--type=merge", "-p", patch)
+        shared.await_ready("pginstance", "shared")
+
+    try:
+        configure("require", container | {"env": variables})
+        until(lambda: shared.secret("team-a", target).get("root.crt") == "")
+        assert "ca.crt" not in shared.secret("team-a", target)
+        shared.await_ready("pgtenant", name, "team-a")
+    finally:
+        configure("verify-full", container)
+    until(lambda: shared.secret("team-a", target).get("root.crt") == ca)
+    shared.await_ready("pgtenant", name, "team-a")
