@@ -18,6 +18,7 @@ def examples(page: Path) -> list[Manifest]:
     return [
         document
         for block in blocks(page, "yaml")
+        if not block.text.startswith("# values.yaml")
         for document in yaml.safe_load_all(block.text)
         if document is not None and not {"jobs", "settings"} & document.keys()
     ]
