@@ -116,6 +116,28 @@ def init_sql_reasons() -> Iterator[str]:
     yield from _entries(_names("initsql/gates"), "##")
 
 
+def checks() -> Iterator[str]:
+    """List the rules that `kubectl hooks check` enforces."""
+    yield "# Installation checks"
+    yield (
+        "`kubectl hooks check` runs these, except those of components that are turned off, and"
+        " exits with 1 if one has `failed`. The other states are `passed`, `warning` and, for what"
+        " it may not or cannot read, `not checked`. With `-o json`, `checks` has the `name`,"
+        " `subject`, `state`, `message` and `fix` of each, and `next` the next step of an"
+        " incomplete installation."
+    )
+    rows = (
+        (code(name), text) for name, text in docstrings.of_modules("commands/check/results").items()
+    )
+    yield table("Check, Rule", rows)
+    yield (
+        "Metacontroller and External Secrets are the Deployments or StatefulSets with that name in"
+        " their image, container or label `app.kubernetes.io/name`, whose ServiceAccount may watch"
+        " their resources in all namespaces. The checks from `Plugin` on run a command in the"
+        " controller's Pod."
+    )
+
+
 def events() -> Iterator[str]:
     """List the reasons of Events."""
     yield "# Events"
@@ -219,6 +241,7 @@ PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "reasons": reasons,
     "druid-reasons": druid_reasons,
     "init-sql-reasons": init_sql_reasons,
+    "checks": checks,
     "events": events,
     "monitoring": monitoring,
     "cli": cli,

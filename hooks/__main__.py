@@ -95,6 +95,11 @@ COMMANDS = {
         "print the setting PAUSED, as true or false (used by kubectl hooks)",
         "hooks paused",
     ),
+    "self-check": Command(
+        "check.in_pod",
+        "check the vault, the store and the Instances, and print JSON (used by kubectl hooks)",
+        "hooks self-check",
+    ),
     "run-init-sql": Command(
         "run_init_sql",
         "run the init SQL of a PostgresCluster (used by its Job)",
@@ -142,8 +147,7 @@ def _import_command(name: str) -> ModuleType:
 def _pod_command_hint(given: Sequence[str]) -> Iterator[str]:
     """Yield how to run an administrative command in the controller's Pod."""
     if given[0] in ("adopt", "list", "onboard"):
-        program = messages.PROGRAM.format("database-hooks")
-        yield f"the controller's Pod has these settings: run {program} {shlex.join(given)}"
+        yield f"the controller's Pod has these settings: run {messages.PLUGIN} {shlex.join(given)}"
 
 
 def _arguments(given: Sequence[str]) -> argparse.Namespace:

@@ -120,15 +120,7 @@ def services(settings: Settings, *, records_events: bool = False) -> Callable[[D
         schema=settings.registry_schema,
         keep_connect=frozenset(settings.connect_keepers),
     )
-    bao = openbao.OpenBao(
-        # If Tenants are disabled, the address is unset and the client is never used.
-        address=settings.openbao_address or "https://openbao.invalid",
-        mount=settings.openbao_mount,
-        auth=openbao_auth(settings),
-        ca_file=settings.openbao_ca_file,
-        namespace=settings.openbao_namespace,
-    )
-
+    bao = vault(settings)
     clusters = druid.DruidClusters(ca_file=settings.druid_ca_file)
 
     def bind(deadline: Deadline) -> Services:
@@ -143,6 +135,18 @@ def services(settings: Settings, *, records_events: bool = False) -> Callable[[D
         )
 
     return bind
+
+
+def vault(settings: Settings) -> openbao.OpenBao:
+    """Create the client of OpenBao or Vault, without connecting."""
+    return openbao.OpenBao(
+        # If Tenants are disabled, the address is unset and the client is never used.
+        address=settings.openbao_address or "https://openbao.invalid",
+        mount=settings.openbao_mount,
+        auth=openbao_auth(settings),
+        ca_file=settings.openbao_ca_file,
+        namespace=settings.openbao_namespace,
+    )
 
 
 def openbao_auth(settings: Settings) -> openbao.Auth:

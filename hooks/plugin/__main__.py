@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from hooks import __version__
 from hooks.commands import EXIT_FAILURE, print_errors
 from hooks.plugin import adopt, arguments, in_pod, pause, sync
+from hooks.plugin.check import command as check
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 _INTERRUPTED = 130
@@ -33,6 +34,12 @@ COMMANDS = {
         arguments.why,
         "explain why an object is not Ready and how to fix it",
         "pgtenant orders -n team-a",
+    ),
+    "check": Command(
+        check.main,
+        arguments.check,
+        "verify the installation, or its prerequisites, and print the fix for each failure",
+        "-o json",
     ),
     "sync": Command(
         sync.main,

@@ -23,6 +23,12 @@ def why(parser: ArgumentParser) -> None:
     _controller(parser)
 
 
+def check(parser: ArgumentParser) -> None:
+    """Add the arguments of `check`."""
+    _output(parser)
+    _controller(parser)
+
+
 def sync(parser: ArgumentParser) -> None:
     """Add the arguments of `sync`."""
     parser.add_argument(

@@ -14,6 +14,7 @@ from hooks.plugin.kubectl import Failure, Kubectl
 
 CONTAINER = "hooks"
 _NAME = "database-hooks"
+_ADVICE = "pass --controller-namespace"
 _METACONTROLLER_OBJECTS = (
     "compositecontrollers.metacontroller.k8s.io/postgresqltenants.database.ddupan.top",
     "compositecontrollers.metacontroller.k8s.io/druidingestions.druid.apache.org",
@@ -62,15 +63,25 @@ def find(kubectl: Kubectl, namespace: str | None) -> Controller:
     """Return the controller in this namespace, or else the one that Metacontroller calls."""
     if namespace:
         return Controller(kubectl, namespace)
-    advice = "pass --controller-namespace"
     try:
-        services = set(filter(None, map(_service, kubectl.get(*_METACONTROLLER_OBJECTS))))
+        found = metacontroller_objects(kubectl)
     except Failure as error:
         cause = str(error).splitlines()[-1]
-        raise Failure(f"cannot find the controller, so {advice}: {cause}") from None
+        raise Failure(f"cannot find the controller, so {_ADVICE}: {cause}") from None
+    return called_by(kubectl, found)
+
+
+def metacontroller_objects(kubectl: Kubectl) -> list[Manifest]:
+    """Read the objects that make Metacontroller call the controller, one for each component."""
+    return kubectl.get(*_METACONTROLLER_OBJECTS)
+
+
+def called_by(kubectl: Kubectl, objects: Sequence[Manifest]) -> Controller:
+    """Return the controller whose Service these Metacontroller objects name."""
+    services = set(filter(None, map(_service, objects)))
     if len(services) != 1:
         found = ", ".join(sorted(map("/".join, services))) or "no Service of database-hooks"
-        raise Failure(f"Metacontroller calls {found}: check the context, or {advice}")
+        raise Failure(f"Metacontroller calls {found}: check the context, or {_ADVICE}")
     return Controller(kubectl, *services.pop())
 
 

@@ -160,6 +160,11 @@ class Settings(BaseModel):
         10, ge=1, le=1000, description="maximum concurrent sync and finalize requests per kind"
     )
 
+    @property
+    def has_cluster_store(self) -> bool:
+        """Whether one ClusterSecretStore serves all namespaces."""
+        return self.secret_store_kind == "ClusterSecretStore"  # noqa: S105  not a password
+
     @classmethod
     def from_env(cls, environ: Mapping[str, str]) -> Settings:
         """Read the variables; an empty one counts as unset.

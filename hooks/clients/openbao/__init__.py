@@ -14,6 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from hooks.clients.openbao.auth import AppRole, Auth, KubernetesAuth, TokenFile, Tokens
+from hooks.clients.openbao.diagnostics import Diagnostics
 from hooks.clients.openbao.store import CredentialStore
 from hooks.clients.openbao.transport import Transport
 from hooks.clients.recent import Recent
@@ -53,3 +54,7 @@ class OpenBao:
     def bind(self, deadline: Deadline) -> CredentialStore:
         """Return a client that is bound to the deadline of one request."""
         return CredentialStore(self._transport, self._tokens, self._mount, self._checked, deadline)
+
+    def diagnostics(self, deadline: Deadline) -> Diagnostics:
+        """Return a client that examines the server, the login and the mount."""
+        return Diagnostics(self._transport, self._tokens, deadline)

@@ -144,7 +144,7 @@ def _refused(auth: AppRole | KubernetesAuth, status: int) -> Refused:
     if isinstance(auth, KubernetesAuth):
         detail = (
             "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
-            " hooks onboard again"
+            " kubectl hooks onboard again"
         )
     elif status == _BAD_REQUEST:
         detail = (

@@ -319,11 +319,7 @@ class CredentialStore:
         self._transport.is_vault(self._deadline)
         response = self._send(OpenBaoRequest("GET", f"sys/internal/ui/mounts/{self._mount}"))
         # The server returns 403 for a mount that does not exist.
-        if response.status != _OK:
-            raise self._not_kv2()
-        data = _data(body(response))
-        options = data.get("options") or {}
-        if data.get("type") != "kv" or options.get("version") != "2":
+        if response.status != _OK or not is_kv2(_data(body(response))):
             raise self._not_kv2()
         self._checked.add(self._mount)
 
@@ -350,6 +346,11 @@ class CredentialStore:
             f"{self._mount} is not an accessible KV v2 mount: "
             "check OPENBAO_MOUNT and the controller's policy",
         )
+
+
+def is_kv2(mount: Mapping[str, Any]) -> bool:
+    """Return whether the description of a mount is that of KV v2."""
+    return mount.get("type") == "kv" and (mount.get("options") or {}).get("version") == "2"
 
 
 def _taken() -> Taken:

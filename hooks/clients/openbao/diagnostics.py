@@ -1,0 +1,57 @@
+"""The requests with which `kubectl hooks check` examines a server. None writes a secret."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any
+
+from hooks.clients.openbao.auth import Tokens
+from hooks.clients.openbao.health import Health
+from hooks.clients.openbao.store import is_kv2
+from hooks.clients.openbao.transport import OpenBaoRequest, Transport, body
+from hooks.core.deadline import Deadline
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnostics:
+    """One server, within one deadline. Each method raises EffectError if it is unavailable."""
+
+    transport: Transport
+    tokens: Tokens
+    deadline: Deadline
+
+    def health(self) -> Health:
+        """Read the health of the node that responds."""
+        return self.transport.health(self.deadline)
+
+    def own_token(self) -> str:
+        """Log in as the controller, or raise Refused."""
+        return self.tokens.current(self.deadline)
+
+    def token_for(self, mount: str, role: str, jwt: str) -> str | None:
+        """Log in with a ServiceAccount token; None if the login is rejected."""
+        login = OpenBaoRequest("POST", f"auth/{mount}/login", {"role": role, "jwt": jwt})
+        return (self._send(login, "").get("auth") or {}).get("client_token")
+
+    def capabilities(self, token: str, paths: Sequence[str]) -> dict[str, set[str]] | None:
+        """Return a token's capabilities by path; None if it lacks the policy `default`."""
+        request = OpenBaoRequest("POST", "sys/capabilities-self", {"paths": list(paths)})
+        found = self._send(request, token).get("data")
+        return {path: set(found.get(path) or ()) for path in paths} if found else None
+
+    def may_read(self, token: str, path: str) -> bool:
+        """Return whether a token may read a path, which need not exist."""
+        response = self.transport.send(OpenBaoRequest("GET", path), self.deadline, token=token)
+        return response.status != HTTPStatus.FORBIDDEN
+
+    def is_kv2(self, token: str, mount: str) -> bool | None:
+        """Return whether a mount is KV v2; None if it is missing or the token has no access."""
+        found = self._send(OpenBaoRequest("GET", f"sys/internal/ui/mounts/{mount}"), token)
+        return is_kv2(found["data"]) if found.get("data") else None
+
+    def _send(self, request: OpenBaoRequest, token: str) -> dict[str, Any]:
+        """Return the body of a successful response; it is empty if the request is rejected."""
+        response = self.transport.send(request, self.deadline, token=token)
+        return body(response) if response.status == HTTPStatus.OK else {}

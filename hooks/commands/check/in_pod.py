@@ -1,0 +1,54 @@
+"""`hooks self-check`: the part of `kubectl hooks check` that needs the controller's access."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict
+
+from hooks import __version__, wiring
+from hooks.commands.check import instances, store, vault
+from hooks.commands.check.results import Result
+from hooks.core.deadline import Deadline
+from hooks.instance.hooks import InstanceHooks
+from hooks.serving import telemetry
+from hooks.settings import Settings
+
+_MAX_TOKEN = 16 * 1024
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "--token-stdin",
+        action="store_true",
+        help="read a token of the ServiceAccount default, to log in as the ClusterSecretStore does",
+    )
+
+
+def main(arguments: argparse.Namespace) -> int:
+    """Print the version, the pause and the results. The exit code does not depend on them."""
+    settings = Settings.from_process()
+    telemetry.setup("error", stream=sys.stderr)
+    jwt = sys.stdin.read(_MAX_TOKEN).strip() if arguments.token_stdin else ""
+    found = _check(settings, jwt) if settings.serve_postgresql else []
+    document = {"version": __version__, "paused": settings.paused}
+    sys.stdout.write(json.dumps({**document, "checks": list(map(asdict, found))}) + "\n")
+    return 0
+
+
+def _check(settings: Settings, jwt: str) -> list[Result]:
+    deadline, bind = Deadline(), wiring.services(settings)
+    controllers = wiring.controllers(settings, telemetry.Effects(telemetry.Metrics()))
+    explain = next(each.explain for each in controllers if isinstance(each, InstanceHooks))
+    server = wiring.vault(settings).diagnostics(deadline)
+    with ThreadPoolExecutor(1) as pool:
+        servers = pool.submit(
+            instances.check, explain, bind, deadline, settings.controller_namespace
+        )
+        found = vault.check(settings, server)
+        usable = None if any(each.state == "failed" for each in found) else server
+        found += store.check(settings, bind(deadline).kubernetes, usable, jwt)
+        return found + servers.result()

@@ -1,0 +1,130 @@
+"""Check the stores through which External Secrets reads the passwords."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import partial
+
+from hooks.account import stores
+from hooks.clients import EXTERNAL_SECRETS, TENANTS, Kubernetes
+from hooks.clients.openbao.diagnostics import Diagnostics
+from hooks.commands.check import vault
+from hooks.commands.check.results import (
+    STORE,
+    STORE_AUDIENCE,
+    STORE_LOGIN,
+    Result,
+    failed,
+    not_checked,
+    passed,
+)
+from hooks.core import manifests
+from hooks.core.errors import EffectError
+from hooks.core.manifests import Manifest
+from hooks.core.messages import PLUGIN
+from hooks.settings import Settings
+
+_STORES = replace(EXTERNAL_SECRETS, plural="secretstores")
+_CLUSTER_STORES = replace(EXTERNAL_SECRETS, plural="clustersecretstores")
+_PER_NAMESPACE = {"name": "default", "audiences": [STORE_AUDIENCE]}
+"""The serviceAccountRef of the supplied ClusterSecretStore."""
+_THREADS = 4
+
+
+def check(
+    settings: Settings, kubernetes: Kubernetes, server: Diagnostics | None, jwt: str
+) -> list[Result]:
+    """Check the configured kind of store.
+
+    Args:
+        settings: the controller's.
+        kubernetes: reads the stores.
+        server: None if it is known not to work.
+        jwt: a token of the ServiceAccount `default` in the controller's namespace, or empty.
+    """
+    is_shared = settings.has_cluster_store
+    try:
+        if is_shared:
+            return list(_cluster_store(settings, kubernetes, server, jwt))
+        return _secret_stores(settings, kubernetes)
+    except EffectError as error:
+        return not_checked(error, STORE, *([STORE_LOGIN] if is_shared else []))
+
+
+def _secret_stores(settings: Settings, kubernetes: Kubernetes) -> list[Result]:
+    namespaces = sorted(set(map(manifests.namespace, kubernetes.list(TENANTS))))
+    if not namespaces:
+        cause = f"no namespace has a Tenant; each needs {PLUGIN} onboard NAMESPACE | sh"
+        return not_checked(cause, STORE)
+    with ThreadPoolExecutor(_THREADS) as pool:
+        found = list(pool.map(partial(_secret_store, settings, kubernetes), namespaces))
+    others = [each for each in found if each.state != "passed"]
+    return others or [passed(STORE, f"the SecretStores are Ready; namespaces: {len(found)}")]
+
+
+def _secret_store(settings: Settings, kubernetes: Kubernetes, namespace: str) -> Result:
+    configured = settings.secret_store_name
+    names = (configured,) if configured else (stores.DEFAULT, stores.LEGACY)
+    found = next(filter(None, (kubernetes.get(_STORES, each, namespace) for each in names)), None)
+    fix = f"run {PLUGIN} onboard {namespace} | sh"
+    return replace(_state(settings, found, f"SecretStore {names[0]}", fix), subject=namespace)
+
+
+def _cluster_store(
+    settings: Settings, kubernetes: Kubernetes, server: Diagnostics | None, jwt: str
+) -> Iterator[Result]:
+    name = settings.secret_store_name or stores.DEFAULT
+    found = kubernetes.get(_CLUSTER_STORES, name)
+    fix = "apply it again, with the Helm value clusterSecretStore.enabled=true or your overlay"
+    yield (state := _state(settings, found, f"ClusterSecretStore {name}", fix))
+    login = (_provider(found or {}).get("auth") or {}).get("kubernetes") or {}
+    if state.state == "failed":
+        yield from not_checked(f"{STORE} failed", STORE_LOGIN)
+    elif login.get("serviceAccountRef") != _PER_NAMESPACE:
+        yield from not_checked("the store does not log in as the supplied one does", STORE_LOGIN)
+    elif server is None:
+        yield from not_checked("a check of the vault failed", STORE_LOGIN)
+    elif not jwt:
+        yield from not_checked("no token of the ServiceAccount default was available", STORE_LOGIN)
+    else:
+        try:
+            yield _login(settings, server, login, jwt)
+        except EffectError as error:
+            yield from not_checked(error, STORE_LOGIN)
+
+
+def _state(settings: Settings, found: Manifest | None, expected: str, fix: str) -> Result:
+    if found is None:
+        return failed(STORE, f"{expected} does not exist", fix)
+    title, mount = f"{found['kind']} {manifests.name(found)}", _provider(found).get("path")
+    if str(mount or "").strip("/") != settings.openbao_mount:
+        return failed(STORE, f"{title} does not name the mount {settings.openbao_mount}", fix)
+    ready = manifests.condition(found, "Ready")
+    if not ready:
+        return Result(STORE, "not checked", f"External Secrets has not validated {title}")
+    if ready.get("status") != "True":
+        where = f" -n {manifests.namespace(found)}" if manifests.namespace(found) else ""
+        cause = f"for the cause, run kubectl{where} describe {title.lower()}"
+        return failed(STORE, f"{title} is not Ready", fix, cause)
+    return passed(STORE, f"{title} is Ready")
+
+
+def _login(settings: Settings, server: Diagnostics, login: Manifest, jwt: str) -> Result:
+    mount, role = login.get("mountPath") or "kubernetes", str(login.get("role"))
+    title, fix = f"auth/{mount}/role/{role}", vault.onboard(settings)
+    token = server.token_for(mount, role, jwt)
+    if token is None:
+        return failed(STORE_LOGIN, f"the login with {title} was rejected", fix)
+    if not server.may_read(
+        token, vault.probe_path(settings, "data", settings.controller_namespace)
+    ):
+        return failed(STORE_LOGIN, f"{title} cannot read the passwords of a namespace", fix)
+    if server.may_read(token, vault.probe_path(settings, "data", "_other")):
+        return failed(STORE_LOGIN, f"{title} lets a namespace read the passwords of others", fix)
+    return passed(STORE_LOGIN, "a namespace can read its own passwords, and no others")
+
+
+def _provider(store: Manifest) -> Manifest:
+    return ((store.get("spec") or {}).get("provider") or {}).get("vault") or {}

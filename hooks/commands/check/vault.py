@@ -1,0 +1,161 @@
+"""Check OpenBao or Vault with the controller's settings and credentials."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from shlex import quote
+
+from hooks.clients.openbao.diagnostics import Diagnostics
+from hooks.clients.openbao.health import Health
+from hooks.commands.check import results
+from hooks.commands.check.results import Result, failed, not_checked, passed
+from hooks.core.errors import EffectError, Misconfigured, Refused
+from hooks.core.messages import PLUGIN
+from hooks.settings import Settings
+
+_OLDEST = {"OpenBao": (2, 4), "Vault": (1, 14)}
+_NEEDED = {"data": {"create", "update", "read"}, "metadata": {"create", "update", "read", "delete"}}
+_EXTERNAL = "if the server is outside the cluster, see docs/start/openbao.md#external-server"
+
+
+def check(settings: Settings, server: Diagnostics) -> list[Result]:
+    """Run the checks in order. Those after one that blocks them are not checked."""
+    found: list[Result] = []
+    try:
+        for result in _checks(settings, server):
+            found.append(result)  # noqa: PERF402  an error must keep the earlier results
+    except EffectError as error:
+        name = next(each for each in results.VAULT if each not in {one.name for one in found})
+        found.append(failed(name, error.detail, "check OPENBAO_ADDRESS and the server's log"))
+    done = {each.name for each in found}
+    blocker = next((each.name for each in reversed(found) if each.state == "failed"), "")
+    return found + not_checked(f"{blocker} failed", *(n for n in results.VAULT if n not in done))
+
+
+def onboard(settings: Settings) -> str:
+    """Return the advice that creates the controller's role and policy."""
+    option = " --all-namespaces" if settings.has_cluster_store else ""
+    return f"run {PLUGIN} onboard{option} | sh"
+
+
+def probe_path(settings: Settings, kind: str, namespace: str) -> str:
+    """Return a path of a namespace that no Tenant can have, because its name is invalid."""
+    return f"{settings.openbao_mount}/{kind}/{settings.openbao_base_path}/{namespace}/_check"
+
+
+def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
+    address = settings.openbao_address
+    try:
+        health = server.health()
+    except Refused:
+        yield _untrusted(settings)
+        return
+    except EffectError as error:
+        if isinstance(error, Misconfigured) and "OPENBAO_CA_FILE" in error.detail:
+            yield _untrusted(settings)
+            return
+        yield from not_checked(f"{results.VAULT_SERVER} failed", results.VAULT_CERTIFICATE)
+        fix = "start the server, correct OPENBAO_ADDRESS, or allow the controller's Pods to connect"
+        yield failed(results.VAULT_SERVER, f"{address}: {error.detail}", fix)
+        return
+    if address.startswith("https:"):
+        yield passed(results.VAULT_CERTIFICATE, f"{address} is trusted")
+    else:
+        problem = f"passwords are sent to {address} without encryption"
+        yield Result(results.VAULT_CERTIFICATE, "warning", problem, ("use an https:// address",))
+    yield (result := _server(settings, health))
+    if result.state == "failed":
+        return
+    if health.is_standby:
+        fix = "point OPENBAO_ADDRESS at the active node, such as the Service openbao-active"
+        yield failed(results.VAULT_ACTIVE_NODE, f"a standby responded at {address}", fix)
+        return
+    yield passed(results.VAULT_ACTIVE_NODE, "the active node responded")
+    yield from _access(settings, server, "vault" if health.is_vault else "bao")
+
+
+def _untrusted(settings: Settings) -> Result:
+    return failed(
+        results.VAULT_CERTIFICATE,
+        f"no trusted TLS connection to {settings.openbao_address}",
+        "set the Helm value ca.openbao, or OPENBAO_CA_FILE, to the server's CA",
+        "if it is, check that the certificate lists this host and has not expired",
+    )
+
+
+def _server(settings: Settings, health: Health) -> Result:
+    name, product = results.VAULT_SERVER, "Vault" if health.is_vault else "OpenBao"
+    title, program = f"{product} {health.version}".strip(), "vault" if health.is_vault else "bao"
+    if not health.is_unsealed:
+        return failed(
+            name, f"{title} is sealed or not initialized", f"run {program} operator unseal"
+        )
+    if settings.openbao_namespace and not health.has_namespaces:
+        return failed(name, f"this edition of {title} has no namespaces", "unset OPENBAO_NAMESPACE")
+    version = re.match(r"(\d+)\.(\d+)", health.version)
+    if version is None:
+        return Result(name, "not checked", f"{product} is unsealed, but hides its version")
+    if tuple(map(int, version.groups())) < _OLDEST[product]:
+        oldest = ".".join(map(str, _OLDEST[product]))
+        return failed(name, f"{title} is too old", f"upgrade it to {oldest} or later")
+    return passed(name, f"{title} is unsealed")
+
+
+def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[Result]:
+    try:
+        token = server.own_token()
+    except EffectError as error:
+        yield _rejected(settings, error)
+        return
+    paths = {probe_path(settings, kind, settings.controller_namespace): kind for kind in _NEEDED}
+    capabilities = server.capabilities(token, list(paths))
+    is_kv2 = server.is_kv2(token, settings.openbao_mount)
+    may_read = capabilities is not None or all(server.may_read(token, each) for each in paths)
+    # Reading a token from a file is no login, so only a response shows that it is valid.
+    if settings.openbao_auth == "token" and not may_read and is_kv2 is None:
+        fix = "put a token with the controller's policy into OPENBAO_TOKEN_FILE"
+        yield failed(results.VAULT_LOGIN, "the token is invalid, or has no access", fix)
+        return
+    yield passed(results.VAULT_LOGIN, f"logged in with {settings.openbao_auth} auth")
+    base = f"{settings.openbao_mount}/{settings.openbao_base_path}"
+    missing = [
+        f"{', '.join(sorted(_NEEDED[paths[path]] - granted))} on {paths[path]}"
+        for path, granted in (capabilities or {}).items()
+        if "root" not in granted and _NEEDED[paths[path]] - granted
+    ]
+    if missing or not may_read:
+        problem = f"the controller lacks {'; '.join(missing) or 'read'} under {base}"
+        yield failed(results.VAULT_POLICY, problem, onboard(settings))
+        if is_kv2 is None:  # the server does not reveal a mount to a token without access
+            return
+    elif capabilities is None:
+        cause = "reading works, but a token without the policy default cannot list its capabilities"
+        yield from not_checked(cause, results.VAULT_POLICY)
+    else:
+        yield passed(results.VAULT_POLICY, f"the controller can manage passwords under {base}")
+    yield _mount(settings, program, is_kv2=is_kv2)
+
+
+def _rejected(settings: Settings, error: EffectError) -> Result:
+    name = results.VAULT_LOGIN
+    if settings.openbao_auth != "kubernetes":
+        problem, _, fix = error.detail.partition(": ")
+        return failed(name, problem, fix or "check the mounted credentials")
+    role = f"auth/{settings.openbao_auth_mount}/role/{settings.openbao_role}"
+    cause = "was rejected" if isinstance(error, Refused) else f"failed: {error.detail}"
+    return failed(name, f"the login with {role} {cause}", onboard(settings), _EXTERNAL)
+
+
+def _mount(settings: Settings, program: str, *, is_kv2: bool | None) -> Result:
+    name, mount = results.VAULT_MOUNT, settings.openbao_mount
+    if is_kv2:
+        return passed(name, f"{mount} is a KV v2 mount")
+    if is_kv2 is None:
+        space = settings.openbao_namespace
+        options = (f"-namespace={quote(space)} " if space else "") + f"-path={quote(mount)}"
+        fix = f"run {program} secrets enable {options} kv-v2"
+        return failed(name, f"there is no mount {mount}", fix)
+    # Upgrading the mount would change the paths of its other clients.
+    fix = f"set OPENBAO_MOUNT to a KV v2 mount, and {onboard(settings)}"
+    return failed(name, f"{mount} is not a KV v2 mount", fix)

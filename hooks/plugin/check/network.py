@@ -1,0 +1,88 @@
+"""Check that NetworkPolicies let Metacontroller call the controller."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from hooks.commands.check.results import NETWORK_POLICY, Result, failed, not_checked, passed
+from hooks.core import manifests
+from hooks.core.manifests import Manifest
+from hooks.plugin.check import cluster
+from hooks.plugin.check.cluster import Workload
+from hooks.plugin.kubectl import Failure, Kubectl
+
+Labels = Mapping[str, str]
+
+
+def check(kubectl: Kubectl, controller: Workload, callers: Sequence[Workload]) -> list[Result]:
+    """Check the ingress of the controller's Pods, for each workload that runs Metacontroller."""
+    if not callers:
+        return not_checked("Metacontroller was not found", NETWORK_POLICY)
+    try:
+        policies = kubectl.get("networkpolicies", f"--namespace={controller.namespace}")
+        names = sorted({f"namespaces/{each.namespace}" for each in callers})
+        labels = {manifests.name(each): _labels(each) for each in kubectl.get(*names)}
+    except Failure as error:
+        return not_checked(cluster.cause(error), NETWORK_POLICY)
+    return [evaluate(policies, controller, one, labels.get(one.namespace, {})) for one in callers]
+
+
+def evaluate(
+    policies: Sequence[Manifest], controller: Workload, caller: Workload, namespace: Labels
+) -> Result:
+    """Evaluate the policies of the controller's namespace; `namespace` is the caller's labels."""
+    isolating = [
+        each
+        for each in policies
+        if "Ingress" in each["spec"]["policyTypes"]
+        and _selects(each["spec"]["podSelector"], _labels(controller.template))
+    ]
+    if not isolating:
+        return passed(NETWORK_POLICY, "no NetworkPolicy restricts ingress to the controller")
+    rules = (rule for each in isolating for rule in each["spec"].get("ingress") or ())
+    anywhere: list[Manifest] = [{"namespaceSelector": {}}]
+    peers = [p for rule in rules if _opens(rule, controller) for p in rule.get("from") or anywhere]
+    for peer in peers:
+        is_local = caller.namespace == controller.namespace and "ipBlock" not in peer
+        selector = peer.get("namespaceSelector")
+        in_namespace = is_local if selector is None else _selects(selector, namespace)
+        if in_namespace and _selects(peer.get("podSelector") or {}, _labels(caller.template)):
+            return passed(NETWORK_POLICY, f"it admits the namespace {caller.namespace}")
+    if any("ipBlock" in each for each in peers):
+        return Result(NETWORK_POLICY, "not checked", "only an ipBlock could admit Metacontroller")
+    names = ", ".join(map(manifests.name, isolating))
+    return failed(
+        NETWORK_POLICY,
+        f"NetworkPolicy {names} does not admit {caller}",
+        f"set the Helm value networkPolicy.metacontrollerNamespace={caller.namespace}",
+        "with Kustomize, patch that namespace into the NetworkPolicy",
+    )
+
+
+def _opens(rule: Manifest, controller: Workload) -> bool:
+    """Return whether a rule covers the port on which the controller serves the hooks."""
+    port: Manifest = next(iter(controller.container.get("ports", ())), {})
+
+    def covers(entry: Manifest) -> bool:
+        first = entry.get("port")
+        if isinstance(first, int):
+            return bool(first <= port.get("containerPort", 0) <= entry.get("endPort", first))
+        return first in (None, port.get("name"))
+
+    entries = rule.get("ports") or [{}]
+    return any(each.get("protocol", "TCP") == "TCP" and covers(each) for each in entries)
+
+
+def _selects(selector: Manifest, labels: Labels) -> bool:
+    def holds(term: Manifest) -> bool:
+        key, operator = str(term["key"]), str(term["operator"])
+        if operator in ("Exists", "DoesNotExist"):
+            return (key in labels) == (operator == "Exists")
+        return (labels.get(key) in term["values"]) == (operator == "In")
+
+    is_subset = selector.get("matchLabels", {}).items() <= labels.items()
+    return is_subset and all(map(holds, selector.get("matchExpressions", ())))
+
+
+def _labels(found: Manifest) -> Labels:
+    return manifests.metadata(found).get("labels") or {}

@@ -1,0 +1,89 @@
+"""Run `hooks self-check` in the controller's Pod, and check the version that it reports."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from dataclasses import dataclass
+
+from hooks import __version__
+from hooks.commands import USAGE
+from hooks.commands.check import results
+from hooks.commands.check.results import PAUSE, PLUGIN, Result, failed, not_checked, passed
+from hooks.core.manifests import Manifest
+from hooks.plugin.check import cluster
+from hooks.plugin.check.cluster import Workload
+from hooks.plugin.controller import Controller
+from hooks.plugin.kubectl import Failure
+
+_SECONDS = 30
+"""The checks in the Pod end after 20 seconds."""
+_SAME_RELEASE = "install the plugin of the controller's release: see docs/start/plugin.md"
+_FOR_POSTGRESQL = (*results.VAULT, results.STORE, results.INSTANCE)
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """The result of the check of the versions, and those of the Pod's other checks."""
+
+    plugin: Result
+    others: list[Result]
+
+
+def check(pod: Controller, deployment: Workload, *, has_postgresql: bool) -> Report:
+    """Run the checks. If the Pod does not report, they are not checked."""
+    names = (PAUSE, *(_FOR_POSTGRESQL if has_postgresql else ()))
+    try:
+        document = _run(pod, _store_token(pod, deployment))
+    except Failure as error:
+        cause = f"cannot run commands in the controller's Pod: {cluster.cause(error)}"
+        return Report(Result(PLUGIN, "not checked", cause), not_checked("see Plugin", *names))
+    if document is None:
+        problem = f"the controller is older than the plugin ({__version__}), and has no checks"
+        plugin = failed(PLUGIN, problem, "upgrade the controller: see docs/operate/upgrade.md")
+        return Report(plugin, not_checked(f"{PLUGIN} failed", *names))
+    version, pause = document["version"], passed(PAUSE, "the controller is not paused")
+    plugin = passed(PLUGIN, f"it and the controller are {version}")
+    if version != __version__:
+        problem = f"the plugin is {__version__}, and the controller {version}"
+        plugin = failed(PLUGIN, problem, _SAME_RELEASE)
+    if document["paused"]:
+        resume = f"run {pod.kubectl.command('hooks', 'resume')}"
+        pause = failed(PAUSE, "the controller is paused, so nothing is reconciled", resume)
+    reported = [
+        Result(each["name"], each["state"], each["message"], tuple(each["fix"]), each["subject"])
+        for each in document["checks"]
+    ]
+    return Report(plugin, [pause, *reported])
+
+
+def _run(pod: Controller, token: str) -> Manifest | None:
+    """Return what the Pod reports; None if its release lacks the command."""
+    result = pod.run(
+        ["self-check", *(["--token-stdin"] if token else [])],
+        stdin=token.encode(),
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        timeout=_SECONDS,
+    )
+    errors = result.stderr.decode(errors="replace").strip()
+    if result.returncode == USAGE and "invalid choice" in errors:
+        return None
+    if result.returncode:
+        raise Failure(errors or "kubectl exec failed")
+    try:
+        return dict(json.loads(result.stdout))
+    except ValueError:
+        raise Failure("its output is incomplete") from None
+
+
+def _store_token(pod: Controller, deployment: Workload) -> str:
+    """Request a token such as the ClusterSecretStore logs in with; empty if none is available."""
+    variables = {each["name"]: each.get("value") for each in deployment.container.get("env", ())}
+    if variables.get("SECRET_STORE_KIND") != "ClusterSecretStore":
+        return ""
+    options = f"--namespace={pod.namespace}", f"--audience={results.STORE_AUDIENCE}"
+    try:
+        return pod.kubectl.run("create", "token", "default", *options, "--duration=10m").strip()
+    except Failure:  # the Pod then reports that login as not checked
+        return ""
