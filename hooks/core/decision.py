@@ -50,6 +50,8 @@ class Wait:
         recheck: the initial seconds until the next sync; None for the usual backoff.
         overdue: the reason to report once the wait is overdue; empty if it never is.
         grace: for how many seconds a new object reports this as progress instead of a failure.
+        definite: although inconclusive, it rests on reads that succeeded, such as that of a missing
+            dependency, so it answers a sync request.
     """
 
     reason: str
@@ -59,6 +61,7 @@ class Wait:
     overdue: str = ""
     remedy: Remedy | None = None
     grace: float = 0
+    definite: bool = False
 
     @classmethod
     def on(cls, error: EffectError, *, reason: str | None = None, subject: str = "") -> Wait:

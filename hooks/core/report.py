@@ -72,8 +72,8 @@ def is_result(decision: Decision[A]) -> bool:
     match decision.verdict:
         case Act():
             return False
-        case Wait(reason=reason, inconclusive=inconclusive):
-            return not inconclusive and reason != RECONCILING
+        case Wait(reason=reason, inconclusive=inconclusive, definite=definite):
+            return (definite or not inconclusive) and reason != RECONCILING
         case _:
             return True
 

@@ -107,7 +107,8 @@ def _rejected(facts: Facts, error: EffectError) -> Wait:
         affected = " and the ".join(what for what, value in values.items() if value.endswith("\n"))
         if affected:
             text += f": in the Secret a newline follows the {affected}; remove it"
-    return Wait(AUTHENTICATION_FAILED, text, inconclusive=True, remedy=Remedy.REPLACE_CREDENTIALS)
+    remedy = Remedy.REPLACE_CREDENTIALS
+    return Wait(AUTHENTICATION_FAILED, text, inconclusive=True, remedy=remedy, definite=True)
 
 
 def _not_by_password(facts: Facts, error: EffectError) -> Wait:
@@ -120,6 +121,7 @@ def _not_by_password(facts: Facts, error: EffectError) -> Wait:
         f"{error}{alternative}; on Amazon RDS this happens when a Tenant's role has rds_iam,"
         " because the admin role is a member of it: run REVOKE rds_iam FROM <Tenant's role>",
         inconclusive=True,
+        definite=True,
     )
 
 

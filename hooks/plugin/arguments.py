@@ -72,7 +72,7 @@ def adopt(parser: ArgumentParser) -> None:
     """Add the arguments of `adopt`."""
     _objects(
         parser,
-        "a pgtenant with its logins, a pglogin for its Tenant, or a pginstance for all of its Tenants",
+        "a pgtenant with its logins, a pglogin for its Tenant, or a pginstance for all its Tenants",
     )
     _all(parser, "all Tenants of the namespace; -n alone selects them too")
     parser.add_argument(
