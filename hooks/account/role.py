@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from hooks.account import limits
+from hooks.account import external_secret, limits
 from hooks.account.credential import stored_credentials
 from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
@@ -31,7 +31,7 @@ def name_allowed(facts: AccountFacts) -> Verdict[Provision]:
     if facts.server.is_slot_name and not facts.previous.provisioned:
         problem = f"role {facts.spec.role!r} is reserved for the rotation of another credential"
         return Stuck(CONFLICT, f"{problem}: choose another spec.loginRole", Remedy.EDIT)
-    return Met("; ".join(facts.spec.options.warnings))
+    return Met("; ".join(external_secret.warnings(facts.spec)))
 
 
 def role_ready(facts: AccountFacts) -> Verdict[Provision]:
