@@ -130,9 +130,9 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
     )
 
 
-def recovery(identity: Identity, tenant: str, config: Config) -> Recovery:
+def recovery(identity: Identity, tenant: str, _config: Config) -> Recovery:
     """Return the advice for a login: it is adopted with its Tenant, or else recreated."""
-    adopt = messages.adopt_command(config.controller_namespace, identity.namespace, tenant)
+    adopt = messages.adopt_tenant_command(identity.namespace, tenant)
     step = partial(advice, command=adopt, noun=LOGIN.noun, asset=LOGIN.asset)
     return Recovery(
         instance_replaced=step(["instance"]),
