@@ -1,8 +1,12 @@
-"""The transport adapter for requests, which limits the duration and the headers of a call.
+"""A transport adapter for the requests library that limits a call's duration and header size.
 
-The timeout of requests applies to each socket operation. The timeout here covers the whole call,
-even if the server reads the request or sends the response one byte at a time. The sockets therefore
-set their timeout to the remaining time before each operation.
+The library's own timeout applies to each socket operation, so a server that sends one byte at a
+time never triggers it. Here one deadline covers the whole call:
+
+1. `BoundedAdapter.send_within` stores the deadline in `_current_call`. That is a thread-local,
+   because requests, urllib3 and http.client cannot pass an argument down to the socket.
+2. The adapter's pool makes a `_HttpConnection` or `_HttpsConnection`, which opens a `_Socket`.
+3. Before each operation, the socket sets its timeout to what remains of the deadline.
 """
 
 from __future__ import annotations
@@ -43,14 +47,18 @@ class BoundedAdapter(HTTPAdapter):
         self._pool.ConnectionCls = factory
 
     def send_within(self, request: requests.PreparedRequest, seconds: float) -> requests.Response:
-        """Send a request. The time limit includes reading the body, which this thread must do."""
-        _limits.end, _limits.header_bytes_left = time.monotonic() + seconds, _MAX_HEADER_BYTES
+        """Send a request, and return once the response's headers have arrived.
+
+        Read the body from `response.raw` in this thread, before its next call. The same deadline
+        then applies to the body.
+        """
+        _current_call.start(seconds)
         response = self.send(request, stream=True, timeout=seconds)
-        _limits.header_bytes_left = None
+        _current_call.end_headers()
         return response
 
     def get_connection_with_tls_context(self, *_: Any, **__: Any) -> urllib3.HTTPConnectionPool:  # noqa: ANN401  unused
-        """Return the server's pool."""
+        """Return the server's pool, instead of one that requests configures for each call."""
         return self._pool
 
     def cert_verify(self, *_: Any, **__: Any) -> None:  # noqa: ANN401  unused
@@ -69,16 +77,25 @@ class _CallLimits(threading.local):
     """The limits of this thread's current call.
 
     Attributes:
-        end: its deadline.
+        deadline: when it must have ended, by the monotonic clock.
         header_bytes_left: how many more header bytes are allowed; None after the headers.
     """
 
-    end = 0.0
+    deadline = 0.0
     header_bytes_left: int | None = None
 
-    def left(self) -> float:
+    def start(self, seconds: float) -> None:
+        """Set the limits of a new call."""
+        self.deadline = time.monotonic() + seconds
+        self.header_bytes_left = _MAX_HEADER_BYTES
+
+    def end_headers(self) -> None:
+        """Stop counting received bytes. The caller limits the size of the body."""
+        self.header_bytes_left = None
+
+    def seconds_left(self) -> float:
         """Return the remaining seconds, or raise TimeoutError."""
-        left = self.end - time.monotonic()
+        left = self.deadline - time.monotonic()
         if left <= 0:
             raise TimeoutError
         return left
@@ -87,14 +104,14 @@ class _CallLimits(threading.local):
         """Count received bytes against the header limit, until the headers are complete."""
         if self.header_bytes_left is None:
             return
-        if not size:
+        if size == 0:  # closed by the server; http.client would accept the truncated headers
             raise ConnectionResetError
         self.header_bytes_left -= size
         if self.header_bytes_left < 0:
             raise http.client.HTTPException("the head does not end")
 
 
-_limits = _CallLimits()
+_current_call = _CallLimits()
 
 
 class _Socket(socket.socket):
@@ -104,30 +121,34 @@ class _Socket(socket.socket):
 
     def recv_into(self, buffer: WriteableBuffer, nbytes: int | None = None, flags: int = 0) -> int:
         """Receive data, and count it against the header limit."""
-        self.settimeout(_limits.left())
+        self.settimeout(_current_call.seconds_left())
         size = super().recv_into(buffer, nbytes or 0, flags)
-        _limits.count_received(size)
+        _current_call.count_received(size)
         return size
 
     def send(self, data: ReadableBuffer, flags: int = 0) -> int:
         """Send some data; SSLSocket.sendall calls this repeatedly."""
-        self.settimeout(_limits.left())
+        self.settimeout(_current_call.seconds_left())
         return super().send(data, flags)
 
     def sendall(self, data: ReadableBuffer, flags: int = 0) -> None:
         """Send all data."""
-        self.settimeout(_limits.left())
+        self.settimeout(_current_call.seconds_left())
         super().sendall(data, flags)
 
 
 class _TlsSocket(_Socket, ssl.SSLSocket):
+    """`_Socket` comes first, so its methods set the timeout and then call those of SSLSocket."""
+
     def do_handshake(self, block: bool = False) -> None:  # noqa: FBT001, FBT002  inherited signature
         """Perform the TLS handshake."""
-        self.settimeout(_limits.left())
+        self.settimeout(_current_call.seconds_left())
         super().do_handshake(block)
 
 
 class _HttpConnection(HTTPConnection):
+    """A connection that uses a `_Socket`."""
+
     def _new_conn(self) -> socket.socket:
         """Connect to the first reachable address; each gets a share of the remaining time."""
         try:
@@ -138,7 +159,7 @@ class _HttpConnection(HTTPConnection):
         for tried, (family, kind, protocol, _, address) in enumerate(found):
             sock = _Socket(family, kind, protocol)
             try:
-                sock.settimeout(_limits.left() / (len(found) - tried))
+                sock.settimeout(_current_call.seconds_left() / (len(found) - tried))
                 sock.connect(address)
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             except OSError:
@@ -149,4 +170,6 @@ class _HttpConnection(HTTPConnection):
 
 
 class _HttpsConnection(_HttpConnection, TlsConnection):
+    """A connection whose `_Socket` is replaced by a `_TlsSocket` for the TLS handshake."""
+
     socket_class = _TlsSocket

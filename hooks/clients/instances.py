@@ -16,17 +16,33 @@ from hooks.core.errors import Refused, Remedy, Unavailable
 from hooks.core.manifests import Manifest
 
 
+@dataclass(frozen=True, slots=True)
+class _OpenAdmin:
+    """An admin session, and the endpoint to which it is connected."""
+
+    admin: Admin
+    endpoint: Endpoint
+
+
 @dataclass(slots=True)
 class InstanceSession:
-    """One request's connection to an Instance and its server.
+    """One hook request's access to a PostgreSQLInstance, and to its server as the admin role.
 
-    The admin session is opened when it is first used. It holds the object's lock until the stack
-    closes it.
+    The Instance has the server's address, so `admin` needs it first. Read it with `instance`, or
+    pass it as `manifest` if the caller already has it:
+
+        with ExitStack() as stack:
+            session = InstanceSession(services, controller_namespace, stack)
+            if session.instance("shared") is not None:
+                session.admin().try_lock(uid)
 
     Attributes:
-        namespace: where the admin Secrets are.
-        verified_before: the Instance verified the admin credentials, so an idle session suffices.
-        manifest: the Instance that was read last.
+        namespace: the controller's, which has the admin Secrets.
+        stack: ends the admin session, and so releases the advisory locks that it took.
+        verified_before: the Instance's own sync has verified the admin credentials, so an idle
+            connection of an earlier request may be reused. If false, the admin Secret is read for a
+            new login, which verifies them.
+        manifest: the Instance as it was last read; None if it was not read or does not exist.
     """
 
     services: Services
@@ -34,26 +50,26 @@ class InstanceSession:
     stack: ExitStack
     verified_before: bool = True
     manifest: Manifest | None = field(default=None, repr=False)
-    _is_prefetched: bool = False
+    _skips_next_read: bool = False
     _credentials: Credentials | None = field(default=None, repr=False)
-    _endpoint: Endpoint | None = None
-    _admin: Admin | None = None
+    _open: _OpenAdmin | None = None
 
     def instance(self, name: str) -> Manifest | None:
-        """Read the Instance from the API server, unless `prefetch_instance` just did."""
-        if not self._is_prefetched:
+        """Read the Instance from the API server, and keep it as `manifest`."""
+        if self._skips_next_read:
+            self._skips_next_read = False
+        else:
             self.manifest = self.services.kubernetes.get(INSTANCES, name)
-        self._is_prefetched = False
         return self.manifest
 
     def prefetch_instance(self, name: str) -> Manifest | None:
-        """Read the Instance before taking the lock; the first observation reuses the result."""
+        """Read the Instance early. To save a request, the next `instance` returns this result."""
         manifest = self.instance(name)
-        self._is_prefetched = True
+        self._skips_next_read = True
         return manifest
 
     def admin_credentials(self) -> Credentials:
-        """Return the admin credentials, which are read once per request."""
+        """Return the admin credentials of `manifest`, which are read once per request."""
         if self._credentials is None:
             self._credentials = admin_credentials(
                 self.services.kubernetes, self.namespace, self._require_manifest()
@@ -61,22 +77,29 @@ class InstanceSession:
         return self._credentials
 
     def admin(self) -> Admin:
-        """Return the admin session.
+        """Return the admin session on the server of `manifest`. The first call connects.
 
         Raises:
-            Unavailable: the Instance was moved to another server since the session was opened.
+            Unavailable: there is no `manifest`, or its endpoint changed since the first call.
         """
-        endpoint = endpoint_of(self._require_manifest())
-        if self._admin is None:
-            instance = self._require_manifest()
-            version = manifests.uid(instance), manifests.metadata(instance).get("resourceVersion")
-            verified = VerifiedCredentials(version, self.admin_credentials)
-            credentials = verified if self.verified_before else self.admin_credentials()
-            session = self.services.postgres.administer(endpoint, credentials)
-            self._admin, self._endpoint = self.stack.enter_context(session), endpoint
-        elif self._endpoint != endpoint:
+        instance = self._require_manifest()
+        if self._open is None:
+            self._open = self._connect(instance)
+        elif self._open.endpoint != endpoint_of(instance):
             raise Unavailable("PostgreSQL", "the Instance's endpoint changed during this request")
-        return self._admin
+        return self._open.admin
+
+    def _connect(self, instance: Manifest) -> _OpenAdmin:
+        endpoint = endpoint_of(instance)
+        credentials: Credentials | VerifiedCredentials
+        if self.verified_before:
+            # Only a connection that was opened for this version of the Instance is reused.
+            version = manifests.uid(instance), manifests.metadata(instance).get("resourceVersion")
+            credentials = VerifiedCredentials(key=version, read=self.admin_credentials)
+        else:
+            credentials = self.admin_credentials()
+        session = self.services.postgres.administer(endpoint, credentials)
+        return _OpenAdmin(self.stack.enter_context(session), endpoint)
 
     def _require_manifest(self) -> Manifest:
         if self.manifest is None:
@@ -118,23 +141,24 @@ def admin_credentials(kubernetes: Kubernetes, namespace: str, instance: Manifest
             f"Secret {namespace}/{name} with the admin credentials does not exist: create it",
             remedy=Remedy.REPLACE_CREDENTIALS,
         )
-    values = []
-    for name_of, default in (("usernameKey", "username"), ("passwordKey", "password")):
-        key = str(reference.get(name_of, default))
+
+    def read(key_field: str, default_key: str) -> str:
+        key = str(reference.get(key_field, default_key))
         value = _text(secret.data.get(key, b""))
         if not value:
             raise Refused(
                 "Kubernetes",
                 f"Secret {namespace}/{name} has no usable value under key {key!r}:"
-                f" add it, or correct spec.adminCredentialRef.{name_of}",
+                f" add it, or correct spec.adminCredentialRef.{key_field}",
                 remedy=Remedy.REPLACE_CREDENTIALS,
             )
-        values.append(value)
-    username, password = values
-    return Credentials(username, password)
+        return value
+
+    return Credentials(read("usernameKey", "username"), read("passwordKey", "password"))
 
 
 def _text(value: bytes) -> str:
+    """Decode a Secret's value; empty if PostgreSQL could not take it as text."""
     try:
         text = value.decode()
     except UnicodeDecodeError:
@@ -143,7 +167,7 @@ def _text(value: bytes) -> str:
 
 
 def condition_is_current(instance: Manifest) -> bool:
-    """Return whether Ready is for the current generation.
+    """Return whether the Instance's Ready condition is for its current generation.
 
     status.observedGeneration cannot tell: Metacontroller writes it at every sync.
     """

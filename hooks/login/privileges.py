@@ -80,7 +80,7 @@ def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
             is_change = bool(default) or row.access != access.name
             revoke = RevokeUnlisted(row, access, owner, default or existing, is_change)
             yield Act(revoke, PROVISIONING_FAILED, message)
-    elif isinstance(facts.privileges, Privileges) and plan.wide_defaults(facts.privileges):
+    elif isinstance(facts.privileges, Privileges) and plan.excess_defaults(facts.privileges):
         yield Act(NarrowPrivileges(row.role, access, owner), PROVISIONING_FAILED, message)
 
 
@@ -89,10 +89,9 @@ def _pending(facts: LoginFacts, planner: plan.Planner) -> tuple[str, str]:
     found = facts.privileges
     if not isinstance(found, Privileges):
         return "", ""
-    (_, default), (_, existing) = (
-        next(plan.steps(found, planner, defaults=defaults), ("", "")) for defaults in (True, False)
-    )
-    return default, existing
+    default = next(plan.steps(found, planner, defaults=True), None)
+    existing = next(plan.steps(found, planner, defaults=False), None)
+    return default.statement if default else "", existing.statement if existing else ""
 
 
 def _set_access(facts: LoginFacts) -> Act[Provision]:

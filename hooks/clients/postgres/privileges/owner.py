@@ -105,7 +105,7 @@ class OwnerSession:
     def narrow(self, access: Access) -> None:
         """Revoke what the default privileges grant beyond `access`, on existing objects too."""
         with self._exclusively():
-            planners = [plan.revoke_excess(only=plan.wide_defaults(self.read(access)))]
+            planners = [plan.revoke_excess(only=plan.excess_defaults(self.read(access)))]
             # Objects first: after an interruption, only the defaults show that work remains.
             self._apply_to_objects(access, planners)
             self._apply(access, planners)
@@ -118,7 +118,7 @@ class OwnerSession:
             Blocked: something remains that the owner cannot remove; the message has the fix.
         """
         with self._exclusively():
-            self._apply(NO_ACCESS, [plan.revoke_all], exhaustive=True)
+            self._apply(NO_ACCESS, [plan.revoke_all()], exhaustive=True)
             dependencies.remove_from_policies(self._connection, self._role)
         dependencies.require_none(self._connection, self._role)
 

@@ -1,34 +1,65 @@
-"""Pure planning: the statements with which the database owner changes a login's privileges.
+"""Plan the GRANT and REVOKE statements that the database owner runs for a login. Nothing is run.
 
-Each planner returns those for one object of a group, and none once that object is as it should be.
+`catalog` returns the database's objects in groups. Each group has the privileges that the login
+holds on its objects (`grants`) and those that its spec allows (`included`). A *planner* compares
+the two for one object, and `steps` applies a planner to every object. For a ReadOnly login that
+can insert into a table but not read it:
+
+    steps(found, revoke_excess(), defaults=False)  # REVOKE INSERT ON TABLE public.t FROM ...
+    steps(found, grant_missing(), defaults=False)  # GRANT SELECT ON TABLE public.t TO ...
+
+An object that is as it should be has no step, so `owner` reads and plans until none is left.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, Privileges
 
 Planner = Callable[[Privileges, ObjectGroup, str], Iterator[str]]
-Selection = frozenset[tuple[str, str]]
-"""Pairs of object kind and privilege."""
-Step = tuple[str, str]
-"""The table to lock, if any, and the statement."""
+"""Yields the statements for one object, given the catalog, the object's group and its name."""
+
+
+class Step(NamedTuple):
+    """A statement, and the table to lock while it runs; empty if there is none."""
+
+    table_to_lock: str
+    statement: str
+
+
+class DefaultPrivilege(NamedTuple):
+    """A privilege on all future objects of a kind, such as INSERT on each new TABLE."""
+
+    kind: str
+    privilege: str
 
 
 def steps(found: Privileges, planner: Planner, *, defaults: bool) -> Iterator[Step]:
-    """Yield a planner's statements for the default privileges, or for the existing objects."""
+    """Yield a planner's statements for all objects, except those that the login owns.
+
+    Args:
+        found: what the catalog shows.
+        planner: the result of `grant_missing`, `revoke_excess` or `revoke_all`.
+        defaults: plan ALTER DEFAULT PRIVILEGES for future objects, instead of GRANT or REVOKE on
+            existing ones.
+    """
     for group in found.groups:
-        if (group.scope != "object") == defaults and group.owner != found.role:
+        is_default = group.scope != "object"
+        if is_default == defaults and group.owner != found.role:
             for name in group.names:
                 for statement in planner(found, group, name):
-                    yield name if group.is_lockable else "", statement
+                    yield Step(name if group.is_lockable else "", statement)
 
 
-def wide_defaults(found: Privileges) -> Selection:
-    """Return what the database-wide default privileges of the owner grant in excess."""
+def excess_defaults(found: Privileges) -> frozenset[DefaultPrivilege]:
+    """Return the owner's database-wide default privileges that exceed the login's spec.
+
+    A ReadOnly login has these after the restore of a dump from when it was ReadWrite.
+    """
     return frozenset(
-        (group.kind, grant.privilege)
+        DefaultPrivilege(group.kind, grant.privilege)
         for group in found.groups
         if group.scope == "default" and group.is_expected and group.included is not None
         for grant in found.direct(group)
@@ -37,7 +68,7 @@ def wide_defaults(found: Privileges) -> Selection:
 
 
 def grant_missing(*, kind: str | None = None) -> Planner:
-    """Plan to grant what the access includes, on objects of one kind or of all."""
+    """Return a planner that grants what the spec allows, on objects of one kind or of all."""
 
     def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
         held = {grant.privilege for grant in found.direct(group)}
@@ -48,41 +79,59 @@ def grant_missing(*, kind: str | None = None) -> Planner:
     return plan
 
 
-def revoke_excess(*, only: Selection | None = None) -> Planner:
-    """Plan to revoke what exceeds the access; with `only`, just what those defaults granted."""
+def revoke_excess(*, only: frozenset[DefaultPrivilege] | None = None) -> Planner:
+    """Return a planner that revokes what the spec does not allow, and every grant option.
+
+    Args:
+        only: revoke just what these default privileges can have granted; other grants stay.
+    """
+
+    def is_selected(group: ObjectGroup, grant: Grant) -> bool:
+        if only is None:
+            return True
+        return group.is_expected and DefaultPrivilege(group.kind, grant.privilege) in only
 
     def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
-        kept = _kept(found, group)
-        if kept is None:
+        if _is_outside_spec(found, group):
             return
-        grants = [
-            grant
-            for grant in _revocable(found, group)
-            if only is None or (group.is_expected and (group.kind, grant.privilege) in only)
-        ]
-        if excess := {grant.privilege for grant in grants} - kept:
+        allowed = _allowed(found, group)
+        grants = [grant for grant in _revocable(found, group) if is_selected(group, grant)]
+        if excess := {grant.privilege for grant in grants} - allowed:
             yield group.revoke(excess, name, found.role)
-        if options := {grant.privilege for grant in grants if grant.is_grantable} & kept:
+        if options := {grant.privilege for grant in grants if grant.is_grantable} & allowed:
             yield group.revoke(options, name, found.role, option_only=True)
 
     return plan
 
 
-def _kept(found: Privileges, group: ObjectGroup) -> frozenset[str] | None:
-    """Return the privileges that are not revoked; None for all."""
-    if group.included is None:  # routines and types
-        return frozenset() if found.access.is_authoritative and group.scope != "object" else None
-    # A database-wide default replaces those that a previous list had for its schemas.
+def revoke_all() -> Planner:
+    """Return a planner that revokes everything that the database owner can revoke."""
+
+    def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+        if privileges := {grant.privilege for grant in _revocable(found, group)}:
+            yield group.revoke(privileges, name, found.role)
+
+    return plan
+
+
+def _is_outside_spec(found: Privileges, group: ObjectGroup) -> bool:
+    """Return whether manual grants stay because no access level covers the group's kind.
+
+    That applies to routines and types. With access Custom, their default privileges are revoked.
+    """
+    is_custom_default = found.access.is_authoritative and group.scope != "object"
+    return group.included is None and not is_custom_default
+
+
+def _allowed(found: Privileges, group: ObjectGroup) -> frozenset[str]:
+    """Return the privileges that the login may keep on the group."""
+    # Custom sets default privileges per listed schema. They are obsolete once the schema is not
+    # listed, even after a change to ReadOnly or ReadWrite, whose defaults are database-wide.
     if group.scope == "schema default" and group.owner == found.owner and not group.is_expected:
         return frozenset()
-    return group.included
-
-
-def revoke_all(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
-    """Plan to revoke everything that the database owner can revoke."""
-    if privileges := {grant.privilege for grant in _revocable(found, group)}:
-        yield group.revoke(privileges, name, found.role)
+    return group.included or frozenset()
 
 
 def _revocable(found: Privileges, group: ObjectGroup) -> list[Grant]:
+    """Return the grants to the login that a REVOKE by the database owner removes."""
     return [grant for grant in found.direct(group) if found.revoker(group, grant) == found.owner]
