@@ -8,15 +8,14 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
-from urllib.request import getproxies_environment
 
-from kubernetes.client.rest import should_bypass_proxies
 from kubernetes.config import ConfigException
 from kubernetes.config.kube_config import KubeConfigLoader
 from urllib3.util import make_headers, parse_url
 
 from metalocal import kubernetes_yaml
 from metalocal.cluster.kinds import bad_request
+from metalocal.remote.proxy import from_environment
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,7 +26,6 @@ if TYPE_CHECKING:
 
 _IMPERSONATION = {"as", "as-uid", "as-groups", "as-user-extra"}
 _INSTEAD_OF_PLUGIN = {"token", "username", "client-certificate", "client-certificate-data"}
-_LOOPBACK = "localhost,127.0.0.0/8,::1"
 
 
 def load_kubeconfig(file: Path, configuration: Configuration) -> str:
@@ -85,11 +83,8 @@ def _user(user: Manifest, directory: Path) -> Manifest:
 
 
 def _set_proxy(cluster: Manifest, configuration: Configuration) -> None:
-    """Use `proxy-url`, or else the environment's proxy, which never applies to loopback."""
-    server, proxy, variables = cluster["server"], cluster.get("proxy-url"), getproxies_environment()
-    exempt = f"{_LOOPBACK},{variables.get('no', '').replace('*.', '.')}"
-    if not proxy and not should_bypass_proxies(server, exempt):
-        proxy = variables.get(server.partition(":")[0])
+    """Use `proxy-url`, to which NO_PROXY does not apply, or else the environment's proxy."""
+    proxy = cluster.get("proxy-url") or from_environment(cluster["server"])
     configuration.proxy, configuration.no_proxy = None, ""
     if not proxy:
         return
@@ -98,4 +93,7 @@ def _set_proxy(cluster: Manifest, configuration: Configuration) -> None:
     if url.scheme not in {"http", "https"}:
         raise ConfigException("SOCKS proxies are not supported: use an HTTP proxy")
     if url.auth:
-        configuration.proxy_headers = make_headers(proxy_basic_auth=unquote(url.auth))
+        user, _, password = url.auth.partition(":")
+        # urllib3 encodes as Latin-1, so this sends the URL's own bytes.
+        credentials = unquote(f"{user}:{password}", encoding="latin-1")
+        configuration.proxy_headers = make_headers(proxy_basic_auth=credentials)

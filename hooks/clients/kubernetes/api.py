@@ -203,8 +203,11 @@ def _prepare_proxy(config: Configuration) -> None:
         fix = "use an HTTP proxy in the kubeconfig's proxy-url or in HTTPS_PROXY"
         raise Misconfigured(SYSTEM, f"SOCKS proxies are not supported: {fix}")
     base_url(SYSTEM, config.proxy)
-    if credentials := parse_url(config.proxy).auth:
-        config.proxy_headers = make_headers(proxy_basic_auth=unquote(credentials))
+    if auth := parse_url(config.proxy).auth:
+        user, _, password = auth.partition(":")
+        # urllib3 encodes as Latin-1, so this sends the URL's own bytes.
+        credentials = unquote(f"{user}:{password}", encoding="latin-1")
+        config.proxy_headers = make_headers(proxy_basic_auth=credentials)
 
 
 def _object(content: bytes) -> Manifest:

@@ -193,6 +193,7 @@ def config(name="a", *, cluster=None, user=None, context=None, current=None) -> 
             config(cluster={"proxy-url": "http://me:p%40ss@PROXY"}),
             {"NO_PROXY": "*"},
         ),
+        "a proxy's user alone": (config(cluster={"proxy-url": "http://%C3%A9%E2%82%AC@PROXY"}), {}),
         "the environment's proxy": (config(cluster=REMOTE), {"HTTPS_PROXY": "PROXY"}),
         "no proxy for loopback": (config(), {"HTTPS_PROXY": "socks5://PROXY"}),
     },
