@@ -1,18 +1,22 @@
 """Labels, annotations and extra keys on the Secrets of both kinds."""
 
 import json
+from dataclasses import replace
 
+import psycopg
 import pytest
 import yaml
 
 from hooks.account.options import AccountOptions
+from hooks.core.contract import MAX_CA_KIB
 from hooks.core.options import PREFIX
+from hooks.tenant.hooks import TenantHooks
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.secret_templates import PAGE, random_texts
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import rows, section
+from tests.support.docs.pages import DOCS, rows, section
 
 
 def parse(part, text):
@@ -27,6 +31,7 @@ def parse(part, text):
         ("keys", "'{{ .password }}': x", "name entry 1"),
         ("keys", "..data: x", "name entry 1"),
         ("keys", "a: $(next-password)", "use only the placeholders"),
+        ("keys", "a: $(pasword)", "or $(password) as the entire value"),
         ("keys", "a: $(host", "use only the placeholders"),
         ("keys", "a: x:$(password)@y", "how to escape"),
         ("keys", "a: " + "$(uri)" * 65, "at most 64"),
@@ -67,6 +72,37 @@ def test_passwords_are_escaped_as_documented(env):
     env.put(username=env.name, password="a b'c\"d:e\\f")
     Account(env).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
     assert env.secret()["all"] == " ".join(row[2] for row in table) != ""
+
+
+@pytest.mark.parametrize(
+    ("size", "problem"),
+    [(0, "has no CA"), (MAX_CA_KIB // 2, ""), (MAX_CA_KIB // 2 + 1, "KiB of certificates")],
+)
+def test_ca_placeholder_is_filled_or_reported(env, authority, monkeypatch, size, problem):
+    certificate = authority.ca_file.read_text()
+    bundle = certificate * (size * 1024 // len(certificate))
+    config = replace(env.config, authorities=lambda: bundle)
+    monkeypatch.setattr(env, "tenants", TenantHooks(config, lambda *_: None))
+    env.annotate(secret_keys="root.crt: $(ca.crt)\nuser: $(username)")
+    env.settle()
+    secret, (reason, message) = env.secret(), Account(env).condition("Ready")
+    assert (secret["root.crt"], secret["user"]) == ("" if problem else bundle, env.name)
+    assert (reason, secret.get("ca.crt", "")) == ("Ready", bundle)
+    assert problem in message
+    assert ("$(ca.crt) is empty" in message) == bool(problem)
+
+
+def test_documented_keys_for_env_from_log_in_after_a_rotation(env, authority):
+    (tenant,) = examples(DOCS / "guides" / "charts.md")
+    account = Account(env)
+    account.annotate(secret_keys=tenant["metadata"]["annotations"][f"{PREFIX}secret-keys"])
+    rotated, secret = account.start(), env.secret()
+    url = secret["KC_DB_URL"].removeprefix("jdbc:")
+    url = url.replace("/etc/database/ca.crt", str(authority.ca_file))
+    login = {"user": secret["KC_DB_USERNAME"], "password": secret["KC_DB_PASSWORD"]}
+    with psycopg.connect(url, **login) as connection:
+        found = connection.execute("SELECT session_user, current_user").fetchone()
+    assert found == (rotated.name, env.name)
 
 
 def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
