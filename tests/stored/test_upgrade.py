@@ -138,7 +138,7 @@ def test_custom_login_keeps_its_schema_and_gains_its_sequence(sandbox: Sandbox) 
     assert manifests.condition(live.get(LOGINS, "team-a", "relay"), "Warning") == {}
 
 
-@pytest.mark.parametrize("sandbox", ["379ca2a", "da77a4e", "7d054369"], indirect=True)
+@pytest.mark.parametrize("sandbox", ["379ca2a", "da77a4e", "7d054369", "30f816c0"], indirect=True)
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
     live, server = DemoEnvironment(sandbox), sandbox.postgres
     state = "SELECT rotation FROM tenant_registry.tenant WHERE name = 'rotated'"
