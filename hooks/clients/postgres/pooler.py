@@ -23,6 +23,10 @@ _SESSION = (
     " pg_catalog.pg_is_in_recovery()"
 )
 
+# The SQLSTATEs of the role's own statement_timeout, idle_session_timeout and transaction_timeout.
+_TIMEOUTS = frozenset({"57014", "57P05", "25P04"})
+_TIMED_OUT = "the test query exceeded a timeout of the role"
+
 # PgBouncer reports every failure with the same SQLSTATE.
 _REJECTED = "the pooler rejected the login: see its log, and docs/guides/pooler.md"
 _NO_SCRAM = "the pooler does not request a SCRAM password: set auth_type = scram-sha-256"
@@ -38,7 +42,7 @@ def log_in(
     """Log in and run a query, because a pooler may not connect to the server before that.
 
     Raises:
-        LimitReached: the password was accepted, but the query was queued.
+        LimitReached: the password was accepted, but the query was queued or timed out.
         EffectError: applications cannot use this endpoint.
     """
     with closing(_connect(endpoint, credentials, deadline, ca_file)) as connection:
@@ -47,7 +51,9 @@ def log_in(
             ((role, *session),) = connection.execute(_SESSION).fetchall()
         except Unavailable:
             raise LimitReached(SYSTEM, _BUSY) from None
-        except psycopg.Error:
+        except psycopg.Error as error:
+            if error.sqlstate in _TIMEOUTS:
+                raise LimitReached(SYSTEM, _TIMED_OUT) from None
             raise Refused(SYSTEM, _REJECTED) from None
     if session != [credentials.username, endpoint.database, False]:
         raise Misconfigured(SYSTEM, _MISROUTED)

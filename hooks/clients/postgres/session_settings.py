@@ -29,7 +29,19 @@ _ALWAYS = (
 
 # The admin session has the server's values for these, and decides whether anything is written. A
 # write in a tenant's database is replicated with the registry's next commit, or else repeated.
-_IN_TENANT_DATABASES = ("default_transaction_read_only=off", "synchronous_commit=local")
+_IN_TENANT_DATABASES = (
+    "default_transaction_read_only=off",
+    "synchronous_commit=local",
+    # These decide what the literals in an extension's install script mean.
+    "TimeZone=GMT",
+    "DateStyle=ISO,MDY",
+    "IntervalStyle=postgres",
+    # With other values, a query on a large catalog could time out or exhaust the server's memory.
+    "work_mem=4MB",
+    "maintenance_work_mem=64MB",
+    "random_page_cost=4",
+    "max_parallel_workers_per_gather=0",
+)
 
 _SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
 
