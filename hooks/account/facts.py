@@ -25,6 +25,7 @@ from hooks.clients import (
 )
 from hooks.clients.instances import condition_is_current, endpoint_of
 from hooks.clients.postgres.errors import LimitReached, PreloadFailed
+from hooks.clients.postgres.role_settings import FoundSettings
 from hooks.core import manifests, report
 from hooks.core.errors import Denied, EffectError
 from hooks.core.instance_options import InstanceOptions
@@ -272,10 +273,15 @@ class AccountFacts:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Observed:
-    """The part of a kind's facts that leads to its account."""
+    """The part of a kind's facts that leads to its account.
+
+    Attributes:
+        settings: the state of the account's declared and recorded role settings.
+    """
 
     instance: Instance | EffectError | None = None
     observation: AccountFacts | EffectError | None = None
+    settings: FoundSettings | EffectError = field(default_factory=FoundSettings)
 
     @property
     def account(self) -> AccountFacts:

@@ -6,22 +6,29 @@ has no such value, and would become Ready with less than it asked for.
 
 from __future__ import annotations
 
+from hooks.account import role_settings
 from hooks.account.facts import AccountFacts, Observed
-from hooks.account.reasons import INVALID_SPEC
+from hooks.account.reasons import DEPENDENCY_UNAVAILABLE, INVALID_SPEC
 from hooks.clients import Secret, StoredCredential
-from hooks.core.decision import Stuck
+from hooks.core.decision import Stuck, Wait
+from hooks.core.errors import EffectError
 
 _UNFINISHED_PHASES = ("Planned", "CredentialCreated", "RoleCreated")
 
 
-def hold(facts: Observed) -> Stuck | None:
-    """Report the mistakes in the annotations of a new account."""
+def hold(facts: Observed) -> Stuck | Wait | None:
+    """Report the mistakes in the annotations of a new account, and what its server refuses."""
     account, options = facts.account, facts.account.spec.options
-    if not (options.invalid and is_new(account)):
+    if not is_new(account):
+        return None
+    if isinstance(facts.settings, EffectError):
+        return Wait.on(facts.settings, reason=DEPENDENCY_UNAVAILABLE)
+    refused = role_settings.refusals(account, facts.settings)
+    if not (options.invalid or refused):
         return None
     subject = f"a new {account.spec.identity.kind.noun}"
     problem = f"{subject} is not provisioned while an annotation is invalid"
-    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join(options.problems)}")
+    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join((*options.problems, *refused))}")
 
 
 def is_new(facts: AccountFacts) -> bool:

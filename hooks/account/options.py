@@ -13,6 +13,8 @@ from hooks.account.secret_options import (
     parse_labels,
 )
 from hooks.account.secret_template import has_foreign_placeholder
+from hooks.account.setting_values import parse_settings
+from hooks.clients.postgres.values import Settings
 from hooks.core import durations, messages
 from hooks.core.options import PREFIX, Options, option
 
@@ -42,6 +44,11 @@ class AccountOptions(Options):
     """The rotation interval, from `5s` to `3650d`, in `d`, `h`, `m` or `s`. Example: `30d`"""
     rotate_now: str | None = option(_token_digest)
     """Revokes all passwords, once for each new value. Example: `incident-4711`"""
+    role_settings: Settings | None = option(parse_settings, limit=MAX_TEXT)
+    """Defaults for the role's sessions, as a YAML mapping; see
+    docs/guides/databases.md#role-settings.
+    Example: `{search_path: "app, public", statement_timeout: 30s}`
+    """
     secret_labels: Entries | None = option(parse_labels, limit=MAX_TEXT)
     """Labels of the Secret, as a YAML mapping. Example: `{team: billing}`"""
     secret_annotations: Entries | None = option(parse_annotations, limit=MAX_TEXT)

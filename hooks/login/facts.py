@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from hooks.account import deletion
+from hooks.account import deletion, role_settings
 from hooks.account import observation as account
 from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import Observed, Previous
@@ -83,7 +83,7 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
     if facts.row_if_read is None and instance.options.max_logins:
         facts = replace(facts, others=read_or_error(lambda: _count_others(spec, row, session)))
-    return _with_privileges(facts, session)
+    return _with_privileges(role_settings.observe(facts, session), session)
 
 
 def _count_others(spec: LoginSpec, tenant: Row, session: AccountSession) -> int:
@@ -95,7 +95,8 @@ def _count_others(spec: LoginSpec, tenant: Row, session: AccountSession) -> int:
 def refresh(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     """Observe again after the last action."""
     observation = read_or_error(lambda: account.refresh(facts.account, session))
-    return _with_privileges(replace(facts, observation=observation), session)
+    facts = role_settings.observe(replace(facts, observation=observation), session)
+    return _with_privileges(facts, session)
 
 
 def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSession) -> Row | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hooks.account import first_provisioning, gates, limits, role, secret
+from hooks.account import first_provisioning, gates, limits, role, role_settings, secret
 from hooks.account.credential import credential_stored
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
@@ -124,5 +124,6 @@ PROVISIONING_GATES: tuple[Gate[LoginFacts, Provision], ...] = (
     Gate("PrivilegesGranted", privileges_granted, "RightsGiven", FAILURES),
     Gate("OwnerIsolated", owner_isolated, "RightsGiven", FAILURES),
     Gate("PrivilegesUsable", privileges_usable, "RightsGiven", FAILURES),
+    Gate("SettingsApplied", role_settings.settings_applied, "RightsGiven", FAILURES),
     *(gate.on(account_of) for gate in secret.GATES),
 )

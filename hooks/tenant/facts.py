@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from hooks.account import observation as account
+from hooks.account import role_settings
 from hooks.account.facts import Observed, Previous, current_credentials
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
@@ -50,13 +51,15 @@ def gather(spec: TenantSpec, previous: Previous, session: AccountSession) -> Ten
     if not account.is_reachable(instance):
         return facts
     observation = read_or_error(lambda: account.observe(spec.account, previous, instance, session))
-    return _with_contents(replace(facts, observation=observation), session)
+    facts = role_settings.observe(replace(facts, observation=observation), session)
+    return _with_contents(facts, session)
 
 
 def refresh(facts: TenantFacts, session: AccountSession) -> TenantFacts:
     """Observe again after the last action."""
     observation = read_or_error(lambda: account.refresh(facts.account, session))
-    return _with_contents(replace(facts, observation=observation), session)
+    facts = role_settings.observe(replace(facts, observation=observation), session)
+    return _with_contents(facts, session)
 
 
 def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:

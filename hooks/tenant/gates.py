@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fnmatch import fnmatchcase
 
-from hooks.account import first_provisioning, gates, limits, role, secret
+from hooks.account import first_provisioning, gates, limits, role, role_settings, secret
 from hooks.account.facts import Provision
 from hooks.account.gates import account_of
 from hooks.account.reasons import FAILURES, IMMUTABLE_FIELD, INSTANCE_NOT_READY, INVALID_SPEC
@@ -61,5 +61,6 @@ PROVISIONING_GATES: tuple[Gate[TenantFacts, Provision], ...] = (
     Gate("CredentialStored", credential_stored, "CredentialCreated", FAILURES),
     Gate("RoleReady", role.role_ready, "RoleCreated", FAILURES).on(with_adoption_advice),
     Gate("DatabaseReady", database_ready, "DatabaseCreated", FAILURES),
+    Gate("SettingsApplied", role_settings.settings_applied, "DatabaseCreated", FAILURES),
     *(gate.on(account_of) for gate in secret.GATES),
 )

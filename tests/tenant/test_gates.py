@@ -82,6 +82,7 @@ def test_gate_order_matches_contract() -> None:
         ("CredentialStored", "CredentialCreated"),
         ("RoleReady", "RoleCreated"),
         ("DatabaseReady", "DatabaseCreated"),
+        ("SettingsApplied", "DatabaseCreated"),
         ("ExternalSecretObserved", "ExternalSecretCreated"),
         ("CredentialProjected", "CredentialProjected"),
         ("LoginWorks", "Ready"),

@@ -19,6 +19,7 @@ from hooks.clients.postgres.inventory import Inventory
 from hooks.clients.postgres.limits import Limits
 from hooks.clients.postgres.memberships import V16, Memberships
 from hooks.clients.postgres.registry import Registry
+from hooks.clients.postgres.role_settings import RoleSettings
 from hooks.clients.postgres.roles import Roles, role_query
 from hooks.clients.postgres.rows import ROWS, LoginRows, Rows, TenantRows
 from hooks.clients.postgres.slots import Slots
@@ -95,6 +96,7 @@ class Accounts(Generic[R_co]):
         self.rows = rows(table)
         self.roles = Roles(table)
         self.slots = Slots(table, self.roles)
+        self.settings = RoleSettings(table, self.roles)
         self._table = table
         self._connect_roles = keep_connect
 

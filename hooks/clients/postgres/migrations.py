@@ -59,6 +59,8 @@ ADDED_COLUMNS = (
     "tenant.rotation",
     "login.salt",
     "login.rotation",
+    "tenant.role_settings",
+    "login.role_settings",
 )
 """The columns that the migrations add. If one is missing, the registry is migrated again."""
 
@@ -112,5 +114,12 @@ TO_VERSION_4 = """
     UPDATE {schema}.meta SET schema_version = 4
 """
 
-TO_CURRENT = f"{TO_VERSION_2};{TO_VERSION_3};{TO_VERSION_4}"
+# `role_settings` has what the controller has set, such as {"search_path": ["app", "public"]}.
+TO_VERSION_5 = """
+    ALTER TABLE {schema}.tenant ADD COLUMN IF NOT EXISTS role_settings jsonb;
+    ALTER TABLE {schema}.login ADD COLUMN IF NOT EXISTS role_settings jsonb;
+    UPDATE {schema}.meta SET schema_version = 5
+"""
+
+TO_CURRENT = f"{TO_VERSION_2};{TO_VERSION_3};{TO_VERSION_4};{TO_VERSION_5}"
 """Migrates from any earlier version; idempotent."""

@@ -5,6 +5,7 @@ Every write names the state that it expects in its WHERE clause, and raises Take
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from dataclasses import asdict
 
@@ -15,11 +16,12 @@ from hooks.clients.postgres.table import Table
 from hooks.clients.postgres.values import (
     Row,
     RowState,
+    Settings,
 )
 from hooks.core.errors import Taken
 
 # Columns are named after the fields of Row. They are read through JSON where they may be absent:
-# `opened` in version 1, and `access` and `rights_in` in the table of Tenants.
+# those that a migration adds, and `access` and `rights_in` in the table of Tenants.
 ROWS = """
     SELECT uid::text, instance_uid::text, instance_name, namespace, name,
         database_name AS database, role_name AS role, kv_path, secret_name, state,
@@ -27,6 +29,7 @@ ROWS = """
         coalesce((to_jsonb(r) ->> 'opened')::boolean, true) AS was_enabled,
         to_jsonb(r) ->> 'access' AS access, (to_jsonb(r) ->> 'rights_in')::int8 AS rights_in,
         to_jsonb(r) ->> 'salt' AS salt, to_jsonb(r) -> 'rotation' AS rotation,
+        to_jsonb(r) -> 'role_settings' AS role_settings,
         to_jsonb(r) -> 'rotation' IS NOT NULL AS is_migrated
     FROM {table} r WHERE
 """
@@ -117,6 +120,11 @@ class Rows:
         if not self._table.change(statement, [uid]) and self._rows("uid = %s", [uid]):
             raise Taken(SYSTEM, "the tenant's row in the registry is not being deleted")
 
+    def record_settings(self, uid: str, settings: Settings) -> None:
+        """Record the role settings that the controller has set, within the caller's transaction."""
+        statement = "UPDATE {table} SET role_settings = %s::jsonb WHERE uid = %s"
+        self._table.write(statement, [json.dumps(settings) if settings else None, uid])
+
     def _rows(self, condition: str, values: Values) -> list[Row]:
         return self._table.read_as(Row.load, self._table.compose(ROWS + condition), values)
 
@@ -181,6 +189,8 @@ class TenantRows(Rows):
         if row.salt or row.rotation.dump():  # other rows also fit a registry before version 4
             statement = "UPDATE {table} SET salt = %s, rotation = %s::jsonb WHERE uid = %s"
             self._table.write(statement, [row.salt, row.rotation.dump(), row.uid])
+        if row.role_settings:
+            self.record_settings(row.uid, row.role_settings)
         if self._table.has_logins():  # logins move with their database
             statement = "UPDATE {schema}.login SET instance_uid = %s WHERE database_name = %s"
             self._table.change(statement, [row.instance_uid, row.database])

@@ -17,12 +17,17 @@ from hooks.core.errors import EffectError
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]
 RowState = Literal["planned", "managed", "deleting", "unmanaged"]
 
+SettingValue = tuple[str, ...]
+"""The arguments of SET: one for each schema of a search_path, and otherwise a single one."""
+Settings = Mapping[str, SettingValue]
+"""The values of parameters, by their names as PostgreSQL stores them."""
+
 _MAX_IDENTIFIER = 63
 
 RETIRED_AT = "1970-01-02 03:04:05+00"
 """The VALID UNTIL of a retired original role. No administrator's lock has this time by chance."""
 
-REGISTRY_VERSION = 4
+REGISTRY_VERSION = 5
 """The version of the registry's tables that this code was written for."""
 
 
@@ -179,6 +184,7 @@ class Row:
         access: the access level last applied to a login; None during a change.
         rights_in: the OID of the database in which it was applied.
         salt: of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
+        role_settings: those that the controller has set on the role, in its database.
         is_migrated: the table has the columns `salt` and `rotation`.
     """
 
@@ -200,12 +206,15 @@ class Row:
     rights_in: int | None = None
     salt: str | None = field(default=None, repr=False)
     rotation: Rotation = field(default_factory=Rotation, repr=False)
+    role_settings: Settings = field(default_factory=dict, repr=False, hash=False)
     is_migrated: bool = field(default=True, repr=False, compare=False)
 
     @classmethod
     def load(cls, **columns: Any) -> Row:  # noqa: ANN401  JSON values
         """Build a row from its columns."""
-        return cls(rotation=Rotation.load(columns.pop("rotation")), **columns)
+        rotation, stored = Rotation.load(columns.pop("rotation")), columns.pop("role_settings")
+        settings = {name: tuple(value) for name, value in (stored or {}).items()}
+        return cls(rotation=rotation, role_settings=settings, **columns)
 
     @property
     def usernames(self) -> tuple[str, str, str]:

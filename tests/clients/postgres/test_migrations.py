@@ -90,6 +90,19 @@ def test_migration_preserves_tenant_rows_and_marks_them_opened(
     assert [admin.tenants.snapshot(row.uid) for row in before] == held
 
 
+def test_migration_preserves_every_stored_value(env: ServerEnvironment, admin: Admin) -> None:
+    def values() -> list[dict[str, object]]:
+        query = "SELECT to_jsonb(r) FROM {}.{} r ORDER BY uid"
+        return [row for table in tables for row in env.sql(query, env.schema, table)]
+
+    listing = "SELECT tablename FROM pg_tables WHERE schemaname = %s AND tablename ~ 'tenant|login'"
+    tables = [table for (table,) in env.query(listing, env.schema)]
+    before = values()
+    admin.registry.migrate()
+    for old, new in zip(before, values(), strict=True):
+        assert (old.items() <= new.items(), new["role_settings"]) == (True, None)
+
+
 def test_concurrent_and_repeated_migrations_are_idempotent(
     env: ServerEnvironment, admin: Admin, sessions: ExitStack
 ) -> None:
@@ -159,6 +172,10 @@ def test_non_owner_gets_working_migration_statements(
         )
 
 
+# tests/e2e/postgres/test_rollback.py runs the later releases themselves.
+@pytest.mark.parametrize(
+    "stored", [each for each in OLDER if Stored(each).registry_version < 4], indirect=True
+)
 def test_legacy_controller_works_on_migrated_registry(
     env: ServerEnvironment, stored: Stored, admin: Admin
 ) -> None:

@@ -2,8 +2,7 @@
 
 import select
 import socket
-from contextlib import ExitStack, closing, contextmanager, nullcontext
-from dataclasses import replace
+from contextlib import ExitStack, closing, nullcontext
 
 import psycopg
 import pytest
@@ -15,31 +14,16 @@ from hooks.clients.postgres.idle import MAX_SESSIONS, VerifiedCredentials
 from hooks.core.deadline import Deadline
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.connections import busy, dead_address
-from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE
+from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import fenced, section
-from tests.support.postgres.pooler_recipe import PAGE, Pooler, prepare_server
+from tests.support.postgres.pooler_recipe import PAGE, Pooler, pooled_environment
 from tests.support.server.process import until
-
-
-@contextmanager
-def pooled_environment(openbao, authority, directory, max_connections):
-    settings = {"max_connections": str(max_connections)}
-    with (
-        PostgresServer.start(directory / "server", authority, settings=settings) as server,
-        TenantEnvironment(server, openbao, authority, directory) as environment,
-    ):
-        environment._servers.keep_connect = keep_connect = prepare_server(server)  # noqa: SLF001
-        environment.config = replace(environment.config, connect_roles=keep_connect)
-        environment.set_base_path(BASE)
-        environment.make_instance()
-        yield environment
 
 
 @pytest.fixture(scope="module")

@@ -12,8 +12,9 @@ from hooks.login.grants import KUBECTL_APPLIED
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
 from metalocal.schema.validation import ObjectSchema
-from tests.support.accounts.controller import FINALIZERS, LOGINS, NAMESPACE
+from tests.support.accounts.controller import FINALIZERS, INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.privileges import DENIED, attempt, empty_entry, entry, set_access
+from tests.support.accounts.role_settings import stored, warning
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.builders import login, merged
 from tests.support.docs.manual import Manual
@@ -161,10 +162,10 @@ def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_wi
     problem = schema.problems(login(spec=CUSTOM))[0]
     assert str(problem).startswith('spec.access: Unsupported value: "Custom"')
 
-    stored = env.create_ready_login(**CUSTOM)
-    schema.prepare(stored)
-    assert stored["spec"] == {"tenantRef": env.name, "access": "Custom"}
-    env.cluster.load(stored)
+    pruned = env.create_ready_login(**CUSTOM)
+    schema.prepare(pruned)
+    assert pruned["spec"] == {"tenantRef": env.name, "access": "Custom"}
+    env.cluster.load(pruned)
     assert (env.login_status("reader")[0], sync_with_0_3_0()[0]) == ("InvalidSpec",) * 2
     assert abilities(env) == ("yes", DENIED)
 
@@ -217,3 +218,37 @@ def test_0_4_0_maintains_a_whole_schema_once_all_tables_is_removed(env, sync_wit
     assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, "yes"))
     assert set_access(env, [{"schema": "public"}])[0] == "Ready"
     assert (sync_with_0_4_0()[0], abilities(env)) == ("Ready", (DENIED, "yes"))
+
+
+def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, account, tmp_path):
+    call = hooks_of(env, "30f816c0", tmp_path)
+    account.annotate(role_settings="{search_path: app, work_mem: 5MB, jit: off}")
+    before = stored(account), account.credentials()
+
+    env.annotate(role_settings="search_path: app", rotate_now="leak")
+    response = call("sync", "tenant", env.tenant(), env.child())
+    assert manifests.condition(response, "Ready")["status"] != "False"
+    assert (stored(account), account.works(env.login())) == (before[0], True)
+    assert not account.works(before[1])  # it has written the row
+
+    env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '9MB'")
+    account.reconcile()
+    assert (warning(account), stored(account)) == (None, {"search_path=app", "work_mem=9MB"})
+
+
+def test_0_5_0_provisions_on_the_migrated_registry(env, tmp_path):
+    call = hooks_of(env, "30f816c0", tmp_path)
+    response = call("sync", "instance", env.get(INSTANCES, "shared"), None)
+    assert manifests.condition(response, "Ready")["status"] == "True"
+    env.make_tenant()
+    env.annotate(role_settings="search_path: app")
+    env.make_login()
+    for resource, parent in (
+        ("tenant", env.tenant()),
+        ("login", env.get(LOGINS, "reader", NAMESPACE)),
+    ):
+        assert len(call("sync", resource, parent, None)["children"]) == 1
+    assert env.query_column("SELECT schema_version FROM tenant_registry.meta") == [5]
+
+    assert (env.settled_status()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
+    assert stored(Account(env)) == {"search_path=app"}

@@ -4,13 +4,17 @@ import configparser
 import io
 import re
 import subprocess
+from contextlib import contextmanager
+from dataclasses import replace
 from functools import cache
 from secrets import token_hex
 
 import psycopg
 from psycopg import sql
 
-from hooks_demo.servers.postgres import Credentials
+from hooks_demo.servers.postgres import Credentials, PostgresServer
+from tests.support.accounts.controller import BASE
+from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.pages import DOCS, fenced, section
 from tests.support.postgres.pgbouncer import PgBouncer, find_program
 
@@ -39,6 +43,22 @@ def prepare_server(server):
         server.sql(statements.replace("hooks_admin", server.admin.name))
     server.sql(sql.SQL("ALTER ROLE pgbouncer PASSWORD {}").format(AUTH_USER.password))
     return frozenset() if has_auth_dbname() else frozenset({AUTH_USER.name})
+
+
+@contextmanager
+def pooled_environment(openbao, authority, directory, max_connections, programs=None):
+    settings = {"max_connections": str(max_connections)}
+    with (
+        PostgresServer.start(
+            directory / "server", authority, settings=settings, programs=programs
+        ) as server,
+        TenantEnvironment(server, openbao, authority, directory) as environment,
+    ):
+        environment._servers.keep_connect = keep_connect = prepare_server(server)  # noqa: SLF001
+        environment.config = replace(environment.config, connect_roles=keep_connect)
+        environment.set_base_path(BASE)
+        environment.make_instance()
+        yield environment
 
 
 class Pooler(PgBouncer):

@@ -1,0 +1,1 @@
+"""The annotation role-settings."""

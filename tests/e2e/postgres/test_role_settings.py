@@ -1,0 +1,58 @@
+"""Role settings reach applications through PgBouncer, and do not fail the controller's login."""
+
+from contextlib import closing
+
+import pytest
+
+from hooks.clients.postgres import pooler as pooler_login
+from tests.support.accounts.controller import INSTANCES
+from tests.support.accounts.role_settings import most_hostile, warning
+from tests.support.accounts.rotation import Account
+from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres.pooler_recipe import Pooler, pooled_environment
+
+pytestmark = pytest.mark.matrix
+
+
+@pytest.fixture(scope="module")
+def shared_env(openbao, authority, tmp_path_factory, version):
+    directory = tmp_path_factory.mktemp("env")
+    with pooled_environment(openbao, authority, directory, 60, programs_of(version)) as env:
+        yield env
+
+
+@pytest.fixture
+def pooler(env, authority):
+    with Pooler(env.postgres, authority) as started:
+        env.annotate("shared", kind=INSTANCES, client_endpoint=started.address)
+        yield started
+
+
+def create(env, text):
+    env.make_tenant()
+    env.annotate(role_settings=text)
+    env.settle()
+    return Account(env)
+
+
+def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pooler):
+    def shown():
+        query = "SELECT current_setting('search_path'), current_setting('TimeZone')"
+        with closing(pooler.connect(account.credentials(), env.name)) as session:
+            return session.execute(query).fetchone()
+
+    account = create(env, "{search_path: app, timezone: Asia/Tokyo}")
+    assert (env.secret()["port"], shown()) == (str(pooler.port), ("app", "Asia/Tokyo"))
+    assert (account.start().name, shown()) == (f"{env.name}_a", ("app", "Asia/Tokyo"))
+    account.annotate(role_settings="timezone: Europe/Berlin")
+    assert shown() == ("app", "Asia/Tokyo")
+    pooler.console("RECONNECT")
+    assert shown() == ('"$user", public', "Europe/Berlin")
+
+
+def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, monkeypatch):
+    account = create(env, most_hostile(env))
+    assert (account.rotate_twice().name, warning(account)) == (f"{env.name}_b", None)
+    monkeypatch.setattr(pooler_login, "_SESSION", "SELECT pg_catalog.pg_sleep(2)")  # a slow server
+    account.reconcile()
+    assert (warning(account), env.secret()["port"]) == (None, str(pooler.port))
