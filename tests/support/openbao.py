@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import base64
 import json
+import os
 import ssl
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
 
 import requests
 
@@ -58,3 +62,22 @@ def accept_any_token(request: Request) -> Response:
     user = {"username": claims["sub"], "uid": uid, "groups": ["system:serviceaccounts"]}
     status = {"authenticated": True, "user": user, "audiences": claims["aud"]}
     return Response.of({**review, "status": status}, 201)
+
+
+def shell_of(server: OpenBaoServer, home: Path) -> Mapping[str, str]:
+    """Return the environment of an administrator who has only this server's own CLI."""
+    return {
+        "PATH": f"{Path(server.executable()).parent}:{os.defpath}",
+        "HOME": str(home),
+        "VAULT_ADDR": server.address,
+        "VAULT_CACERT": str(server.ca_file),
+        "VAULT_TOKEN": server.root_token,
+    }
+
+
+def run_script(shell: Mapping[str, str], script: str) -> tuple[int, str]:
+    """Run a shell script; return its exit code and output."""
+    ended = subprocess.run(
+        ["/bin/sh"], input=script, env=shell, text=True, capture_output=True, check=False
+    )
+    return ended.returncode, ended.stdout

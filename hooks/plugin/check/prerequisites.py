@@ -22,6 +22,7 @@ _RATES = {"client-go-qps": 100, "client-go-burst": 200}
 _REQUEST_LOG_LEVEL = 6
 _TOKEN_CACHE = "enable-vault-token-cache"  # noqa: S105  the name of a flag
 _TOKEN_CACHE_SINCE = (2, 3, 0)
+_FLAG = re.compile(r"-(?!\d)")
 _TRUE = ("", "1", "t", "true")
 
 
@@ -126,9 +127,9 @@ def flags(words: list[str]) -> dict[str, str]:
     """Return the values of Go's flags by name, in lowercase; a flag without a value has ""."""
     found = {}
     for word, following in zip(words, [*words[1:], "-"], strict=False):
-        if word.startswith("-"):
+        if _FLAG.match(word):
             name, equals, value = word.lstrip("-").partition("=")
-            is_next = not equals and not re.match(r"-(?!\d)", following)
+            is_next = not equals and not _FLAG.match(following)
             found[name] = (following if is_next else value).lower()
     return found
 

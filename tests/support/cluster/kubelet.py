@@ -22,16 +22,18 @@ _READY = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}
 
 
 @contextmanager
-def running(installation: Installation, process: Pod) -> Iterator[None]:
-    """Start the Deployment's Pods until the block is left."""
+def running(
+    installation: Installation, process: Pod | None, namespace: str = NAMESPACE
+) -> Iterator[None]:
+    """Start a namespace's Pods until the block is left. Without a process, nothing runs."""
     stop = threading.Event()
 
     def run(cluster: KubeCluster) -> None:
         while not stop.wait(0.2):
-            _start_pods(cluster, process)
+            _start_pods(cluster, process, namespace)
 
     with KubeCluster(installation.control_plane.kubeconfig, now) as cluster:
-        _start_pods(cluster, process)
+        _start_pods(cluster, process, namespace)
         with ThreadPoolExecutor(1) as pool:
             task = pool.submit(run, cluster)
             try:
@@ -41,9 +43,10 @@ def running(installation: Installation, process: Pod) -> Iterator[None]:
                 task.result()
 
 
-def _start_pods(cluster: KubeCluster, process: Pod) -> None:
-    for pod in cluster.list(POD, NAMESPACE):
+def _start_pods(cluster: KubeCluster, process: Pod | None, namespace: str) -> None:
+    for pod in cluster.list(POD, namespace):
         if pod["status"]["phase"] == "Pending" and not manifests.deleting(pod):
-            process.update(pod["spec"]["containers"][0])
+            if process:
+                process.update(pod["spec"]["containers"][0])
             with suppress(ApiError):  # it was changed or deleted meanwhile
                 cluster.replace_status(pod | {"status": pod["status"] | _READY})

@@ -1,0 +1,297 @@
+"""Each check of the vault and the store fails for its own cause, and passes after its fix."""
+
+import uuid
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from hooks import wiring
+from hooks.commands import onboard
+from hooks.commands.check import results, store
+from hooks.commands.check import vault as vault_checks
+from hooks.core.deadline import Deadline
+from hooks.core.errors import Denied
+from hooks.settings import Settings
+from hooks_demo.servers.certificates import Authority
+from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
+from metalocal.http_server import HttpServer, Response
+from metalocal.processes import free_port
+from tests.support.builders import tenant
+from tests.support.kubernetes import SimulatedApi
+from tests.support.listener import Listener
+from tests.support.manifests.files import ROOT, load
+from tests.support.openbao import accept_any_token, fault_proxy, jwt, run_script, shell_of
+from tests.support.server.process import environ
+
+NAMESPACE = "database-hooks"
+STORE_TOKEN = jwt("default", "database-hooks", namespace=NAMESPACE)
+STORE_CRDS = [
+    each
+    for each in load(ROOT / "tests" / "support" / "cluster" / "external-secrets-crds.yaml")
+    if each["spec"]["names"]["kind"].endswith("Store")
+]
+
+
+@dataclass
+class Controller:
+    """The settings of a controller that has its own auth mount, role and base path."""
+
+    server: OpenBaoServer
+    name: str
+    variables: dict[str, str]
+    home: Path
+
+    @property
+    def settings(self):
+        return Settings.from_env(self.variables)
+
+    def diagnostics(self, seconds=60):
+        return wiring.vault(self.settings).diagnostics(Deadline(seconds))
+
+    def check(self):
+        return vault_checks.check(self.settings, self.diagnostics())
+
+    def run(self, script):
+        assert run_script(shell_of(self.server, self.home), script)[0] == 0
+
+    def onboard(self):
+        self.run(onboard.for_all_namespaces(self.settings))
+
+    def apply_fix(self, result):
+        command = result.fix[0].removeprefix("run ")
+        if command == "kubectl hooks onboard --all-namespaces | sh":
+            self.onboard()
+        else:
+            self.run(command)
+
+    def store(self, **changes):
+        """Return the ClusterSecretStore that the manifests have for these settings."""
+        path = ROOT / "metacontroller/components/cluster-secret-store/clustersecretstore.yaml"
+        (found,) = load(path)
+        provider = found["spec"]["provider"]["vault"]
+        provider["auth"]["kubernetes"] |= {"mountPath": self.name, "role": self.store_role}
+        provider |= changes
+        return found | ready("True")
+
+    @property
+    def store_role(self):
+        return onboard.all_namespaces_role(self.settings)
+
+    def check_store(self, *objects, token=STORE_TOKEN, errors=()):
+        api = SimulatedApi()
+        api.errors.update(errors)
+        for each in STORE_CRDS:
+            api.cluster.create(each)
+        for each in objects:
+            api.cluster.load(each)
+        return store.check(self.settings, api.client(), self.diagnostics(), token)
+
+
+def ready(status):
+    return {"status": {"conditions": [{"type": "Ready", "status": status}]}}
+
+
+def states(found):
+    return [each.state for each in found]
+
+
+def only_failure(found):
+    """Return the one failed check. No check that it blocks may pass."""
+    (failure,) = (each for each in found if each.state == "failed")
+    return failure
+
+
+def assert_healthy(controller):
+    assert [(each.name, each.state) for each in controller.check()] == [
+        (name, "passed") for name in results.VAULT
+    ]
+
+
+def configured(server, reviewer, directory):
+    name = f"c{uuid.uuid4().hex[:8]}"
+    root = server.client(server.root_token)
+    root.sys.enable_auth_method("kubernetes", path=name)
+    config = {"kubernetes_host": reviewer.url, "kubernetes_ca_cert": server.ca_file.read_text()}
+    root.adapter.post(f"/v1/auth/{name}/config", json=config | {"disable_local_ca_jwt": True})
+    (directory / "jwt").write_text(jwt("database-hooks", "api", namespace=NAMESPACE))
+    variables = environ(directory) | {
+        "OPENBAO_ADDRESS": server.address,
+        "OPENBAO_CA_FILE": str(server.ca_file),
+        "OPENBAO_AUTH": "kubernetes",
+        "OPENBAO_AUTH_MOUNT": name,
+        "OPENBAO_ROLE": name,
+        "OPENBAO_JWT_FILE": str(directory / "jwt"),
+        "SECRET_STORE_KIND": "ClusterSecretStore",
+        "SECRET_STORE_NAME": "",
+    }
+    return Controller(server, name, variables, directory)
+
+
+@pytest.fixture(scope="module")
+def reviewer():
+    with HttpServer(accept_any_token) as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def onboarded(openbao, reviewer, tmp_path_factory):
+    found = configured(openbao, reviewer, tmp_path_factory.mktemp("onboarded"))
+    found.onboard()
+    return found
+
+
+@pytest.fixture
+def controller(onboarded):
+    """An onboarded controller, whose settings a test may change."""
+    return Controller(onboarded.server, onboarded.name, dict(onboarded.variables), onboarded.home)
+
+
+def test_login_policy_and_mount_are_fixed_in_turn(openbao_or_vault, reviewer, tmp_path):
+    controller = configured(openbao_or_vault, reviewer, tmp_path)
+    controller.variables["OPENBAO_MOUNT"] = controller.name
+    found = controller.check()
+    assert states(found) == ["passed"] * 3 + ["failed"] + ["not checked"] * 2
+    controller.apply_fix(only_failure(found))
+    mount = only_failure(controller.check())
+    assert (mount.name, mount.message) == ("VaultMount", f"there is no mount {controller.name}")
+    controller.apply_fix(mount)
+    assert_healthy(controller)
+
+    name = f"{controller.name}.{controller.name}.postgresql"
+    rules = onboard.controller_policy(controller.name, "postgresql")
+    controller.server.write_policy(name, rules.replace(', "delete"', ""))
+    policy = only_failure(controller.check())
+    assert (
+        policy.message
+        == f"the controller lacks delete on metadata under {controller.name}/postgresql"
+    )
+    controller.apply_fix(policy)
+    assert_healthy(controller)
+
+
+def test_kv1_mount_fails(controller):
+    root = controller.server.client(controller.server.root_token)
+    root.sys.enable_secrets_engine("kv", path="check-v1", options={"version": "1"})
+    (controller.home / "root").write_text(controller.server.root_token)
+    token = {"OPENBAO_AUTH": "token", "OPENBAO_TOKEN_FILE": str(controller.home / "root")}
+    controller.variables |= token | {"OPENBAO_MOUNT": "check-v1"}
+    assert only_failure(controller.check()).message == "check-v1 is not a KV v2 mount"
+    controller.variables["OPENBAO_MOUNT"] = MOUNT
+    assert_healthy(controller)
+
+
+def test_token_that_cannot_list_its_capabilities_does_not_pass(controller, tmp_path):
+    file = tmp_path / "token"
+    file.write_text("invalid")
+    controller.variables |= {"OPENBAO_AUTH": "token", "OPENBAO_TOKEN_FILE": str(file)}
+    assert only_failure(controller.check()).name == "VaultLogin"
+    file.write_text(controller.server.token(onboard.controller_policy(MOUNT, "postgresql")))
+    assert states(controller.check()) == ["passed"] * 4 + ["not checked", "passed"]
+    file.write_text(controller.server.token(onboard.controller_policy(MOUNT, "elsewhere")))
+    assert only_failure(controller.check()).name == "VaultPolicy"
+
+
+def test_untrusted_certificate_fails(controller, tmp_path):
+    controller.variables["OPENBAO_CA_FILE"] = str(Authority(tmp_path / "other").ca_file)
+    assert states(controller.check()) == ["failed"] + ["not checked"] * 5
+    controller.variables["OPENBAO_CA_FILE"] = str(controller.server.ca_file)
+    assert_healthy(controller)
+
+
+def test_plain_http_is_a_warning(controller):
+    with fault_proxy(controller.server) as proxy:
+        controller.variables["OPENBAO_ADDRESS"] = proxy.url
+        assert states(controller.check()) == ["warning"] + ["passed"] * 5
+
+
+def test_server_that_hangs_fails(controller):
+    with Listener(b"HTTP/1.1 200 OK", every=3600) as silent:
+        controller.variables["OPENBAO_ADDRESS"] = silent.url
+        found = vault_checks.check(controller.settings, controller.diagnostics(seconds=2))
+    assert states(found) == ["not checked", "failed"] + ["not checked"] * 4
+
+
+def test_old_release_fails(controller):
+    health = {"initialized": True, "version": "2.3.2", "performance_standby": False}
+    with HttpServer(lambda _: Response.of(health)) as old:
+        controller.variables["OPENBAO_ADDRESS"] = old.url
+        failure = only_failure(controller.check())
+    assert (failure.message, failure.fix) == (
+        "OpenBao 2.3.2 is too old",
+        ("upgrade it to 2.4 or later",),
+    )
+
+
+def test_namespace_on_vault_community_fails(vault, reviewer, tmp_path):
+    controller = configured(vault, reviewer, tmp_path)
+    controller.onboard()
+    controller.variables["OPENBAO_NAMESPACE"] = "team"
+    assert only_failure(controller.check()).fix == ("unset OPENBAO_NAMESPACE",)
+    del controller.variables["OPENBAO_NAMESPACE"]
+    assert_healthy(controller)
+
+
+@pytest.mark.exhaustive
+def test_standby_and_sealed_server_fail(authority, reviewer, tmp_path):
+    ports = dict.fromkeys(("cluster_port", "advertised_port"), free_port())
+    with OpenBaoServer.start(tmp_path / "active", authority, clustered=True) as active:
+        controller = configured(active, reviewer, tmp_path)
+        controller.onboard()
+        with OpenBaoServer.start_standby(tmp_path / "standby", authority, active, **ports) as other:
+            controller.variables["OPENBAO_ADDRESS"] = other.address
+            assert only_failure(controller.check()).name == "VaultActiveNode"
+        controller.variables["OPENBAO_ADDRESS"] = active.address
+        assert_healthy(controller)
+        active.seal()
+        assert only_failure(controller.check()).fix == ("run bao operator unseal",)
+        active.unseal()
+        assert_healthy(controller)
+
+
+def test_role_of_the_cluster_store_is_verified_by_a_login(openbao, reviewer, tmp_path):
+    controller = configured(openbao, reviewer, tmp_path)
+    controller.run(onboard.for_controller(controller.settings))
+    role, policy = controller.store_role, f"{controller.store_role}@{controller.name}"
+    openbao.write_policy("whole-base-path", onboard.reader_policy(MOUNT, "postgresql"))
+    faults = {
+        "was rejected": "true",  # onboard ran without --all-namespaces
+        "cannot read the passwords of a namespace": (  # the auth mount has a new accessor
+            f"bao policy read {policy} | sed 's/auth_kubernetes_/&0/' | bao policy write {policy} -"
+        ),
+        "lets a namespace read the passwords of others": (
+            f"bao write auth/{controller.name}/role/{role} token_policies={policy},whole-base-path"
+        ),
+    }
+    for problem, script in faults.items():
+        controller.run(script)
+        failure = only_failure(controller.check_store(controller.store()))
+        assert (failure.name, failure.message.endswith(problem)) == ("StoreLogin", True)
+        controller.apply_fix(failure)
+        assert states(controller.check_store(controller.store())) == ["passed", "passed"]
+
+
+def test_cluster_store_must_exist_name_the_mount_and_be_ready(controller):
+    for objects in ([], [controller.store(path="other")], [controller.store() | ready("False")]):
+        assert states(controller.check_store(*objects)) == ["failed", "not checked"]
+
+
+def test_cluster_store_that_cannot_be_examined_does_not_pass(controller):
+    found, forbidden = controller.store(), {"get": Denied("Kubernetes", "forbidden")}
+    assert states(controller.check_store(found, token="")) == ["passed", "not checked"]
+    assert states(controller.check_store(found | {"status": {}})) == ["not checked", "passed"]
+    assert states(controller.check_store(controller.store(auth={}))) == ["passed", "not checked"]
+    assert states(controller.check_store(found, errors=forbidden)) == ["not checked"] * 2
+
+
+def test_each_namespace_with_a_tenant_needs_a_secret_store(controller):
+    def secret_store(name):
+        metadata = {"name": name, "namespace": "team-a"}
+        return controller.store() | {"kind": "SecretStore", "metadata": metadata}
+
+    controller.variables["SECRET_STORE_KIND"] = "SecretStore"
+    assert states(controller.check_store()) == ["not checked"]
+    (failure,) = controller.check_store(tenant())
+    assert (failure.subject, failure.fix) == ("team-a", ("run kubectl hooks onboard team-a | sh",))
+    for name in ("database-hooks", "openbao"):
+        assert states(controller.check_store(tenant(), secret_store(name))) == ["passed"]
