@@ -1,4 +1,11 @@
-"""Preflight checks of the role and the database, with the SQL that fixes each problem."""
+"""Preflight checks of the existing role and database, each with the SQL that fixes it.
+
+The controller expects one database, owned by the role in `spec.loginRole`, which owns no other and
+has no special attributes. Two roles matter here, and in an import they often differ:
+
+- the *login role* is the one that the spec names. It may not exist yet.
+- the *owner* is the role that owns the database now, such as `postgres` or `billing-group`.
+"""
 
 from __future__ import annotations
 
@@ -17,40 +24,55 @@ from hooks.tenant.adopt.model import Findings, Plan
 def problems(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
     """Yield why the controller could not manage the role and the database as they are.
 
-    The statements can be run in this order, and running applications keep their access.
+    The order is part of the advice: if the statements are run from first to last, running
+    applications keep their access. So a change of owner comes after the fixes of the role.
     """
-    role, database, former = facts.server.role, facts.server.database, draft.former
+    login_role, database, row = facts.server.role, facts.server.database, draft.former
     if database is None:
         # If only the database was dropped, step `lost` recreates the recorded role too.
-        if role is not None and (former is None or role.oid != former.role_oid):
+        if login_role is not None and (row is None or login_role.oid != row.role_oid):
             yield "the database does not exist: correct spec.database, restore it, or drop the role"
         return
-    yield from _database(facts.spec.database, database)
-    is_owner, owner = role is not None and database.owner_oid == role.oid, findings.owner
-    if owner is not None and (is_owner or (former is None and _becomes_login_role(owner))):
+    yield from _database_problems(facts.spec.database, database)
+    owner, is_registered = findings.owner, row is not None
+    login_role_owns = login_role is not None and database.owner_oid == login_role.oid
+    if owner and (login_role_owns or (not is_registered and _can_become_login_role(owner))):
         yield from _missing_admin_privileges(facts, draft, owner)
-        yield from _role(facts, owner.name, findings.owner_role or role)
-        yield from _other_uses(facts, owner) if former is None else ()
+        yield from _role_problems(facts, owner.name, findings.owner_role or login_role)
+        if not is_registered:
+            yield from _other_uses(facts, owner)
     else:
-        yield from _role(facts, facts.spec.role, role)
-    if not is_owner:
-        yield from _other_owner(facts, None if former else owner)
+        yield from _role_problems(facts, facts.spec.role, login_role)
+    if login_role_owns:
+        return
+    if is_registered or owner is None:
+        yield _restore_owner(facts)
+    else:
+        yield from _change_owner_for_import(facts, owner)
 
 
-def _becomes_login_role(owner: Owner) -> bool:
-    """Return whether the advice keeps this owner, by its name or renamed, instead of a new role."""
+def _can_become_login_role(owner: Owner) -> bool:
+    """Return whether the owner can be the Tenant's role, under its name or after a rename."""
     can_be_renamed = not owner.can_login  # no client has it as its username
     return not owner.is_administrator and bool(IDENTIFIER.match(owner.name) or can_be_renamed)
 
 
-def _other_owner(facts: AccountFacts, owner: Owner | None) -> Iterator[str]:
-    name, database, exists = facts.spec.role, facts.spec.database, facts.server.role is not None
+def _restore_owner(facts: AccountFacts) -> str:
+    """Advise how a registered database gets its login role back as its owner."""
+    name, database = facts.spec.role, facts.spec.database
+    if facts.server.role is None:
+        return "the role does not exist: restore it, or drop the database as well"
     transfer = f"ALTER DATABASE {quote(database)} OWNER TO {quote(name)}"
-    if owner is None:
-        missing = "the role does not exist: restore it, or drop the database as well"
-        other = f"database {database!r} is not owned by role {name!r}: run {transfer}"
-        yield other if exists else missing
-        return
+    return f"database {database!r} is not owned by role {name!r}: run {transfer}"
+
+
+def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]:
+    """Advise how the login role and the owner of an unregistered database become the same role.
+
+    An administrator hands the database over. An owner with a valid name becomes `spec.loginRole`.
+    Any other owner is renamed or replaced.
+    """
+    name, database, exists = facts.spec.role, facts.spec.database, facts.server.role is not None
     problem = f"database {database!r} is owned by {owner.name!r}, not by role {name!r}"
     create = [] if exists else [f"CREATE ROLE {quote(name)}"]
     create.append(f"GRANT {quote(name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION")
@@ -58,7 +80,7 @@ def _other_owner(facts: AccountFacts, owner: Owner | None) -> Iterator[str]:
         yield (
             f"{problem}. Existing tables will keep their owner, so the Tenant and its"
             " PostgreSQLLogins cannot use them until you transfer each:"
-            f" {_transaction(database, *create, *_keeping_access(database, owner, transfer))}"
+            f" {_transaction(database, *create, *_hand_over(database, owner, quote(name)))}"
         )
     elif IDENTIFIER.match(owner.name):
         yield f"{problem}: recreate the Tenant with spec.loginRole: {owner.name}"
@@ -75,6 +97,7 @@ def _other_owner(facts: AccountFacts, owner: Owner | None) -> Iterator[str]:
 
 
 def _replace_owner(facts: AccountFacts, owner: Owner, create: list[str]) -> str:
+    """Advise renaming an owner that is a group, or else making it a member of the login role."""
     old, new, database = quote(owner.name), quote(facts.spec.role), facts.spec.database
     if not owner.can_login:
         defaults = (f"ALTER {each} SET role = {new}" for each in sorted(owner.default_role_of))
@@ -92,11 +115,11 @@ def _replace_owner(facts: AccountFacts, owner: Owner, create: list[str]) -> str:
     )
 
 
-def _keeping_access(database: str, owner: Owner, transfer: str) -> tuple[str, ...]:
-    """Return a change of a database's owner, with grants for what the previous owner would lose."""
+def _hand_over(database: str, owner: Owner, new_owner_sql: str) -> tuple[str, ...]:
+    """Return the statements that change a database's owner, and keep the previous one's access."""
     old = quote(owner.name)
     return (
-        transfer,
+        f"ALTER DATABASE {quote(database)} OWNER TO {new_owner_sql}",
         f"GRANT ALL ON DATABASE {quote(database)} TO {old}",
         f"GRANT ALL ON SCHEMA public TO {old}",  # since PostgreSQL 15, it follows the database
     )
@@ -120,7 +143,7 @@ def _missing_admin_privileges(facts: AccountFacts, draft: Plan, owner: Owner) ->
 
 
 def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
-    """Yield what registering a role would break."""
+    """Yield the owner's other uses, which would break once it is a Tenant's role."""
     subject, identity = f"role {owner.name!r}", facts.spec.identity
     yield from _other_databases(owner)
     for member in sorted(owner.managed_members):
@@ -138,16 +161,15 @@ def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
 
 def _other_databases(owner: Owner) -> Iterator[str]:
     for other in sorted(owner.other_databases):
-        transfer = f"ALTER DATABASE {quote(other)} OWNER TO CURRENT_USER"
         yield (
             f"role {owner.name!r} also owns {other!r}, but a Tenant's role owns one database. Both"
             " applications will still share one credential, so a new password, rotation or"
             " deletionPolicy Delete affects both. To change the owner and keep the access,"
-            f" {_transaction(other, *_keeping_access(other, owner, transfer))}"
+            f" {_transaction(other, *_hand_over(other, owner, 'CURRENT_USER'))}"
         )
 
 
-def _role(facts: AccountFacts, name: str, role: Role | None) -> Iterator[str]:
+def _role_problems(facts: AccountFacts, name: str, role: Role | None) -> Iterator[str]:
     if role is None:
         return
     subject, alter = f"role {name!r}", f"ALTER ROLE {quote(name)}"
@@ -166,7 +188,7 @@ def _role(facts: AccountFacts, name: str, role: Role | None) -> Iterator[str]:
         yield f"{subject} allows no connections: as the admin role, run {alter} CONNECTION LIMIT -1"
 
 
-def _database(name: str, database: Database) -> Iterator[str]:
+def _database_problems(name: str, database: Database) -> Iterator[str]:
     if database.connection_limit < -1:
         yield f"database {name!r} is invalid after an interrupted DROP DATABASE: drop it again"
     for is_found, setting, value, wanted in (
