@@ -14,7 +14,15 @@ from hooks.core import messages
 from hooks.core.errors import EffectError, Remedy
 
 StepName = Literal[
-    "retained", "moved", "restored", "instance", "refill", "credential", "lost", "imported"
+    "retained",
+    "moved",
+    "restored",
+    "instance",
+    "refill",
+    "revert",
+    "credential",
+    "lost",
+    "imported",
 ]
 STEP_NAMES: tuple[StepName, ...] = get_args(StepName)
 
@@ -24,6 +32,7 @@ _CONDITIONS: Mapping[StepName, str] = {
     "restored": "if it was restored from a dump",
     "instance": "if it is the same server",
     "refill": "to store the Secret's password in OpenBao",
+    "revert": "to set the restored password on the role",
     "credential": "to generate a new password if a dry run finds none to keep",
     "lost": "to start over with an empty database",
 }
@@ -46,7 +55,9 @@ def password_steps(row: Row, credential: object, candidate: object) -> list[Step
     if candidate is not None:  # or an error: a Secret that could not be tested may still work
         return ["refill"]
     is_unread = isinstance(credential, EffectError) and not refill.stored(credential)
-    return [] if is_unread or refill.usable(credential, row) else ["credential"]
+    if not (is_unread or refill.usable(credential, row)):
+        return ["credential"]
+    return ["revert"] if isinstance(credential, refill.Outdated) else []
 
 
 def with_advice(facts: AccountFacts, **fixes: Fix) -> AccountFacts:

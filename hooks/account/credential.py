@@ -8,14 +8,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 
-from hooks.account.facts import FORCE_SYNC, AccountFacts, Provision, current_credentials
+from hooks.account.facts import AccountFacts, Provision, current_credentials
 from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING_FAILED
 from hooks.account.refill import Outdated
 from hooks.account.secret import is_serving
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Secret, StoredCredential
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
-from hooks.core.errors import EffectError, Misconfigured, Remedy, Taken
+from hooks.core.errors import EffectError, Misconfigured, Taken
 
 PASSWORD_LENGTH = 32
 PASSWORD_ALPHABET = string.ascii_letters + string.digits
@@ -43,7 +43,7 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
 
 def _unread(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
     if isinstance(error, Outdated):
-        return _outdated(facts, error.found)
+        return _outdated(facts)
     serving = not isinstance(error, Misconfigured) and is_serving(facts)
     return Met() if serving else Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
 
@@ -74,26 +74,16 @@ def _lost(facts: AccountFacts, what: str) -> Stuck:
     return facts.spec.recovery.credential_lost.conflict(problem)
 
 
-def _outdated(facts: AccountFacts, found: StoredCredential) -> Stuck:
-    spec = facts.spec
-    problem = (
-        f"the credential at {spec.kv_path} is older than the last one, so OpenBao was restored:"
-    )
-    if facts.refill is not None:
-        return spec.recovery.credential_lost.conflict(problem)
-    approval = f"bao kv rollback -mount={spec.config.mount} -version={found.version} {spec.kv_path}"
-    if facts.own_child is not None:
-        approval = (
-            f"kubectl -n {spec.identity.namespace} annotate externalsecret"
-            f" {spec.external_secret_name} {FORCE_SYNC}-"
+def _outdated(facts: AccountFacts) -> Stuck:
+    path = facts.spec.kv_path
+    problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
+    # A locked role rejects the current password too.
+    if facts.refill is None and isinstance(facts.secret, Secret):
+        problem += (
+            " to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
+            " not lock the role out; otherwise,"
         )
-    fix = f"to set the restored password on the role, run {approval}"
-    if isinstance(facts.secret, Secret):  # a locked role rejects the current password too
-        fix = (
-            "to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
-            f" not lock the role out; otherwise, {fix}"
-        )
-    return Stuck(CONFLICT, f"{problem} {fix}", Remedy.DESCRIBE)
+    return facts.spec.recovery.credential_lost.conflict(problem)
 
 
 def acceptance(facts: AccountFacts) -> Iterator[Act[Provision]]:

@@ -99,6 +99,13 @@ def is_left_over(row: Row, secret: object, external: object) -> bool:
     return names and secret.controller_uid in (None, restored) and _DATA_HASH in secret.annotations
 
 
+def may_be_projected(secret: Secret, external: Manifest | None) -> bool:
+    """Return whether this ExternalSecret, or one that no longer controls it, wrote the Secret."""
+    if secret.controller_uid is None:
+        return _DATA_HASH in secret.annotations
+    return secret.controller_uid == manifests.uid(external or {})
+
+
 def has_left_over_secret(facts: AccountFacts) -> bool:
     """Return whether an account without a row has the Secret of a predecessor, as from a backup."""
     wanted = intent(facts.spec, facts.instance)

@@ -10,15 +10,15 @@ from collections.abc import Iterator
 
 from hooks import wiring
 from hooks.clients import TENANTS
-from hooks.commands import EXIT_FAILURE, adopt_instance, adopt_text, print_errors
+from hooks.commands import EXIT_FAILURE, adopt_instance, adopt_text, kinds, names, print_errors
 from hooks.commands.adopt_document import Describer
+from hooks.commands.adopt_tenants import Adopter
 from hooks.core import manifests
-from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.core.manifests import Manifest
 from hooks.serving import telemetry
 from hooks.settings import Settings
-from hooks.tenant.adopt import STEP_NAMES, Choices, Plan, StepName
+from hooks.tenant.adopt import KEEPING_STEPS, STEP_NAMES, Choices, Plan, StepName, Target
 
 MAX_PASSWORD_BYTES = 1024
 
@@ -26,12 +26,15 @@ MAX_PASSWORD_BYTES = 1024
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the target, the approved steps and the options for an import."""
     parser.add_argument(
-        "target",
-        nargs="?",
-        metavar="NAMESPACE[/NAME]",
-        help="a Tenant, or all Tenants of a namespace",
+        "objects",
+        nargs="*",
+        metavar="TYPE/NAME",
+        help="pgtenant/NAME with -n, or pginstance/NAME for all of its Tenants and logins;"
+        " without -n, also NAMESPACE[/NAME]",
     )
-    parser.add_argument("-n", "--namespace", help="namespace of pgtenant/NAME")
+    parser.add_argument(
+        "-n", "--namespace", help="namespace of the Tenant; alone, it selects all of its Tenants"
+    )
     parser.add_argument(
         "--apply",
         default="",
@@ -50,10 +53,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="the roles that keep the database privileges that they have through PUBLIC:"
         " comma-separated names, all or none; a dry run shows the default",
     )
-    parser.add_argument(
-        "--instance",
-        help="instead of a target: all Tenants and PostgreSQLLogins of this PostgreSQLInstance",
-    )
+    parser.add_argument("--instance", metavar="NAME", help="the same as pginstance/NAME")
     parser.add_argument(
         "-o", "--output", choices=("text", "json"), default="text", help="format (default: text)"
     )
@@ -69,40 +69,73 @@ def main(arguments: argparse.Namespace) -> int:
 
 
 def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
-    if arguments.namespace and arguments.target:
-        arguments.target = f"{arguments.namespace}/{arguments.target.removeprefix('pgtenant/')}"
     requested = _split(arguments.apply)
     approved = frozenset(step for step in STEP_NAMES if step in requested)
     if requested - approved:
         return print_errors(f"--apply takes {', '.join(STEP_NAMES)}"), {}
-    if problem := _target_problem(arguments, approved):
-        return print_errors(problem), {}
+    try:
+        scope = _scope(arguments)
+        _check_approval(scope, arguments, approved)
+    except ValueError as error:
+        return print_errors(str(error)), {}
     settings = Settings.from_process()
     try:
         choices = _choices(arguments)
     except ValueError as error:
         return print_errors(str(error)), {}
     telemetry.setup(settings.log_level, stream=sys.stderr)
-    run = _adopt_instance if arguments.instance else _adopt_each
+    adopter = Adopter(settings, wiring.services(settings, records_events=True), approved, choices)
+    is_text = arguments.output == "text"
     try:
-        code, document = run(settings, arguments, approved, choices)
+        scope = _disambiguated(scope, adopter)
+        _check_approval(scope, arguments, approved)
+        if isinstance(scope, str):
+            code, document = _adopt_instance(adopter, scope, is_text=is_text)
+        else:
+            code, document = _adopt_each(adopter, scope, is_text=is_text)
+    except names.Misnamed as error:
+        return print_errors(str(error)), {}
     except EffectError as error:
         return print_errors(str(error), code=EXIT_FAILURE), {}
     return code, document | {"paused": settings.paused}
 
 
-def _target_problem(arguments: argparse.Namespace, approved: frozenset[StepName]) -> str | None:
-    if bool(arguments.target) == bool(arguments.instance):
-        return "specify either NAMESPACE[/NAME] or --instance"
-    if arguments.instance and not approved <= adopt_instance.STEPS:
-        others = ", ".join(sorted(approved - adopt_instance.STEPS))
-        return f"--instance cannot apply {others}: use NAMESPACE/NAME"
-    _, slash, name = (arguments.target or "").partition("/")
-    if slash and not name:  # a script's variable may have been empty
-        return f"{arguments.target} names no Tenant: remove the / for all Tenants of the namespace"
-    if not name and (approved & {"credential", "imported"} or arguments.password_stdin):
-        return "an import or a new password applies to one Tenant: use NAMESPACE/NAME"
-    return None
+def _scope(arguments: argparse.Namespace) -> str | Target:
+    """Return the name of an Instance, or a Tenant; its name is empty for a whole namespace."""
+    words, namespace = arguments.objects, arguments.namespace
+    if arguments.instance and not words and namespace is None:
+        return str(arguments.instance)
+    if arguments.instance is None and namespace:
+        _, named = names.parse(words, [kinds.TENANT])
+        if len(named) == 1 or not words:
+            return Target(namespace, named[0].name if named else "")
+    elif arguments.instance is None and namespace is None and len(words) == 1 and words[0]:
+        namespace, slash, name = words[0].partition("/")
+        if slash and not name:  # a script's variable may have been empty
+            fix = "remove the / for all Tenants of the namespace"
+            raise names.Misnamed(f"{words[0]} names no Tenant: {fix}")
+        return Target(namespace, name)
+    raise names.Misnamed("specify one of pgtenant/NAME -n NAMESPACE, -n NAMESPACE, pginstance/NAME")
+
+
+def _disambiguated(scope: str | Target, adopter: Adopter) -> str | Target:
+    """Take pginstance/NAME for an Instance, unless a namespace of that name has such a Tenant."""
+    if isinstance(scope, str) or scope.namespace != kinds.INSTANCE.short or not scope.name:
+        return scope
+    tenant = adopter.services().kubernetes.get(TENANTS, scope.name, scope.namespace)
+    return scope if tenant else scope.name
+
+
+def _check_approval(
+    scope: str | Target, arguments: argparse.Namespace, approved: frozenset[StepName]
+) -> None:
+    """Raise Misnamed if a step cannot be approved for that many Tenants."""
+    if isinstance(scope, str) and (others := ", ".join(sorted(approved - KEEPING_STEPS))):
+        fix = "use pgtenant/NAME -n NAMESPACE"
+        raise names.Misnamed(f"{others} cannot be applied to a whole Instance: {fix}")
+    is_named = isinstance(scope, Target) and scope.name
+    if not is_named and (approved & adopt_text.SINGLE_STEPS or arguments.password_stdin):
+        raise names.Misnamed(adopt_text.NAME_ONE_TENANT)
 
 
 def _split(text: str) -> frozenset[str]:
@@ -135,39 +168,27 @@ def parse_password(data: bytes) -> str:
     return password
 
 
-def _adopt_instance(
-    settings: Settings,
-    arguments: argparse.Namespace,
-    approved: frozenset[StepName],
-    choices: Choices,
-) -> tuple[int, Manifest]:
-    instance = arguments.instance
-    document = adopt_instance.run(settings, instance, approved, choices)
-    if arguments.output == "text":
-        sys.stdout.write(adopt_instance.text(document, instance, applied=bool(approved)))
+def _adopt_instance(adopter: Adopter, instance: str, *, is_text: bool) -> tuple[int, Manifest]:
+    document = adopt_instance.run(adopter, instance)
+    if is_text:
+        sys.stdout.write(adopt_instance.text(document, instance, applied=bool(adopter.approved)))
     return 0 if document["complete"] else EXIT_FAILURE, document
 
 
-def _adopt_each(
-    settings: Settings,
-    arguments: argparse.Namespace,
-    approved: frozenset[StepName],
-    choices: Choices,
-) -> tuple[int, Manifest]:
-    bind = wiring.services(settings, records_events=True)
-    namespace, _, name = arguments.target.partition("/")
-    names, plans, tenants, is_text = [name], [], [], arguments.output == "text"
-    if not name:
-        found = bind(Deadline(settings.request_seconds)).kubernetes.list(TENANTS)
-        names = sorted(manifests.name(t) for t in found if manifests.namespace(t) == namespace)
-        if is_text and not names:
-            sys.stdout.write(f"{adopt_text.no_tenant(namespace)}\n")
-    for each in names:
-        target = namespace, each
-        plan = adopt_instance.adopt_all(settings, bind, [target], approved, choices)[target]
-        name_vault = bind(Deadline(settings.request_seconds)).credentials.named
-        tenant = Describer(approved, name_vault).tenant(*target, plan)
-        print_errors(*(f"{namespace}/{each}: {text}" for text in _problems(tenant)))
+def _adopt_each(adopter: Adopter, scope: Target, *, is_text: bool) -> tuple[int, Manifest]:
+    targets, approved = [scope], adopter.approved
+    if not scope.name:
+        found = adopter.services().kubernetes.list(TENANTS)
+        everywhere = (Target(manifests.namespace(each), manifests.name(each)) for each in found)
+        targets = sorted(each for each in everywhere if each.namespace == scope.namespace)
+    if not targets:
+        return print_errors(adopt_text.no_tenant(scope.namespace), code=EXIT_FAILURE), {}
+    plans, tenants = [], []
+    for target in targets:
+        plan = adopter.adopt([target], by_name=bool(scope.name))[target]
+        tenant = Describer(approved, adopter.services().credentials.named).tenant(target, plan)
+        problems = _problems(tenant, is_dry_run=not approved, by_name=bool(scope.name))
+        print_errors(*(f"{target.namespace}/{target.name}: {text}" for text in problems))
         if is_text:
             sys.stdout.writelines(f"{line}\n" for line in adopt_text.step_lines(tenant))
         plans.append(plan)
@@ -187,7 +208,9 @@ def _repeats_import(plan: Plan, approved: frozenset[StepName]) -> bool:
     return "imported" in approved and plan.former is not None and plan.former.salt is not None
 
 
-def _problems(tenant: Manifest) -> Iterator[str]:
-    yield from (*tenant["problems"], *tenant["notes"])
-    for login in tenant["logins"]:
-        yield from (f"PostgreSQLLogin {login['name']}: {text}" for text in login["problems"])
+def _problems(tenant: Manifest, *, is_dry_run: bool, by_name: bool) -> Iterator[str]:
+    for _, entry in adopt_text.with_logins(tenant):
+        subject = "" if entry is tenant else f"PostgreSQLLogin {entry['name']}: "
+        for text in adopt_text.remarks(entry, tenant, is_dry_run=is_dry_run):
+            if not (by_name and text == adopt_text.NOT_AT_RISK):  # it may be no recovery
+                yield f"{subject}{text}"

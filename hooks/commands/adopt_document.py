@@ -1,4 +1,11 @@
-"""Describe the plans of an adoption as the document that `hooks adopt -o json` prints."""
+"""Turn the plans of an adoption into the JSON document that `hooks adopt -o json` prints.
+
+The text output is formatted from the same document, and the kubectl plugin acts on it. An entry,
+abridged:
+
+    {"namespace": "team-a", "name": "orders", "stepNames": ["retained", "instance"],
+     "unapprovedSteps": ["instance"], "result": "not done", "logins": [...]}
+"""
 
 from __future__ import annotations
 
@@ -7,20 +14,22 @@ from dataclasses import dataclass, field
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks.tenant.adopt import STEP_NAMES, LoginPlan, Plan, StepName
+from hooks.tenant.adopt import STEP_NAMES, LoginPlan, Plan, StepName, Target
 
 FIELDS = {
-    "complete": "Nothing failed and, with `--apply`, no step was left out",
+    "complete": "Nothing failed and, with `--apply`, no step was left out; skipped objects aside",
     "paused": "The setting `PAUSED`; absent after an error that stopped the command",
-    "toApply": "With `--instance`, the arguments that apply the remaining steps, or null",
-    "toReview": "With `--instance`, the arguments for each Tenant that needs another step",
-    "tenants": "Each has `namespace`, `database`, `databaseExists`, `sizeBytes` (with"
-    " `--instance`), `notes` and `logins`. Tenants and logins have the fields below.",
+    "toApply": "For an Instance, the arguments that apply the remaining steps, or null",
+    "toReview": "For an Instance, the arguments for each Tenant that needs another step",
+    "tenants": "Each has `namespace`, `database`, `databaseExists`, `sizeBytes` (for an"
+    " Instance), `notes` and `logins`. Tenants and logins have the fields below.",
     "name, uid": "The object; `uid` is null if it does not exist or was not observed",
     "steps, stepNames": "The required steps, each with `name` and `description`; only their names",
     "unapprovedSteps": "The steps that `--apply` lacks, for a login including those of its Tenant",
-    "result, problems": "The result as in the table of `--instance`, and why it is `failed`",
+    "result, problems": "The result as in the table for an Instance, and why it failed",
     "needsNoStep": "Neither it nor its Tenant has a problem or an unapproved step",
+    "neverProvisioned": "It has no role and no password yet, so it has nothing to lose",
+    "passwordAtRisk": "Why its Secret may hold the only copy of its password; otherwise null",
     "externalSecretToReplace": "The `name` and `uid` of its restored ExternalSecret, once it needs"
     " no step; otherwise null. Delete that only with `--cascade=orphan`.",
 }
@@ -29,47 +38,65 @@ FIELDS = {
 
 @dataclass(frozen=True, slots=True)
 class Describer:
-    """Describes Tenants and their logins.
+    """Builds the entries of the document's list `tenants`.
 
     Attributes:
-        name_vault: replaces "OpenBao" in a message with the name of the product in use.
-        sizes: the sizes of the databases, if they were read.
+        approved: the steps in --apply; empty in a dry run.
+        name_vault: replaces "OpenBao" in a message with "Vault", if that is the product in use.
+        sizes: the bytes of each database, by name; empty if they were not read.
     """
 
     approved: frozenset[StepName]
     name_vault: Callable[[str], str]
     sizes: Mapping[str, int] = field(default_factory=dict)
 
-    def tenant(self, namespace: str, name: str, plan: Plan) -> Manifest:
-        """Return the entry of a Tenant."""
+    def tenant(self, target: Target, plan: Plan) -> Manifest:
+        """Return the entry of a Tenant, which contains those of its logins."""
         row = plan.row
         return {
-            "namespace": namespace,
-            "name": name,
+            "namespace": target.namespace,
+            "name": target.name,
             "database": row.database if row else None,
             "databaseExists": bool(row and row.database_oid),
             "sizeBytes": self.sizes.get(row.database) if row else None,
-            **self._account(plan, plan, "nothing to adopt"),
+            **self._common_fields(plan, tenant=plan),
             "notes": list(map(self.name_vault, plan.notes)),
             "logins": [
-                {"name": login.name, **self._account(login, plan, login.state)}
+                {"name": login.name, **self._common_fields(login, tenant=plan)}
                 for login in plan.logins
             ],
         }
 
-    def _account(self, part: Plan | LoginPlan, tenant: Plan, state: str) -> Manifest:
-        lacking = [*tenant.unapproved(self.approved), *part.unapproved(self.approved)]
-        result = ("not done" if lacking else "done") if part.steps else state
-        is_adopted = not (lacking or part.problems or tenant.problems)
-        restored = part.restored_external_secret if is_adopted else None
+    def _common_fields(self, plan: Plan | LoginPlan, *, tenant: Plan) -> Manifest:
+        """Return the fields that the entries of Tenants and of logins share."""
+        # A login is adopted only after its Tenant, so the Tenant's steps and problems hold it too.
+        unapproved = [*tenant.unapproved(self.approved), *plan.unapproved(self.approved)]
+        is_adopted = not (unapproved or plan.problems or tenant.problems)
+        to_replace = plan.restored_external_secret if is_adopted else None
+        at_risk = plan.risk.password_at_risk
         return {
-            "uid": part.uid or None,
-            "steps": [{"name": each.name, "description": each.description} for each in part.steps],
-            "stepNames": [name for name in STEP_NAMES if part.has_step(name)],
-            "unapprovedSteps": list(dict.fromkeys(lacking)),
-            "result": "failed" if part.problems else result,
-            "problems": list(map(self.name_vault, part.problems)),
+            "uid": plan.uid or None,
+            "steps": [{"name": each.name, "description": each.description} for each in plan.steps],
+            "stepNames": [name for name in STEP_NAMES if plan.has_step(name)],
+            "unapprovedSteps": list(dict.fromkeys(unapproved)),
+            "result": _result(plan, is_approved=not unapproved),
+            "problems": list(map(self.name_vault, plan.problems)),
             "needsNoStep": is_adopted,
-            "externalSecretToReplace": restored
-            and {"name": manifests.name(restored), "uid": manifests.uid(restored)},
+            "neverProvisioned": plan.risk.never_provisioned,
+            "passwordAtRisk": at_risk and self.name_vault(at_risk),
+            "externalSecretToReplace": _reference(to_replace) if to_replace else None,
         }
+
+
+def _result(plan: Plan | LoginPlan, *, is_approved: bool) -> str:
+    if plan.is_skipped:
+        return "skipped"
+    if plan.problems:
+        return "failed"
+    if plan.steps:
+        return "done" if is_approved else "not done"
+    return plan.state if isinstance(plan, LoginPlan) else "nothing to adopt"
+
+
+def _reference(found: Manifest) -> Manifest:
+    return {"name": manifests.name(found), "uid": manifests.uid(found)}

@@ -7,6 +7,14 @@ from collections.abc import Callable, Iterator, Sequence
 from hooks.commands.tables import size, table
 from hooks.core.manifests import Manifest
 
+SINGLE_STEPS = frozenset({"revert", "credential", "imported"})
+"""The steps that need the name of one Tenant, because they can lock out its clients."""
+NAME_ONE_TENANT = (
+    "an import or a change of password applies to one Tenant: use pgtenant/NAME -n NAMESPACE"
+)
+SKIPPED = "skipped, because it was never provisioned and has nothing to lose"
+NOT_AT_RISK = "its password is not at risk"
+
 
 def step_lines(tenant: Manifest) -> list[str]:
     """Return a line for each step of a Tenant and of its logins."""
@@ -29,8 +37,30 @@ def _steps(account: Manifest, subject: str) -> list[str]:
 
 
 def no_tenant(namespace: str) -> str:
-    """Return the line for an empty namespace."""
-    return f"{namespace}: this namespace has no PostgreSQLTenant"
+    """Return the error for a namespace that is empty or does not exist."""
+    return f"namespace {namespace} has no PostgreSQLTenant: check it, or use pgtenant/NAME"
+
+
+def with_logins(tenant: Manifest) -> list[tuple[str, Manifest]]:
+    """Return the entries of a Tenant and of its logins, each after its type."""
+    return [("pgtenant", tenant), *(("pglogin", login) for login in tenant["logins"])]
+
+
+def remarks(entry: Manifest, tenant: Manifest, *, is_dry_run: bool) -> Iterator[str]:
+    """Yield the problems and notes of a Tenant or login and, if it is left out, its risk."""
+    yield from (*entry["problems"], *entry.get("notes", ()))
+    has_failed = entry["problems"] or tenant["problems"] or tenant["result"] == "skipped"
+    if has_failed or (entry["unapprovedSteps"] and not is_dry_run):
+        yield risk(entry)
+
+
+def risk(entry: Manifest) -> str:
+    """Return what a Tenant or login that is not adopted has to lose."""
+    if entry["result"] == "skipped":
+        return SKIPPED
+    if cause := entry["passwordAtRisk"]:
+        return f"its password is at risk: {cause}"
+    return NOT_AT_RISK
 
 
 def overview(tenants: Sequence[Manifest]) -> str:
@@ -38,9 +68,8 @@ def overview(tenants: Sequence[Manifest]) -> str:
     rows = [("KIND", "NAME", "DATABASE", "SIZE", "STEPS", "RESULT")]
     for tenant in tenants:
         shown = size(tenant["sizeBytes"]) if tenant["databaseExists"] else "-"
-        accounts = [("pgtenant", tenant, shown)]
-        accounts += (("pglogin", login, "-") for login in tenant["logins"])
-        for kind, each, cell in accounts:
+        for kind, each in with_logins(tenant):
+            cell = shown if each is tenant else "-"
             name, steps = f"{tenant['namespace']}/{each['name']}", ",".join(each["stepNames"])
             rows.append((kind, name, tenant["database"] or "-", cell, steps or "-", each["result"]))
     return table(rows)

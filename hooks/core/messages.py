@@ -29,7 +29,7 @@ def adopt_tenant_command(namespace: str, tenant: str) -> str:
 
 def adopt_instance_command(instance: str) -> str:
     """Return the dry run of the adoption of all Tenants of an Instance."""
-    return f"{PLUGIN} adopt --instance {instance}"
+    return f"{PLUGIN} adopt pginstance/{instance}"
 
 
 def few(names: Iterable[str]) -> str:

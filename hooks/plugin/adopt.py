@@ -12,23 +12,62 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 
 from hooks.commands import EXIT_FAILURE, USAGE, adopt_text, print_errors
-from hooks.core import manifests
+from hooks.core import manifests, messages
+from hooks.core.conditions import READY
 from hooks.core.manifests import Manifest
-from hooks.plugin import controller, external_secrets, objects, sync_requests
+from hooks.plugin import adopt_targets, controller, external_secrets, objects, sync_requests
+from hooks.plugin.adopt_targets import Targets
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import INSTANCE, LOGIN, TENANT, Reference
-from hooks.plugin.report import report
+from hooks.plugin.report import printable, report
+from hooks.plugin.sync_requests import Result
 from hooks.plugin.waiting import Waiter
 
 
 def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Run the adoption in the Pod and, with --apply, wait until the objects are Ready."""
-    target = _target(arguments)
+    targets = adopt_targets.resolve(kubectl, arguments)
+    approved = set(map(str.strip, arguments.apply.split(","))) - {""}
+    is_selected = len(targets.tenants) > 1 or arguments.selector or arguments.all_namespaces
+    if is_selected and (approved & adopt_text.SINGLE_STEPS or arguments.password_stdin):
+        raise Usage(adopt_text.NAME_ONE_TENANT)
     pod = controller.find(kubectl, arguments.controller_namespace)
-    result = pod.run(_forwarded(target, arguments), stdin=_stdin(arguments), stdout=subprocess.PIPE)
+    code, documents = 0, []
+    for target in targets.tenants or (f"--instance={targets.instance}",):
+        exit_code, document = _run_in_pod(pod, target, arguments)
+        if document is None:
+            return exit_code
+        if arguments.output == "text" and (document["tenants"] or document["complete"]):
+            lines = _lines(document, targets, kubectl, arguments)
+            sys.stdout.writelines(f"{line}\n" for line in lines)
+            sys.stdout.flush()
+        code = max(code, exit_code)
+        documents.append(document)
+    document = _merged(documents)
+    if arguments.output == "json":
+        sys.stdout.write(f"{json.dumps(document, indent=2)}\n")
+        sys.stdout.flush()
+    if not (approved and document["tenants"]):
+        return code
+    return _finish(kubectl, document, targets, arguments) or code
+
+
+def _run_in_pod(
+    pod: controller.Controller, target: str, arguments: argparse.Namespace
+) -> tuple[int, Manifest | None]:
+    """Return the exit code of `hooks adopt`, and its document unless it was killed."""
+    options = {"--apply": arguments.apply, "--keep-connect": arguments.keep_connect}
+    words = [
+        "adopt",
+        target,
+        *(f"{name}={value}" for name, value in options.items() if value is not None),
+        "--output=json",
+        *(["--password-stdin"] if arguments.password_stdin else []),
+    ]
+    result = pod.run(words, stdin=_stdin(arguments), stdout=subprocess.PIPE)
     if not result.stdout:
         if result.returncode != USAGE:
-            return result.returncode or EXIT_FAILURE
+            return result.returncode or EXIT_FAILURE, None
         raise Failure(
             "the controller is too old for kubectl hooks adopt, and nothing was changed: upgrade"
             " it, or see docs/start/plugin.md#without-the-plugin"
@@ -37,44 +76,20 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
         document = json.loads(result.stdout)
     except ValueError:
         raise Failure("the output of hooks adopt is incomplete: repeat the command") from None
-    if arguments.output == "json":
-        sys.stdout.write(result.stdout.decode())
-    elif document["tenants"] or document["complete"]:
-        sys.stdout.writelines(f"{line}\n" for line in _lines(document, target, kubectl, arguments))
-    sys.stdout.flush()
-    if not (arguments.apply.strip(", ") and document["tenants"]):
-        return result.returncode
-    return _finish(kubectl, document, arguments) or result.returncode
+    if document["complete"] and not (document["tenants"] or target.startswith("--instance")):
+        # An older controller takes an empty namespace for a success.
+        code = print_errors(adopt_text.no_tenant(target), code=EXIT_FAILURE)
+        return code, document | {"complete": False}
+    return result.returncode, document
 
 
-def _target(arguments: argparse.Namespace) -> str:
-    """Return NAMESPACE[/NAME]. With -n, the argument is the name of a Tenant."""
-    target, namespace = arguments.target, arguments.namespace
-    if not namespace:
-        return str(target or "")
-    if arguments.instance:
-        raise Usage("--instance covers all namespaces: remove -n")
-    if target is None:
-        return str(namespace)
-    target = target.removeprefix("pgtenant/")
-    if "/" in target and not target.startswith(f"{namespace}/"):
-        raise Usage(f"{target} is not in the namespace of -n")
-    return f"{namespace}/{target.removeprefix(f'{namespace}/')}"
-
-
-def _forwarded(target: str, arguments: argparse.Namespace) -> list[str]:
-    options = {
-        "--apply": arguments.apply,
-        "--keep-connect": arguments.keep_connect,
-        "--instance": arguments.instance,
-        "--output": "json",
+def _merged(documents: Sequence[Manifest]) -> Manifest:
+    """Return one document for the runs for several Tenants or namespaces."""
+    merged = {key: value for each in documents for key, value in each.items()}
+    return merged | {
+        "tenants": [tenant for each in documents for tenant in each["tenants"]],
+        "complete": all(each["complete"] for each in documents),
     }
-    return [
-        "adopt",
-        *([target] if target else []),
-        *(f"{name}={value}" for name, value in options.items() if value is not None),
-        *(["--password-stdin"] if arguments.password_stdin else []),
-    ]
 
 
 def _stdin(arguments: argparse.Namespace) -> bytes | None:
@@ -85,13 +100,11 @@ def _stdin(arguments: argparse.Namespace) -> bytes | None:
 
 
 def _lines(
-    document: Manifest, target: str, kubectl: Kubectl, arguments: argparse.Namespace
+    document: Manifest, targets: Targets, kubectl: Kubectl, arguments: argparse.Namespace
 ) -> Iterator[str]:
-    if arguments.instance:
+    if targets.instance:
         yield adopt_text.overview(document["tenants"])
         yield from adopt_text.remaining(document, partial(_command, kubectl, arguments))
-    elif not document["tenants"]:
-        yield adopt_text.no_tenant(target)
     else:
         for tenant in document["tenants"]:
             yield from adopt_text.step_lines(tenant)
@@ -100,8 +113,8 @@ def _lines(
 def _command(kubectl: Kubectl, arguments: argparse.Namespace, words: Sequence[str]) -> str:
     """Return a command of the plugin for the same cluster."""
     namespace = arguments.controller_namespace
-    options = [*kubectl.options, *([f"--controller-namespace={namespace}"] if namespace else [])]
-    return shlex.join(["kubectl", "hooks", *words, *options])
+    option = f" {shlex.quote(f'--controller-namespace={namespace}')}" if namespace else ""
+    return kubectl.command("hooks", *words) + option
 
 
 def _accounts(document: Manifest) -> Iterator[tuple[Reference, Manifest]]:
@@ -113,7 +126,9 @@ def _accounts(document: Manifest) -> Iterator[tuple[Reference, Manifest]]:
                 yield Reference(kind, tenant["namespace"], entry["name"], uid), entry
 
 
-def _finish(kubectl: Kubectl, document: Manifest, arguments: argparse.Namespace) -> int:
+def _finish(
+    kubectl: Kubectl, document: Manifest, targets: Targets, arguments: argparse.Namespace
+) -> int:
     accounts = dict(_accounts(document))
     adopted = objects.read(kubectl, [each for each in accounts if accounts[each]["needsNoStep"]])
     live = {each: accounts[each] for each in adopted if not manifests.deleting(adopted[each])}
@@ -129,20 +144,33 @@ def _finish(kubectl: Kubectl, document: Manifest, arguments: argparse.Namespace)
     sync_requests.check_crds(kubectl, {each.kind for each in live})
     with Waiter(arguments.timeout) as waiter:
         held = external_secrets.await_deletion(kubectl, replaced, waiter)
-        problems = _await_ready(kubectl, live, waiter)
+        results = _await_ready(kubectl, live, waiter)
+    problems = {each: result.problem for each, result in results.items()}
     for child in held:
         problems[replaced[child]] = (
             f"ExternalSecret {child.name} is still being deleted: check that External Secrets"
             " runs, and repeat this command"
         )
-    if arguments.instance:  # its warnings may be about the records that were adopted
-        sync_requests.trigger(kubectl, [Reference(INSTANCE, "", arguments.instance, "")])
+    if targets.instance:  # its warnings may be about the records that were adopted
+        sync_requests.trigger(kubectl, [Reference(INSTANCE, "", targets.instance, "")])
     problems |= {
         each: _why_not_adopted(entry)
         for each, entry in accounts.items()
         if not entry["needsNoStep"]
     }
-    return report(problems, sys.stderr if arguments.output == "json" else sys.stdout)
+    stream = sys.stderr if arguments.output == "json" else sys.stdout
+    for each, entry in accounts.items():
+        if entry["result"] == "skipped" or _is_rejected_login(each, entry, results.get(each)):
+            stream.write(printable(f"{each}: {adopt_text.SKIPPED}: {problems.pop(each)}") + "\n")
+    return report(problems, stream)
+
+
+def _is_rejected_login(account: Reference, entry: Manifest, result: Result | None) -> bool:
+    """Return whether a new login is invalid, which only its sync finds out for the whole spec."""
+    if account.kind != LOGIN or result is None or not entry.get("neverProvisioned"):
+        return False
+    reason = manifests.condition(result.found, READY).get("reason")
+    return result.state == "synced" and reason in ("InvalidSpec", "Conflict")
 
 
 def _to_replace(accounts: Mapping[Reference, Manifest]) -> Iterator[tuple[Reference, Reference]]:
@@ -162,33 +190,42 @@ def _obstacles(
         yield f"the controller is paused: run {_command(kubectl, arguments, ['resume'])}, {then}"
     if not external_secrets.is_stopped(kubectl):
         return
-    if document["complete"]:
-        start = shlex.join(["kubectl", *kubectl.options, *external_secrets.START])
+    # An older controller does not report risks, so each of its failures counts as one.
+    at_risk = [
+        str(each)
+        for each, entry in _accounts(document)
+        if entry.get("passwordAtRisk", not entry["needsNoStep"])
+    ]
+    if at_risk:
         yield (
-            "External Secrets is stopped: once no other Instance or namespace needs an adoption,"
-            f" run {start}, {then}"
+            "External Secrets is stopped: keep it stopped, because it could overwrite the last copy"
+            f" of the password of {messages.few(at_risk)}. Fix or approve those, {then}"
         )
     else:
         yield (
-            "External Secrets is stopped: keep it stopped until no object fails or needs a step,"
-            " because it could overwrite the last copy of a password"
+            "External Secrets is stopped, and none of these passwords is at risk: once no other"
+            " Instance or namespace needs an adoption, run"
+            f" {kubectl.command(*external_secrets.START)}, {then}"
         )
 
 
 def _await_ready(
     kubectl: Kubectl, references: Collection[Reference], waiter: Waiter
-) -> dict[Reference, str | None]:
+) -> dict[Reference, Result]:
     """Sync the objects. While others become Ready, a failure may be temporary, and is retried."""
-    problems: dict[Reference, str | None] = {}
+    results: dict[Reference, Result] = {}
     while references:
-        results = sync_requests.synchronize(kubectl, references, waiter)
-        problems |= {each: result.problem for each, result in results.items()}
-        failed = [each for each in references if problems[each]]
+        results |= sync_requests.synchronize(kubectl, references, waiter)
+        failed = [each for each in references if results[each].problem]
         references = failed if len(failed) < len(references) and not waiter.has_expired else []
-    return problems
+    return results
 
 
 def _why_not_adopted(entry: Manifest) -> str:
+    cause = "; ".join(entry["problems"]) or "waits for its Tenant"
     if entry["unapprovedSteps"]:
-        return f"not adopted: --apply lacks {','.join(entry['unapprovedSteps'])}"
-    return f"not adopted: {'; '.join(entry['problems']) or 'waits for its Tenant'}"
+        cause = f"--apply lacks {','.join(entry['unapprovedSteps'])}"
+    if entry["result"] == "skipped":
+        return cause
+    risk = f"; {adopt_text.risk(entry)}" if entry.get("passwordAtRisk") else ""
+    return f"not adopted: {cause}{risk}"

@@ -8,7 +8,7 @@ from hooks.clients import StoredCredential
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
-from tests.support.accounts.adoption import adopt
+from tests.support.accounts.adoption import adopt, run_cli
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.rotation import Account
 from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
@@ -104,6 +104,66 @@ def test_advised_approval_sets_the_restored_password(env, account, lost):
     assert (env.sync(), env.effects) == (env.sync(), [])
 
 
+def lose_secret(env, name):
+    env.cluster.delete(SECRET, NAMESPACE, name)
+    env.project()
+
+
+def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
+    name = env.name
+    for suffix in ("other", ""):
+        env.name = name + suffix
+        env.create_ready_tenant()
+    env.create_ready_login()
+    accounts = Account(env), Account(env, "reader")
+    old, backup = [each.credentials() for each in accounts], VaultBackup(env.openbao)
+    for path, credentials in zip((env.path, f"{env.path}/reader"), old, strict=True):
+        env.kv.create_or_update_secret(path, {"username": credentials.name, "password": "new"})
+    env.kv.create_or_update_secret(
+        f"{env.path}other", {"username": f"{name}other", "password": "new"}
+    )
+    env.settle(f"{name}other")
+    current = [each.reconcile() for each in accounts]
+    backup.restore()
+    env.settle(f"{name}other")
+    assert [each.reconcile() for each in accounts] == current
+    for secret in (env.target, "reader-login", f"shared-{name}other-postgresql"):
+        lose_secret(env, secret)
+
+    injector = FaultInjector()
+    code, output = adopt(env, injector=injector)
+    assert (code, injector.writes, output.count("lacks revert)")) == (0, [], 2)
+    assert run_cli(env, "adopt", "pginstance/shared", "--apply=refill")[0] == 1
+    assert [each.works(new) for each, new in zip(accounts, current, strict=True)] == [True] * 2
+
+    assert adopt(env, "--apply=revert")[0] == 0
+    assert [each.reconcile() for each in accounts] == old
+    assert [each.works(was) for each, was in zip(accounts, old, strict=True)] == [True] * 2
+    assert "revert" not in adopt(env)[1]
+    env.settle(f"{name}other")
+    assert env.reason(f"{name}other") == "Conflict"
+
+
+def test_revert_does_not_revive_a_revoked_password(env, account):
+    leaked, backup = account.credentials(), VaultBackup(env.openbao)
+    account.annotate(rotate_now="leak")
+    backup.restore()
+    env.sync()
+    lose_secret(env, env.target)
+    assert adopt(env, "--apply=revert")[0] == 0
+    assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
+
+
+def test_removing_the_annotation_approves_the_restored_password(env, account):
+    old, _ = restore_before_a_change(account)
+    env.sync()
+    approval = (
+        f"kubectl -n {NAMESPACE} annotate externalsecret -l database.ddupan.top/tenant=orders"
+    )
+    Manual(env, env.directory).follow(f"{approval} force-sync-")
+    assert (account.reconcile(), env.reason(), account.works(old)) == (old, "Ready", True)
+
+
 def test_version_written_after_a_restore_needs_no_approval(env, account):
     _, current = restore_before_a_change(account)
     env.put(username=env.name, password="unusable\n")  # has the number of the lost version
@@ -158,6 +218,8 @@ def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account)
     _, current = restore_before_a_change(account)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     assert "to keep the Secret's password, check that NOLOGIN" in env.settled_status()[1]
+    code, output = adopt(env, "--apply=revert")
+    assert (code, "the password in the Secret was not verified" in output) == (1, True)
     env.as_superuser("ALTER ROLE {me} LOGIN")
     env.settle()
     follow_advice(env)

@@ -76,11 +76,20 @@ def test_command_outside_pod_suggests_kubectl_exec(
         (["team-a/"], "team-a/ names no Tenant: remove the / for all Tenants of the namespace"),
         (
             ["team-a", "--apply=all"],
-            "--apply takes retained, moved, restored, instance, refill, credential, lost, imported",
+            (
+                "--apply takes retained, moved, restored, instance, refill, revert, credential,"
+                " lost, imported"
+            ),
         ),
-        (
-            ["team-a", "--apply=lost, credential"],
-            "an import or a new password applies to one Tenant: use NAMESPACE/NAME",
+        *(
+            (
+                arguments,
+                (
+                    "an import or a change of password applies to one Tenant: use pgtenant/NAME -n"
+                    " NAMESPACE"
+                ),
+            )
+            for arguments in (["team-a", "--apply=lost, credential"], ["-na", "--apply=revert"])
         ),
     ],
 )
@@ -97,8 +106,8 @@ def test_adopt_reports_namespace_without_tenants(
 ) -> None:
     with ApiServer(MemoryCluster(crds(), lambda: NOW)) as api:
         monkeypatch.setenv("KUBECONFIG", str(api.kubeconfig(tmp_path / "kubeconfig")))
-        assert main(["adopt", "orders"]) == 0
-    assert capsys.readouterr().out == "orders: this namespace has no PostgreSQLTenant\n"
+        assert main(["adopt", "orders"]) == 1
+    assert "namespace orders has no PostgreSQLTenant" in capsys.readouterr().err
 
 
 @pytest.mark.usefixtures("settings")

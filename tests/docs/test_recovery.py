@@ -58,7 +58,7 @@ def test_rebuilt_cluster_keeps_roles_passwords_and_policies(env, manual):
     with drill.undisturbed():
         rebuild(env)
         assert advised_steps(env)[:2] == [("Conflict", "retained,instance")] * 2
-        assert "adopt --instance shared" in instance_message(env)
+        assert "adopt pginstance/shared" in instance_message(env)
         table = adopt_all(manual.follow)
     assert steps_of(table) == ["retained,instance", "retained"] * 2
     assert [bool(re.fullmatch(r"\d+\.\dMiB", row[3])) for row in table] == [True, False] * 2

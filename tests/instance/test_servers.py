@@ -420,7 +420,7 @@ def test_sweep_marks_only_rows_of_verifiably_deleted_tenants(
     assert last == RecordSweep()
 
 
-ADOPT = "kubectl hooks adopt --instance shared"
+ADOPT = "kubectl hooks adopt pginstance/shared"
 
 
 def test_recreated_instance_reports_adopt_command(

@@ -43,7 +43,7 @@ def test_only_a_complete_approval_replaces_the_external_secrets(env, kubectl, re
     secrets = uids(env, SECRET)
     dry_run = kubectl.plugin(f"{ADOPT} --instance shared --context=green")
     assert dry_run.stdout[-1] == (
-        "kubectl hooks adopt --instance shared --apply retained,instance --context=green"
+        "kubectl hooks adopt pginstance/shared --apply retained,instance --context=green"
         " --controller-namespace=database-hooks"
     )
     partial = kubectl.plugin(f"{ADOPT} {env.name} -n team-a --apply retained")
@@ -64,9 +64,10 @@ def _stopped(env):
 
 @pytest.mark.usefixtures("restored", "_stopped")
 def test_stopped_external_secrets_may_start_only_when_all_is_adopted(env, kubectl):
-    partial = kubectl.plugin(f"{ADOPT} -n team-a --apply retained")
+    env.services().credentials.destroy(env.path)
+    partial = kubectl.plugin(f"{ADOPT} -n team-a --apply retained,instance")
     assert (partial.code, "keep it stopped" in partial.stderr[-1]) == (1, True)
-    complete = kubectl.plugin(APPLY)
+    complete = kubectl.plugin(f"{APPLY},refill")
     assert (complete.code, "--replicas=1" in complete.stderr[-1]) == (1, True)
     deleting = list(map(manifests.deleting, env.cluster.list(EXTERNAL_SECRET)))
     assert (kubectl.seconds, deleting) == (0, [True, True])
@@ -106,13 +107,52 @@ def test_paused_controller_is_reported_instead_of_awaited(env, kubectl):
 
 
 def test_tenant_that_cannot_be_adopted_is_reported_with_its_problem(env, kubectl):
-    empty = kubectl.plugin(f"{ADOPT} team-a")
-    assert empty.stdout == ["team-a: this namespace has no PostgreSQLTenant"]
     env.as_superuser(
         f"CREATE ROLE {env.name} SUPERUSER", f"CREATE DATABASE {env.name} OWNER {env.name}"
     )
     env.make_tenant()
-    outcome = kubectl.plugin(f"{ADOPT} team-a --apply retained")
+    outcome = kubectl.plugin(f"{ADOPT} pgtenant/{env.name} -n team-a --apply retained")
     assert outcome.code == 1
     assert outcome.stdout[-1].startswith(f"pgtenant team-a/{env.name}: not adopted: ")
     assert "disallowed attribute SUPERUSER" in outcome.stdout[-1]
+
+
+@pytest.mark.usefixtures("restored")
+def test_invalid_new_objects_are_reported_and_skipped(env, kubectl):
+    env.make_tenant("invalid", loginRole="pg_invalid")
+    env.make_login("misnamed", loginRole="pg_reader")
+    env.make_login("custom", access="Custom", grants=[{"schema": "pg_catalog"}])
+    outcome = kubectl.plugin(APPLY)
+    skipped = {line.split(":")[0] for line in outcome.stdout if ": skipped, because" in line}
+    assert skipped == {
+        "pgtenant team-a/invalid",
+        "pglogin team-a/misnamed",
+        "pglogin team-a/custom",
+    }
+    assert (outcome.code, outcome.stdout[-1]) == (0, "2 of 2 objects are Ready.")
+
+
+@pytest.mark.usefixtures("restored", "_stopped")
+def test_only_a_password_at_risk_keeps_external_secrets_stopped(env, kubectl):
+    env.edit(loginRole="pg_invalid")
+    assert "--replicas=1" in kubectl.plugin(APPLY).stderr[-1]
+    env.services().credentials.destroy(f"{env.path}/reader")
+    held = kubectl.plugin(APPLY).stderr[-1]
+    assert ("keep it stopped" in held, "of pglogin team-a/reader." in held) == (True, True)
+
+
+def test_several_tenants_yield_one_document(env, kubectl):
+    env.make_tenant()
+    env.make_tenant(f"{env.name}b")
+    both = f"{ADOPT} pgtenant {env.name} {env.name}b -n team-a"
+    document = json.loads("".join(kubectl.plugin(f"{both} -o json").stdout))
+    assert [each["name"] for each in document["tenants"]] == [env.name, f"{env.name}b"]
+    for option in ("--apply=revert", "--password-stdin"):
+        assert kubectl.plugin(f"{both} {option}").code == 2
+
+
+def test_namespace_without_tenants_is_an_error(kubectl):
+    assert kubectl.plugin(f"{ADOPT} typo").code == 1
+    kubectl.hooks = lambda _: (0, '{"tenants": [], "complete": true}')  # an older controller
+    outcome = kubectl.plugin(f"{ADOPT} typo")
+    assert (outcome.code, "typo has no PostgreSQLTenant" in outcome.stderr[-1]) == (1, True)

@@ -51,6 +51,7 @@ READS = frozenset(
         "dependents",
         "server_address",
         "in_database",
+        "all_rows",
         "usage",
         "sizes",
         "inactive_replication_slots",

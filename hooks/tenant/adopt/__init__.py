@@ -5,18 +5,22 @@ applies them only if an administrator has approved them all. The next sync does 
 """
 
 from hooks.account.adoption import STEP_NAMES, StepName
-from hooks.tenant.adopt.model import Choices, LoginPlan, Plan
+from hooks.tenant.adopt.model import KEEPING_STEPS, Choices, LoginPlan, Plan, Target
 from hooks.tenant.adopt.planning import plan
+from hooks.tenant.adopt.risk import assess
 from hooks.tenant.adopt.run import Busy, adopt, failure
 
 __all__ = [
+    "KEEPING_STEPS",
     "STEP_NAMES",
     "Busy",
     "Choices",
     "LoginPlan",
     "Plan",
     "StepName",
+    "Target",
     "adopt",
+    "assess",
     "failure",
     "plan",
 ]

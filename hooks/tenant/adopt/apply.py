@@ -18,7 +18,10 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     assert row is not None  # noqa: S101  the plan has steps
     credentials = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
     owner = facts.spec.identity.owner(row.instance_name, row.instance_uid)
-    write_credential(store, row.kv_path, refill.stored(facts.credential), owner, credentials)
+    found = refill.stored(facts.credential)
+    write_credential(store, row.kv_path, found, owner, credentials)
+    if plan.has_step("revert"):
+        approve_restored(store, row.kv_path, found)
     if former and former.kv_path != row.kv_path:
         old = store.read(former.kv_path)
         if old is not None and old.owner.get("tenant-uid") == former.uid:
@@ -53,6 +56,12 @@ def write_credential(
         store.reassign(path, owner, was=found.owner.get("tenant-uid", ""))
     if credentials and (found is None or found.credentials != credentials):
         store.store(path, credentials, after=(found or store.reserve(path, owner)).version)
+
+
+def approve_restored(store: CredentialStore, path: str, found: StoredCredential | None) -> None:
+    """Store a restored credential again. A sync sets a newly written version on the role."""
+    assert found and found.credentials  # noqa: S101, PT018  otherwise the step is `credential`
+    store.store(path, found.credentials, after=found.version)
 
 
 def _retire_roles(row: Row, former: Row, admin: Admin) -> Row:

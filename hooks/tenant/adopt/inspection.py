@@ -49,6 +49,8 @@ def inspect(
     elif "credential" in required and "imported" not in required and not choices.new_password:
         credentials = passwords.in_secret(facts.secret, row)
         findings = replace(findings, is_from_secret=True, obstacle=_obstacle(facts, row, session))
+    elif "revert" in required:
+        findings = replace(findings, obstacle=_obstacle(facts, row, session))
     return _with_login(findings, facts, credentials, session)
 
 

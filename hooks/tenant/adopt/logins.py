@@ -16,7 +16,7 @@ from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
 from hooks.tenant import steps
 from hooks.tenant.adopt import passwords, unregistered_logins
-from hooks.tenant.adopt.apply import write_credential
+from hooks.tenant.adopt.apply import approve_restored, write_credential
 from hooks.tenant.adopt.model import Choices, LoginPlan, Step, another_owner
 
 
@@ -118,6 +118,8 @@ def _write(plan: LoginPlan, row: Row, session: AccountSession) -> None:
         credentials = generate(row.role) if plan.has_step("credential") else plan.verified
         store = session.services.credentials
         write_credential(store, row.kv_path, plan.stored, plan.owner, credentials)
+    if plan.has_step("revert"):
+        approve_restored(session.services.credentials, row.kv_path, plan.stored)
     if former is None:
         session.admin().adoption.register_login(row)
         return

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from hooks.account.adoption import STEP_NAMES, StepName
 from hooks.clients import Credentials, Role, Row, SessionInfo, StoredCredential
@@ -17,6 +17,29 @@ LoginState = Literal[
     "nothing to adopt", "no object", "new", "being deleted", "waits for its Tenant"
 ]
 """Why a login has no steps. A sync creates the role of a `new` one."""
+
+KEEPING_STEPS: frozenset[StepName] = frozenset({"retained", "instance", "restored", "refill"})
+"""The steps that keep all data and passwords, and so can be approved for a whole Instance."""
+
+
+class Target(NamedTuple):
+    """A Tenant to adopt, which need not exist."""
+
+    namespace: str
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class Risk:
+    """What an object has to lose while it is not adopted.
+
+    Attributes:
+        never_provisioned: there is no trace of a role or a password, so it has nothing to lose.
+        password_at_risk: why its Secret may hold the only copy of it; None if it does not.
+    """
+
+    never_provisioned: bool = False
+    password_at_risk: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,9 +91,15 @@ class Step:
 
     @classmethod
     def for_password(cls, name: StepName, stored: StoredCredential | None) -> Step:
-        """Describe the step `refill` or `credential`, given what OpenBao holds."""
+        """Describe the step `refill`, `revert` or `credential`, given what OpenBao holds."""
         if name == "refill":
             return cls(name, "store the Secret's password, which logs in, in OpenBao")
+        if name == "revert":
+            return cls(
+                name,
+                "set the older password in OpenBao on the role, which locks out the clients that"
+                " have the current one",
+            )
         if stored and stored.version:
             return cls(
                 name,
@@ -106,7 +135,7 @@ class LoginPlan(Approvable):
         state: reported if it has neither steps nor problems.
         stored, owner: what OpenBao holds, and the ownership metadata to write there.
         verified: existing credentials to store in OpenBao.
-        uid, restored_external_secret: as for a Tenant.
+        uid, restored_external_secret, risk, is_skipped: as for a Tenant.
     """
 
     name: str
@@ -120,6 +149,8 @@ class LoginPlan(Approvable):
     verified: Credentials | None = None
     uid: str = ""
     restored_external_secret: Manifest | None = None
+    risk: Risk = field(default_factory=Risk)
+    is_skipped: bool = False
 
     def failed(self, *problems: str) -> LoginPlan:
         """Return the plan with these problems instead of its steps."""
@@ -141,6 +172,8 @@ class Plan(Approvable):
         notes: side effects to report.
         uid: that of the object; empty if it does not exist or was not observed.
         restored_external_secret: its ExternalSecret, if that came from a backup and has no owner.
+        risk: set by `assess`.
+        is_skipped: it cannot be adopted, but has nothing to lose, so that is not a failure.
     """
 
     problems: tuple[str, ...] = ()
@@ -153,17 +186,38 @@ class Plan(Approvable):
     notes: tuple[str, ...] = ()
     uid: str = ""
     restored_external_secret: Manifest | None = None
+    risk: Risk = field(default_factory=Risk)
+    is_skipped: bool = False
+
+    @property
+    def parts(self) -> tuple[Plan | LoginPlan, ...]:
+        """The plans of the Tenant and of its logins."""
+        return (self, *self.logins)
 
     @property
     def required(self) -> frozenset[StepName]:
         """The steps of the Tenant and of its logins."""
-        parts: tuple[Approvable, ...] = (self, *self.logins)
-        return frozenset(step.name for part in parts for step in part.steps)
+        return frozenset(step.name for part in self.parts for step in part.steps)
+
+    def skipping(self, approved: frozenset[StepName], *, only_logins: bool = False) -> Plan:
+        """Return the plan, in which objects that fail but were never provisioned are skipped."""
+        is_held = bool(self.problems or self.unapproved(approved))
+        is_skipped = is_held and self.risk.never_provisioned and not only_logins
+
+        def of_login(login: LoginPlan) -> LoginPlan:
+            fails = bool(login.problems or self.problems or is_skipped)
+            return replace(login, is_skipped=fails and login.risk.never_provisioned)
+
+        return replace(self, is_skipped=is_skipped, logins=tuple(map(of_login, self.logins)))
 
     def is_complete(self, approved: frozenset[StepName]) -> bool:
         """Return whether nothing failed and, unless this is a dry run, nothing was left out."""
-        parts: tuple[Plan | LoginPlan, ...] = (self, *self.logins)
-        return not any(each.problems or (approved and each.unapproved(approved)) for each in parts)
+        counted = [each for each in self.parts if not each.is_skipped]
+        if self.is_skipped and counted and (self.problems or approved):
+            return False  # a login that has something to lose waits for it
+        return not any(
+            each.problems or (approved and each.unapproved(approved)) for each in counted
+        )
 
 
 def another_owner(path: str, noun: str) -> str:

@@ -8,8 +8,9 @@ from hooks.account import adoption, external_secret, refill
 from hooks.account.facts import AccountFacts, secret_credentials
 from hooks.account.session import AccountSession
 from hooks.account.spec import login_child_name
-from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret
+from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret, StoredCredential
 from hooks.clients.postgres.privileges.model import quote
+from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.tenant.adopt.model import Choices, LoginPlan, Step
 
@@ -51,9 +52,29 @@ def for_login(
         child = api.get(EXTERNAL_SECRETS, login_child_name(row.name), row.namespace)
         stamp, server = external_secret.stamp_of(child or {}), (session.services.postgres, endpoint)
         candidate = refill.candidate(row, plan.stored, held, stamp, server)
-    names = adoption.password_steps(row, plan.stored, candidate)
-    is_presumed_lost = "credential" in names and not choices.new_password
+    stored = plan.stored if candidate else _checked(plan, row, session)
+    names = adoption.password_steps(row, stored, candidate)
+    is_presumed_lost = "revert" in names or ("credential" in names and not choices.new_password)
     if held and is_presumed_lost and (cause := obstacle(row, held.username, endpoint, session)):
         return plan.failed(unverified(cause))
     steps = (Step.for_password(name, plan.stored) for name in names)
     return replace(plan, steps=(*plan.steps, *steps), verified=candidate)
+
+
+def _checked(
+    plan: LoginPlan, row: Row, session: AccountSession
+) -> StoredCredential | refill.Outdated | None:
+    """Return a login's credential, or Outdated if a sync would reject it as restored."""
+    stored, stamp, services = plan.stored, row.rotation.accepted, session.services
+    if stored is None or stored.owner.get("tenant-uid") != row.uid:
+        return stored
+    if not stamp:
+        child = services.kubernetes.get(EXTERNAL_SECRETS, login_child_name(row.name), row.namespace)
+        is_own = child is not None and manifests.controller_uid(child) == row.uid
+        stamp = external_secret.stamp_of(child or {}) if is_own else ""
+    if not stored.precedes(stamp):
+        return stored
+    try:
+        return refill.check_version(stored, stamp, row.kv_path, services.credentials)
+    except refill.Outdated as outdated:
+        return outdated

@@ -46,7 +46,7 @@ def _why_unverified(draft: Plan, facts: AccountFacts, findings: Findings) -> str
     """Return why the Secret's password, which the plan stores or replaces, could not be tested."""
     if draft.has_step("refill") and isinstance(facts.refill, EffectError):
         return str(facts.refill)
-    return findings.obstacle if draft.has_step("credential") else None
+    return findings.obstacle if draft.has_step("credential", "revert") else None
 
 
 def _other_problems(tenant: TenantFacts) -> tuple[str, ...]:

@@ -87,7 +87,7 @@ def test_accidentally_deleted_instance_can_be_restored(shared: Operation) -> Non
     message = manifests.condition(admin.get("pginstance", spare), "Ready")["message"]
     shared.follow(approve)
     ready = manifests.condition(shared.get(*place), "Ready")["status"]
-    assert (served, f"adopt --instance {spare}" in message, ready) == ("True", True, "True")
+    assert (served, f"adopt pginstance/{spare}" in message, ready) == ("True", True, "True")
 
 
 def named(name: str) -> Manifest:

@@ -14,7 +14,7 @@ APPLY = ("--apply", "retained,instance")
 
 
 def adopt(env, *arguments, **options):
-    code, output = run_cli(env, "adopt", "--instance", "shared", *arguments, **options)
+    code, output = run_cli(env, "adopt", "pginstance/shared", *arguments, **options)
     rows = re.findall(r"^pg\w+ +team-a/(\S+) +\S+ +\S+ +(\S+) +(.+)$", output, re.M)
     results = {name.replace(env.name, "NAME"): (steps, result) for name, steps, result in rows}
     return code, results, output
@@ -27,6 +27,9 @@ def adopt(env, *arguments, **options):
         ("team-a", "--instance", "shared"),
         ("--instance", "shared", "--password-stdin"),
         *(("--instance", "shared", "--apply", step) for step in ("moved", "lost", "credential")),
+        ("pginstance/shared", "--apply", "revert"),
+        ("pgtenant/orders", "-n", ""),
+        ("pgtenant/", "-n", "team-a"),
     ],
 )
 def test_invalid_arguments_are_rejected(shared_env, arguments):
@@ -46,7 +49,7 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
         "absent": ("-", "no object"),
         "reader": ("retained", "not done"),
     }
-    assert output.splitlines()[-1] == f"{COMMAND} --instance shared --apply retained,instance"
+    assert output.splitlines()[-1] == f"{COMMAND} pginstance/shared --apply retained,instance"
     assert adopt(env, "--apply", "retained")[:2] == (1, results)
     assert (adopt(env, *APPLY)[0], adopt(env, *APPLY)[0]) == (0, 0)
 
@@ -70,10 +73,10 @@ def test_failing_objects_do_not_stop_the_others(env):
         {
             "NAME": ("retained,instance", "done"),
             "foreign": ("-", "failed"),
-            "invalid": ("-", "failed"),
+            "invalid": ("-", "skipped"),
             "later": ("-", "new"),
             "reader": ("retained", "done"),
-            "held": ("-", "waits for its Tenant"),
+            "held": ("-", "skipped"),
             "NAMEa": ("-", "failed"),
             "NAMEb": ("lost", "not done"),
         },
@@ -86,13 +89,13 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     create_unmanaged(env)
     code, _, output = adopt(env, *APPLY)
     words = output.splitlines()[-1].split()
-    assert (code, "--password-stdin" in words) == (1, True)
+    assert (code, "--password-stdin" in words) == (0, True)
     assert run_cli(env, *words[words.index("adopt") :])[0] == 0
     assert env.settled_status()[0] == "Ready"
 
 
 def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, monkeypatch):
-    monkeypatch.setattr("hooks.commands.adopt_instance._PAUSE_SECONDS", 0)
+    monkeypatch.setattr("hooks.commands.adopt_tenants._PAUSE_SECONDS", 0)
     name, previous = env.name, manifests.uid(env.create_ready_tenant())
     env.make_login()
     env.name = f"{name}z"

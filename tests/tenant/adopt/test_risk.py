@@ -1,0 +1,91 @@
+"""An object that cannot be adopted is skipped only if it has nothing to lose."""
+
+import json
+
+import pytest
+
+from hooks.clients import CredentialStore, Kubernetes
+from hooks.clients.postgres.rows import Rows
+from hooks.core.errors import Unavailable
+from metalocal.cluster.kinds import SECRET
+from tests.support.accounts.adoption import run_cli
+from tests.support.accounts.drill import as_velero_restores, rebuild
+
+SKIPPED = "skipped, because it was never provisioned and has nothing to lose"
+
+
+def adopt(env, *target):
+    """Return the exit code, the result and whether it is at risk for each object, and stderr."""
+    target = target or ("pginstance/shared",)
+    code, output = run_cli(env, "adopt", *target, "--apply=retained,instance,refill", "-o", "json")
+    errors, brace, rest = output.partition("{\n")
+    entries = (e for each in json.loads(brace + rest)["tenants"] for e in (each, *each["logins"]))
+    return code, [(each["result"], bool(each["passwordAtRisk"])) for each in entries], errors
+
+
+@pytest.mark.parametrize("spec", [{"loginRole": "pg_invalid"}, {"extensions": ["nonesuch"]}])
+def test_invalid_new_tenant_is_skipped_unless_it_is_named(env, spec):
+    env.make_tenant(**spec)
+    env.make_login()
+    for target in (("pginstance/shared",), ("-n", "team-a")):
+        code, results, errors = adopt(env, *target)
+        assert (code, results, errors.count(SKIPPED)) == (0, [("skipped", False)] * 2, 2)
+    named = adopt(env, "pgtenant", env.name, "-n", "team-a")
+    assert named[:2] == (1, [("failed", False), ("skipped", False)])
+
+
+def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    secrets = [as_velero_restores(each) for each in env.cluster.list(SECRET, "team-a")]
+    env.edit(loginRole="pg_invalid", credential={"secretName": "another"})
+    rebuild(env)
+    safe = (1, [("failed", False), ("waits for its Tenant", False)])
+    code, results, errors = adopt(env)
+    assert ((code, results), errors.count("its password is not at risk")) == (safe, 2)
+
+    restored = [env.cluster.create(each) for each in secrets]
+    assert adopt(env)[:2] == safe  # OpenBao has the same passwords
+
+    for path in (env.path, f"{env.path}/reader"):
+        env.services().credentials.destroy(path)
+    code, results, errors = adopt(env)
+    assert (code, results) == (1, [("failed", True), ("waits for its Tenant", True)])
+    assert "its password is at risk: Secret reader-login has one that OpenBao lacks" in errors
+
+    for each in restored:
+        env.remove(SECRET, each)
+    assert adopt(env)[:2] == safe  # only the registry rows are left
+
+
+def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
+    env.create_ready_tenant()
+    env.edit(loginRole="pg_invalid")
+    env.put(username=env.name, password="not-that-of-the-secret")
+    assert adopt(env)[:2] == (1, [("failed", True)])
+
+
+@pytest.mark.parametrize(
+    ("client", "method", "is_at_risk"),
+    [
+        (Kubernetes, "secret", True),
+        (Kubernetes, "labelled", True),
+        (CredentialStore, "read", False),  # no Secret has a password
+        (Rows, "all_rows", False),
+    ],
+)
+def test_failed_read_prevents_skipping(env, monkeypatch, client, method, is_at_risk):
+    def fail(*_, **__):
+        raise Unavailable("the server", "it is down")
+
+    env.make_tenant(loginRole="pg_invalid")
+    monkeypatch.setattr(client, method, fail)
+    assert adopt(env)[:2] == (1, [("failed", is_at_risk)])
+
+
+@pytest.mark.parametrize(
+    "target", [("typo",), ("-n", "typo"), ("pgtenant/typo", "-n", "team-a"), ("pginstance/typo",)]
+)
+def test_name_that_matches_nothing_is_an_error(shared_env, target):
+    code, output = run_cli(shared_env, "adopt", *target)
+    assert (code, "typo" in output) == (1, True)
