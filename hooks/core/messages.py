@@ -17,11 +17,6 @@ PAUSED = (
 _FEW = 3
 
 
-def adopt_command(_controller_namespace: str, namespace: str, tenant: str) -> str:
-    """Return `adopt_tenant_command`."""
-    return adopt_tenant_command(namespace, tenant)
-
-
 def adopt_tenant_command(namespace: str, tenant: str) -> str:
     """Return the dry run of the adoption of a Tenant and its logins."""
     return f"{PLUGIN} adopt pgtenant/{tenant} -n {namespace}"

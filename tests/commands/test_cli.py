@@ -60,11 +60,11 @@ def test_serve_lists_settings_errors(capsys: pytest.CaptureFixture[str]) -> None
 
 
 @pytest.mark.parametrize("typed", ["adopt team-a/orders --apply=lost", "onboard team-a"])
-def test_command_outside_pod_suggests_kubectl_exec(
+def test_command_outside_pod_suggests_the_plugin(
     typed: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(typed.split()) == 2
-    command = "kubectl -n database-hooks exec deploy/database-hooks -- python -m hooks"
+    command = "kubectl hooks"
     assert capsys.readouterr().err.splitlines()[-1] == (
         f"hooks: the controller's Pod has these settings: run {command} {typed}"
     )
@@ -154,7 +154,7 @@ def test_why_accepts_name_after_option(
 def test_unknown_option_prints_subcommand_usage(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         main(["adopt", "team-a/orders", "--aply"])
-    assert capsys.readouterr().err.startswith("usage: hooks adopt [-h] [--apply STEPS]")
+    assert capsys.readouterr().err.startswith("usage: hooks adopt [-h] [-n NAMESPACE]")
 
 
 def test_version_flag_prints_version(capsys: pytest.CaptureFixture[str]) -> None:

@@ -121,13 +121,14 @@ def test_tenant_that_cannot_be_adopted_is_reported_with_its_problem(env, kubectl
 def test_invalid_new_objects_are_reported_and_skipped(env, kubectl):
     env.make_tenant("invalid", loginRole="pg_invalid")
     env.make_login("misnamed", loginRole="pg_reader")
-    env.make_login("custom", access="Custom", grants=[{"schema": "pg_catalog"}])
+    typo = {"metadata": {"annotations": {"database.ddupan.top/rotate-every": "soon"}}}
+    env.cluster.replace(merged(env.make_login("held"), typo))
     outcome = kubectl.plugin(APPLY)
     skipped = {line.split(":")[0] for line in outcome.stdout if ": skipped, because" in line}
     assert skipped == {
         "pgtenant team-a/invalid",
         "pglogin team-a/misnamed",
-        "pglogin team-a/custom",
+        "pglogin team-a/held",
     }
     assert (outcome.code, outcome.stdout[-1]) == (0, "2 of 2 objects are Ready.")
 

@@ -79,8 +79,10 @@ def assess(
         return _read(account, rows_of(lambda each: each.logins.rows), services)
 
     def with_risk(part: _Part, read: Callable[[], Risk]) -> _Part:
-        risk = _from_plan(part, plan, approved) or read_or_error(read)
-        return replace(part, risk=_unknown(risk) if isinstance(risk, EffectError) else risk)
+        try:
+            return replace(part, risk=_from_plan(part, plan, approved) or read())
+        except EffectError as error:
+            return replace(part, risk=_unknown(error))
 
     with connect(TENANT, config, services) as session:
         assessed = (with_risk(each, partial(of_login, each.name)) for each in plan.logins)

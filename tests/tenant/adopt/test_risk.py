@@ -38,8 +38,8 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
     env.create_ready_tenant()
     env.create_ready_login()
     secrets = [as_velero_restores(each) for each in env.cluster.list(SECRET, "team-a")]
-    env.edit(loginRole="pg_invalid", credential={"secretName": "another"})
     rebuild(env)
+    env.edit(loginRole="pg_invalid", credential={"secretName": "another"})
     safe = (1, [("failed", False), ("waits for its Tenant", False)])
     code, results, errors = adopt(env)
     assert ((code, results), errors.count("its password is not at risk")) == (safe, 2)
@@ -60,6 +60,7 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
 
 def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
     env.create_ready_tenant()
+    env.lose_status()
     env.edit(loginRole="pg_invalid")
     env.put(username=env.name, password="not-that-of-the-secret")
     assert adopt(env)[:2] == (1, [("failed", True)])
@@ -75,9 +76,12 @@ def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
     ],
 )
 def test_failed_read_prevents_skipping(env, monkeypatch, client, method, is_at_risk):
-    def fail(*_, **__):
+    def fail(self, *arguments, **options):
+        if arguments[:1] == ("database-hooks",):  # the admin Secret
+            return read(self, *arguments, **options)
         raise Unavailable("the server", "it is down")
 
+    read = getattr(client, method)
     env.make_tenant(loginRole="pg_invalid")
     monkeypatch.setattr(client, method, fail)
     assert adopt(env)[:2] == (1, [("failed", is_at_risk)])
