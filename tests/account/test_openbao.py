@@ -25,7 +25,7 @@ from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.environment import NOTHING, TenantEnvironment
 from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
 from tests.support.docs.manual import Manual
-from tests.support.docs.pages import commands
+from tests.support.docs.procedure import follow_steps
 from tests.support.openbao import fault_proxy
 
 Wrap = Callable[[Services], Services]
@@ -188,7 +188,8 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
         env.change_secret(host="edited")  # before any sync has pinned the ExternalSecret
         env.project()  # projects the restored password, which does not log in yet
         assert env.secret()["password"] == before.password
-        Manual(env, tmp_path).follow(*commands("A restored OpenBao"))
+        dry_run, _ = follow_steps("A restored OpenBao", Manual(env, tmp_path).follow)
+        assert f"{env.name}: revert: " in dry_run
         assert (env.settled_status()[0], env.secret()["password"]) == ("Ready", before.password)
         with env.session(before):
             pass

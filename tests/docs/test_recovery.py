@@ -114,7 +114,7 @@ def test_secrets_name_the_old_server_until_a_dump_is_adopted(env, manual, restor
     restore()
     assert advised_steps(env)[:2] == [("Conflict", "restored")] * 2
     assert env.secret()["port"] == old
-    dry_run, _ = follow_steps("Dump and restore a server", manual.follow)
+    _, dry_run, _ = follow_steps("Dump and restore a server", manual.follow)
     assert re.findall(r" (\S+) +not done", dry_run) == ["restored"] * 4
     assert (env.secret()["port"], drill.failures()) == (str(env.postgres.port), [])
     assert drill.state()[0] == roles

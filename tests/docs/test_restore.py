@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 from hooks.core import manifests
+from hooks.plugin.pause import _TO_COMMIT
 from hooks_demo.shipped import crds
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.builders import merged
@@ -23,16 +25,21 @@ PROCEDURES = (
 
 
 @pytest.mark.parametrize("title", PROCEDURES)
-def test_procedure_pauses_for_the_tested_commands(title: str) -> None:
-    """The tests of init SQL and Druid run these commands from the sections on one kind."""
-    (mark,), (annotate,) = map(commands, ("Restore a PostgresCluster", "Restore DruidIngestions"))
-    if "namespace" in title:
-        annotate = "grep '^team-a ' druidingestions.txt | " + annotate.replace(
-            " <druidingestions.txt", ""
-        )
-    marked = ("Druid", "Init SQL", "Druid or init SQL")
-    found = [each for step in steps(title) if step.condition in marked for each in step.commands]
-    assert found == ["kubectl hooks pause\n", annotate, mark, "kubectl hooks resume\n"]
+def test_procedure_is_paused_from_before_the_restore_until_before_the_adoption(title: str) -> None:
+    """The tests of init SQL and Druid run the commands of "After you restore"."""
+    restoring = re.compile("Apply your manifests|Apply the namespace|Restore the (objects|name)")
+    texts = [step.text for step in steps(title)]
+    pause, restore, annotate, mark, resume, dry_run = (
+        next(index for index, text in enumerate(texts) if re.search(pattern, text))
+        for pattern in ("hooks pause", restoring, "adopt-id=", "hippo", "hooks resume", "dry run")
+    )
+    assert pause < restore < annotate < mark < resume < dry_run
+
+
+def test_setting_to_commit_is_the_one_that_the_plugin_prints() -> None:
+    (commit, _) = steps("Before you restore")
+    settings = re.findall(r"`([^`]*PAUSED[^`]*)`", commit.text)
+    assert [each in _TO_COMMIT for each in settings] == [True, True]
 
 
 @pytest.mark.parametrize("ended", [True, False])
@@ -49,9 +56,8 @@ def test_restored_batch_does_not_run_again(tmp_path: Path, *, ended: bool) -> No
         stored = api.create(created)
         api.replace_status(stored | {"status": created["status"]})
         api.create(merged(created, {"metadata": {"name": "new"}}))
-        _pg_dump, inspect = commands("Backup and restore")[:2]
-        shell.run_shell(inspect)
-        (annotate,) = commands("Restore DruidIngestions")
+        shell.run_shell(*commands("Save the task IDs"))
+        annotate, _mark, _resume = commands("After you restore")
         shell.run_shell(annotate)
         kind = next(kind for kind in api.kinds if kind.kind == created["kind"])
         notes = manifests.annotations(api.get(kind, NAMESPACE, "load") or {})

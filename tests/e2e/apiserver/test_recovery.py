@@ -20,12 +20,13 @@ from tests.support.accounts.vault_backup import VaultBackup
 from tests.support.cluster.installation import ADMIN_SECRET, set_up_team
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
-from tests.support.docs.procedure import follow_steps
+from tests.support.docs.procedure import follow_steps, steps
 from tests.support.server.process import until
 
 STEPS = ["retained,instance", "retained"] * 2
 PARENTS = "pginstance,pgtenant,pglogin"
 ESO = "external-secrets"
+INVALID = ["x-invalid", "x-misnamed", "x-mistyped", "x-waiting"]
 
 
 class Clusters:
@@ -36,16 +37,17 @@ class Clusters:
         blue.make_instance(name=self.instance)
         self.drill = Drill(blue, self.instance)
         self.admin, self.selector = green.administrator, f"-l drill={blue.name}"
-        self._is_stopped = False
+        self._is_stopped, self._last_approval = False, ""
         self.in_blue = Manual(blue, blue.directory, {"shared": self.instance}).follow
 
     def in_green(self, block):
         """Run a block for this test's objects."""
         block = block.replace("shared", self.instance).replace("--all", self.selector)
         if f"scale deployment {ESO}" in block:
-            scale, _, rest = block.partition("\n")
-            self._scale_external_secrets(scale)
-            return self.green.follow(rest)
+            self._scale_external_secrets(block)
+            return ""
+        if "--apply" in block:
+            self._last_approval = block
         if self._is_stopped and "--apply" in block:
             result = self.admin.hooks(*block.split()[2:])
             assert (result.returncode, "--replicas=1" in result.stderr) == (1, True), result
@@ -67,6 +69,26 @@ class Clusters:
         self.admin.apply(instance, *others)
         assert steps_of(adopt_all(self.in_green)) == STEPS
         self.drill.assert_secrets(partial(self.green.secret, NAMESPACE))
+
+    @contextmanager
+    def invalid_objects(self):
+        """Yield the manifests of objects that cannot be provisioned, and delete them afterwards."""
+        tenant, typo = self.drill.databases[0], {f"{PREFIX}rotate-every": "soon"}
+        invalid = [
+            {"apiVersion": GROUP, "kind": kind.kind, "spec": spec}
+            | {"metadata": {"name": name, "namespace": NAMESPACE, "annotations": annotations}}
+            for kind, name, annotations, spec in (
+                (TENANTS, "x-invalid", {}, {"instanceRef": self.instance}),
+                (LOGINS, "x-waiting", {}, {"tenantRef": "x-invalid"}),
+                (LOGINS, "x-misnamed", {}, {"tenantRef": tenant, "loginRole": "pg_reader"}),
+                (LOGINS, "x-mistyped", typo, {"tenantRef": tenant}),
+            )
+        ]
+        try:
+            yield invalid
+        finally:
+            stdin = yaml.safe_dump_all(invalid)
+            self.admin.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=stdin)
 
     def delete_in_green(self):
         self.in_green(*commands("Blue/green and back"))
@@ -112,6 +134,11 @@ class Clusters:
         """Follow a procedure, and return its output. No Secret or role changes meanwhile."""
         with self.drill.undisturbed(), secret_history(self.admin, NAMESPACE) as history:
             printed = follow_steps(title, self.in_green, conditions, actions)
+            if (
+                "Repeat the adoption" in steps(title)[-1].text
+                and steps(title)[-1].condition in conditions
+            ):
+                printed.append(self.in_green(self._last_approval))
         own = [values for name, values in history.items() if self.blue.name in name]
         assert sorted(own, key=str) == sorted(([c] for _, c, _ in self.drill.clients), key=str)
         states = [manifests.condition(each, "Ready") for each in self.objects(PARENTS)]
@@ -122,7 +149,12 @@ class Clusters:
 def listed_steps(printed):
     """Return the steps in the table of the dry run."""
     dry_run = next(each for each in printed if "not done" in each)
-    return re.findall(r"^pg(?:tenant|login) +\S+ +\S+ +\S+ +(\S+)", dry_run, re.M)
+    return re.findall(r"^pg(?:tenant|login) +team-a/(?!x-)\S+ +\S+ +\S+ +(\S+)", dry_run, re.M)
+
+
+def skipped(printed):
+    """Return the objects that the last adoption has skipped."""
+    return sorted(re.findall(r"^pg\w+ team-a/(\S+): skipped, because", printed[-1], re.M))
 
 
 @contextmanager
@@ -156,18 +188,19 @@ def test_lost_cluster_is_rebuilt_and_runs_no_batch_again(clusters):
         place = "druidin", manifests.name(batch), namespace
         admin.apply(batch)
         task = green.await_ready(*place)["status"]["taskId"]
-        _pg_dump, save_task_ids = commands("Backup and restore")
+        (save_task_ids,) = commands("Save the task IDs")
         green.follow(save_task_ids.replace(" -A ", f" -n {namespace} "))
         in_git = [*map(as_in_git, clusters.objects(PARENTS)), batch]
         clusters.lose(batch)
 
-        printed = clusters.recover(
-            "The cluster is lost",
-            ("Druid", "Druid or init SQL"),
-            {"Apply your manifests": lambda: admin.apply(*in_git)},
-        )
+        with clusters.invalid_objects() as invalid:
+            printed = clusters.recover(
+                "The cluster is lost",
+                ("Druid", "Druid or init SQL"),
+                {"Apply your manifests": lambda: admin.apply(*in_git, *invalid)},
+            )
 
-        assert listed_steps(printed) == STEPS
+        assert (listed_steps(printed), skipped(printed)) == (STEPS, INVALID)
         assert (green.await_ready(*place)["status"]["taskId"], len(druid.submissions)) == (task, 1)
         admin.kubectl("delete", "druidin", "--all", "-n", namespace)
 
@@ -211,13 +244,15 @@ def test_restored_vault_is_refilled_from_the_secrets(clusters, is_refresh_pendin
     clusters.change_passwords()
     conditions = ["Raft snapshot", *["Pending refresh"] * is_refresh_pending]
 
-    printed = clusters.recover(
-        "OpenBao is lost or restored", conditions, {"Restore OpenBao": restore}
-    )
+    with clusters.invalid_objects() as invalid:
+        clusters.admin.apply(*invalid)
+        printed = clusters.recover(
+            "OpenBao is lost or restored", conditions, {"Restore OpenBao": restore}
+        )
 
     checked = re.findall(rf"^team-a +\S*{clusters.blue.name}\S* +(.*)", "".join(printed), re.M)
     assert [each.split() for each in checked] == [["OnChange", "True"]] * 4
-    assert listed_steps(printed) == ["refill"] * 4
+    assert (listed_steps(printed), skipped(printed)) == (["refill"] * 4, INVALID)
 
 
 def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):

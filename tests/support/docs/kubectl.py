@@ -230,7 +230,7 @@ class Kubectl:
         tenants, logins = (
             self.cluster.list(self._kinds[kind][0]) for kind in ("pgtenant", "pglogin")
         )
-        name = "" if words[1].startswith("pginstance/") else words[1].partition("/")[2]
+        name = words[1].removeprefix("pgtenant/") if words[1].startswith("pgtenant/") else ""
         for one in (*tenants, *logins):
             if name in ("", one["spec"].get("tenantRef", manifests.name(one))):
                 ready = manifests.condition(one, "Ready")

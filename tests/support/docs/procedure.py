@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import MappingProxyType
 
 from tests.support.docs.pages import fenced, page_with_heading, section
 
 _STEP = re.compile(r"^\d+\. (.*\n(?:(?: .*)?\n)*)", re.M)
 _CONDITION = re.compile(r"\*([^*]+) only\.\* ")
+_ADDITION = re.compile(
+    r"^\*([^*]+) only\.\* Add \[(.+?)\]\S+\sbefore step (\d+), and\s\[(.+?)\]\S+\safter step (\d+)",
+    re.M,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,13 +27,27 @@ class Step:
 
 
 def steps(title: str) -> list[Step]:
-    """Return the numbered steps of a section."""
-    found = []
-    for text in _STEP.findall(section(page_with_heading(title), title)):
-        condition = _CONDITION.match(text)
-        commands = tuple(block.text for block in fenced(text, "sh"))
-        found.append(Step(condition[1] if condition else "", " ".join(text.split()), commands))
-    return found
+    """Return the numbered steps of a section, with those of the sections that it adds.
+
+    A line such as "*X only.* Add [A](...) before step 2, and [B](...) after step 3" adds the steps
+    of the sections A and B, under the condition X unless they have their own.
+    """
+    source = section(page_with_heading(title), title).partition("\n#")[0]
+    groups = [[_step(text)] for text in _STEP.findall(source)]
+    for condition, first, before, last, after in _ADDITION.findall(source):
+        groups[int(before) - 1][:0] = _under(condition, first)
+        groups[int(after) - 1] += _under(condition, last)
+    return [step for group in groups for step in group]
+
+
+def _step(text: str) -> Step:
+    condition = _CONDITION.match(text)
+    commands = tuple(block.text for block in fenced(text, "sh"))
+    return Step(condition[1] if condition else "", " ".join(text.split()), commands)
+
+
+def _under(condition: str, title: str) -> list[Step]:
+    return [replace(step, condition=step.condition or condition) for step in steps(title)]
 
 
 def follow_steps(
@@ -42,7 +60,7 @@ def follow_steps(
 
     Args:
         title: the heading of the procedure.
-        run: runs a shell block.
+        run: runs a shell block, except those of velero, which the test imitates.
         conditions: those that apply.
         actions: what to do before a step's commands, by a phrase that only that step contains.
     """
@@ -55,5 +73,5 @@ def follow_steps(
         for phrase, action in actions.items():
             if phrase in step.text:
                 action()
-        printed += [run(block) for block in step.commands]
+        printed += [run(block) for block in step.commands if not block.startswith("velero ")]
     return printed
