@@ -27,7 +27,9 @@ def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
         return Wait.on(instance, reason=DEPENDENCY_UNAVAILABLE)
     if instance is None:
         message = f"{subject} does not exist: create it, or correct spec.instanceRef"
-        return Wait(INSTANCE_NOT_READY, message, inconclusive=True, grace=APPLY_SECONDS)
+        return Wait(
+            INSTANCE_NOT_READY, message, inconclusive=True, grace=APPLY_SECONDS, definite=True
+        )
     if instance.edited:
         message = f"{subject} was edited, and is being checked again"
         return Wait(RECONCILING, message, inconclusive=True)

@@ -51,14 +51,18 @@ def register(
         # Inconclusive keeps the phase. Otherwise the next sync would treat the object as new.
         if conflict is not None:
             return Wait(
-                conflict.reason, conflict.message, inconclusive=True, remedy=conflict.remedy
+                conflict.reason,
+                conflict.message,
+                inconclusive=True,
+                remedy=conflict.remedy,
+                definite=True,
             )
         message = (
             f"status shows a provisioned {identity.kind.asset}, but the registry of"
             f" PostgreSQLInstance {facts.instance.name} has no row for this {identity.kind.noun}:"
             f" point spec.endpoint of the Instance back to its old server; or {lost.text}"
         )
-        return Wait(CONFLICT, message, inconclusive=True, remedy=lost.remedy)
+        return Wait(CONFLICT, message, inconclusive=True, remedy=lost.remedy, definite=True)
     for row in facts.server.conflicts:
         if identity.has_name_of(row) and row.role_oid is None and row.database_oid is None:
             return Act(DiscardRow(row.uid), PROVISIONING_FAILED, "removing an unused registry row")

@@ -74,7 +74,11 @@ def owns_database(facts: LoginFacts) -> bool:
 
 def _not_ready(message: str, *, grace: float = 0) -> Wait:
     return Wait(
-        TENANT_NOT_READY, f"{message}. An existing Secret is kept", inconclusive=True, grace=grace
+        TENANT_NOT_READY,
+        f"{message}. An existing Secret is kept",
+        inconclusive=True,
+        grace=grace,
+        definite=True,
     )
 
 
