@@ -153,7 +153,7 @@ def gather_deletion(
     left = DeletionFacts(
         identity,
         Previous.of(parent),
-        recovery(identity, tenant_name, config),
+        recovery(identity, tenant_name),
         config.kv_path(identity.namespace, tenant_name, identity.name),
         instance_name=(parent.get("status") or {}).get("instance"),  # the Tenant may be deleted
     )

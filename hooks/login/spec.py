@@ -91,7 +91,7 @@ class LoginSpec:
             secret_name=self.secret_name,
             external_secret_name=login_child_name(identity.name),
             kv_path=self.config.kv_path(identity.namespace, self.tenant, identity.name),
-            recovery=recovery(identity, self.tenant, self.config),
+            recovery=recovery(identity, self.tenant),
             config=self.config,
             options=self.options,
             database_owner=(tenant_row.namespace, tenant_row.name),
@@ -130,7 +130,7 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
     )
 
 
-def recovery(identity: Identity, tenant: str, _config: Config) -> Recovery:
+def recovery(identity: Identity, tenant: str) -> Recovery:
     """Return the advice for a login: it is adopted with its Tenant, or else recreated."""
     adopt = messages.adopt_tenant_command(identity.namespace, tenant)
     step = partial(advice, command=adopt, noun=LOGIN.noun, asset=LOGIN.asset)
