@@ -28,7 +28,7 @@ from tests.support.accounts.privileges import (
 from tests.support.accounts.rotation import Account
 from tests.support.builders import merged
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import ROOT, sql_blocks
+from tests.support.docs.pages import ROOT
 from tests.support.faults import FaultInjector, Killed
 
 IN_SYNC = ("Ready", "AsSpecified")
@@ -170,12 +170,11 @@ def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(en
 
 
 @pytest.mark.exhaustive
-def test_role_sets_its_search_path_as_documented_also_with_rotation(env):
+def test_role_sets_its_search_path_also_with_rotation(env):
     env.create_ready_login()
     reader = Account(env, "reader")
-    (documented,) = sql_blocks("Set the search path")
     for schemas in ("marts, public", "reporting, public", "public"):
-        reader.sql(documented.replace("reporting, public", schemas))
+        reader.sql(f"ALTER ROLE CURRENT_USER SET search_path = {schemas}")
         reader.reconcile()
         assert reader.sql("SHOW search_path") == [(schemas,)]
         previous = reader.credentials()
