@@ -60,6 +60,7 @@ spec:
             "database.ddupan.top/lc-collate",
             "database.ddupan.top/lc-ctype",
             "database.ddupan.top/locale",
+            "database.ddupan.top/role-settings",
             "database.ddupan.top/rotate-every",
             "database.ddupan.top/rotate-now",
             "database.ddupan.top/schemas",
@@ -69,6 +70,7 @@ spec:
           ],
           "PostgreSQLLogin": [
             "database.ddupan.top/reapply-privileges",
+            "database.ddupan.top/role-settings",
             "database.ddupan.top/rotate-every",
             "database.ddupan.top/rotate-now",
             "database.ddupan.top/secret-annotations",
