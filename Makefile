@@ -61,7 +61,7 @@ check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
 	@$(BIN)/lint-imports
 	@$(BIN)/python -m docgen --check
 
-docs: $(STAMP) ## Regenerate docs/reference and the charts' copies of the manifests
+docs: $(STAMP) ## Regenerate docs/reference and the other generated files
 	@$(BIN)/python -m docgen
 
 format: $(STAMP) ## Format the code
@@ -106,7 +106,7 @@ e2e-monitoring: $(STAMP) ## Test the alerts with Prometheus, and kube-state-metr
 	@command -v promtool >/dev/null || { echo "promtool is needed; Debian's package is prometheus" >&2; exit 1; }
 	@$(PYTEST) -m e2e tests/e2e/monitoring
 
-e2e-node: $(STAMP) ## Test the controller and its Jobs on a real Kubernetes node (needs root)
+e2e-node: $(STAMP) ## Test the installation pages and init SQL Jobs on a real Kubernetes node (needs root)
 	@test "$$(id -u)" = 0 || { echo "root is needed for containers and their network" >&2; exit 1; }
 	@dpkg --status $(NODE_PACKAGES) >/dev/null 2>&1 || $(APT_INSTALL) $(NODE_PACKAGES)
 	@$(PYTEST) -m e2e $(NODE)

@@ -4,19 +4,21 @@ import argparse
 import sys
 
 from docgen import ROOT
+from docgen.admission import policy_files
 from docgen.copies import copies
 from docgen.markdown import page
 from docgen.pages import PAGES
+from docgen.trial import trial_files
 
 
 def main() -> None:
-    """Write or compare every page of the reference, and the charts' copies."""
+    """Write or compare every generated file."""
     parser = argparse.ArgumentParser(prog="docgen")
     parser.add_argument("--check", action="store_true", help="fail if a file is out of date")
     is_check = parser.parse_args().check
     reference = ROOT / "docs" / "reference"
     pages = {reference / f"{name}.md": page(paragraphs()) for name, paragraphs in PAGES.items()}
-    for path, text in (pages | copies()).items():
+    for path, text in (pages | copies() | trial_files() | policy_files()).items():
         if not is_check:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")

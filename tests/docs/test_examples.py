@@ -8,7 +8,16 @@ import yaml
 
 from hooks.settings import SETTINGS
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import KUSTOMIZE, blocks, label, pages
+from tests.support.docs.pages import (
+    KUSTOMIZE,
+    PREREQUISITES,
+    TRY,
+    blocks,
+    commands,
+    label,
+    pages,
+    sql_blocks,
+)
 from tests.support.manifests.files import (
     BASE,
     ROOT,
@@ -20,6 +29,7 @@ from tests.support.manifests.files import (
 )
 
 KUSTOMIZE_GROUP = "kustomize.config.k8s.io/"
+EXAMPLES = ROOT / "examples"
 OURS = {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 OURS |= {"DruidIngestion", "PostgresCluster"}
 
@@ -42,6 +52,20 @@ def test_examples_match_crd_schemas(page: Path) -> None:
         if manifest["kind"] in OURS and "spec" in manifest:  # not an excerpt of the metadata
             assert problems(manifest) == []
             assert unknown_fields(manifest, schema(manifest["kind"])) == []
+
+
+def test_example_files_match_crd_schemas() -> None:
+    files = (EXAMPLES / name for name in ("instance.yaml", "orders.yaml", "try/instance.yaml"))
+    ours = [each for each in load(*files) if each["kind"] in OURS]
+    found = [problems(each) + unknown_fields(each, schema(each["kind"])) for each in ours]
+    assert found == [[], [], []]
+
+
+def test_trial_uses_prerequisites_and_admin_role_of_installation() -> None:
+    charts, _ = commands(PREREQUISITES)
+    assert charts in commands("Set up", TRY)
+    (role,) = sql_blocks("The admin role")
+    assert role in (EXAMPLES / "try" / "servers" / "admin-role.sql").read_text()
 
 
 @pytest.mark.parametrize("page", pages(), ids=label)

@@ -25,7 +25,7 @@ _COMMAND = re.compile(
     r"(?m)(?:^|^\$ |-m |&& |\| |/bin/)(hooks|kubectl hooks|metalocal) ([a-z][\w-]*)"
 )
 _PROGRAMS = {"hooks": main, "kubectl hooks": plugin, "metalocal": metalocal.main}
-_FOLDERS = (".ci", "bench", "charts", "crds", "docgen", "docs", "hooks", "hooks_demo")
+_FOLDERS = (".ci", "bench", "charts", "crds", "docgen", "docs", "examples", "hooks", "hooks_demo")
 _FOLDERS += ("metacontroller", "metalocal", "samples", "tests")
 _FILES = ("Makefile", "Dockerfile", "LICENSE", "pyproject.toml", "requirements.txt", "README.md")
 _FILES += ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
@@ -47,7 +47,7 @@ def test_local_links_resolve_to_page_and_anchor(page: Path) -> None:
 
 
 def test_doc_links_in_code_and_manifests_resolve() -> None:
-    shipped = ("charts", "hooks", "metacontroller", "samples")
+    shipped = ("charts", "examples", "hooks", "metacontroller", "samples")
     files = [file for name in shipped for file in (ROOT / name).rglob("*") if file.is_file()]
     named = {
         found

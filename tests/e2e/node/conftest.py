@@ -14,18 +14,23 @@ import pytest
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
-from tests.e2e.node import host_state, images
+from tests.e2e.node import host_state, images, prerequisites
 from tests.e2e.node.deployment import Deployed, deployed
 from tests.e2e.node.node import Node
-from tests.e2e.node.paths import ADDRESS, PODS
+from tests.e2e.node.paths import ADDRESS, HERE, PODS
 
 _POSTGRES = "postgresql.databases.svc.cluster.local"
 _HBA = ("host all all 127.0.0.1/32 scram-sha-256", f"host all all {PODS} scram-sha-256")
 
 
+def pytest_collection_modifyitems(items: list[pytest.Function]) -> None:
+    """Run the tests that start their own node before the shared one exists."""
+    items.sort(key=lambda item: item.path.parent == HERE and "node" in item.fixturenames)
+
+
 @pytest.fixture(scope="session")
 def archives(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
-    return images.build_all(tmp_path_factory.mktemp("images"))
+    return images.build_all(tmp_path_factory.mktemp("images"), prerequisites.binaries())
 
 
 @pytest.fixture(scope="session")

@@ -80,6 +80,11 @@ def start(archives: Sequence[Path]) -> Process:
     return containerd
 
 
+def tag(image: str, name: str) -> None:
+    """Give an imported image another name."""
+    _ctr("images", "tag", "--force", image, name)
+
+
 def remove_all() -> None:
     """Stop and remove all containers. Does nothing if containerd is not running."""
     with suppress(Failed):

@@ -15,8 +15,9 @@ import yaml
 from hooks.core.manifests import Manifest
 from metalocal.processes import Process
 from tests.e2e.node import containers, control_plane, host_state, identities, network, worker
-from tests.e2e.node.paths import LOGS, NAME, RUN
+from tests.e2e.node.paths import API, LOGS, NAME, RUN
 from tests.e2e.node.programs import Failed, run
+from tests.support.cluster.control_plane import ControlPlane
 from tests.support.tools.programs import program
 
 
@@ -61,6 +62,15 @@ class Node:
     def apply(self, *objects: Manifest) -> None:
         """Apply objects, in this order."""
         self.kubectl("apply", "-f", "-", stdin=yaml.safe_dump_all(objects))
+
+    @property
+    def control_plane(self) -> ControlPlane:
+        """The API server's address and an administrator's credentials."""
+        return ControlPlane(API, self.ca_file, self.kubeconfig, LOGS / "audit.log")
+
+    def tag(self, image: str, name: str) -> None:
+        """Give an image another name, as if that had been pulled."""
+        containers.tag(image, name)
 
     def expose(self, port: int) -> None:
         """Make a loopback port reachable at the node's address, for Pods and for the host."""

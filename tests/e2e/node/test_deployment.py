@@ -9,8 +9,9 @@ import pytest
 import requests
 
 from hooks.core.manifests import Manifest
-from tests.e2e.node.deployment import DEPLOYMENT, NAME, PODS, Deployed, await_rollout
+from tests.e2e.node.deployment import DEPLOYMENT, PODS, Deployed, await_rollout
 from tests.e2e.node.names import with_cluster_names
+from tests.e2e.node.prerequisites import NAME
 from tests.e2e.node.programs import run
 from tests.support.cluster.installation import NAMESPACE
 

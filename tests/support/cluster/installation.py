@@ -1,13 +1,12 @@
-"""Installs database-hooks without Helm, following docs/start/install.md.
+"""Installs database-hooks without Helm, following docs/operate/kustomize.md.
 
 Without a node no Pod runs, so the commands of `kubectl exec` run locally.
-tests/e2e/node runs the guide verbatim.
+tests/e2e/node runs docs/start/install.md verbatim.
 """
 
 from __future__ import annotations
 
 import base64
-import re
 import shutil
 import subprocess
 import sys
@@ -24,15 +23,7 @@ from metalocal.processes import free_port
 from tests.support.cluster import third_party
 from tests.support.cluster.administrator import Administrator, administrator
 from tests.support.cluster.control_plane import ControlPlane
-from tests.support.docs.pages import (
-    INSTALL,
-    KUSTOMIZE,
-    PREREQUISITES,
-    ROOT,
-    blocks,
-    fenced,
-    section,
-)
+from tests.support.docs.pages import INSTALL, KUSTOMIZE, ROOT, blocks, split_commands
 
 NAMESPACE = "database-hooks"
 ADMIN_SECRET = "shared-postgresql-admin"
@@ -100,6 +91,11 @@ def supply(installation: Installation) -> None:
         installation.administrator.kubectl("apply", "--server-side", "-f", str(path))
     args = ("--for=condition=Established", "crd", "--all", "--timeout=30s")
     installation.administrator.kubectl("wait", *args)
+    prepare_servers(installation)
+
+
+def prepare_servers(installation: Installation) -> None:
+    """Let OpenBao verify the cluster's tokens, and save the servers' CAs and admin credentials."""
     _enable_kubernetes_auth(installation)
     files = {
         "postgresql.crt": installation.postgres.ca_file.read_text(),
@@ -117,12 +113,14 @@ def install(installation: Installation) -> None:
     admin.run_shell(_command("kubectl apply -k crds"))
     admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
     admin.run_shell(_command("kubectl apply -k ../overlay"))
-    admin.run_shell(_command(f"create secret generic {ADMIN_SECRET}"))
+    create = _command(f"create secret generic {ADMIN_SECRET}")
+    name = installation.postgres.admin.name
+    admin.run_shell("password=$(cat password)", create.replace("hooks_admin", name))
 
 
 def set_up_team(installation: Installation, team: str) -> None:
     """Create a namespace whose SecretStore can read the credentials of its own Tenants."""
-    installation.administrator.run_shell(_command("create namespace").replace("team-a", team))
+    installation.administrator.kubectl("create", "namespace", team)
     _onboard(installation, team)
 
 
@@ -143,31 +141,15 @@ def _enable_kubernetes_auth(installation: Installation) -> None:
     )
 
 
-def commands() -> list[str]:
-    """Return the shell commands of the guide, one by one, except those that `supply` replaces."""
-    skipped = fenced(section(INSTALL, PREREQUISITES), "sh")
-    text = "".join(
-        block.text
-        for page in (INSTALL, KUSTOMIZE)
-        for block in blocks(page, "sh")
-        if block not in skipped
-    )
-    return re.findall(r"(?:.*\\\n)*.+\n", text)
-
-
 def document(name: str) -> str:
     """Return a YAML block of the guide, by the file name in its first line."""
-    (found,) = (
-        b.text
-        for page in (INSTALL, KUSTOMIZE)
-        for b in blocks(page, "yaml")
-        if b.text.startswith(f"# {name}\n")
-    )
+    (found,) = (b.text for b in blocks(KUSTOMIZE, "yaml") if b.text.startswith(f"# {name}\n"))
     return found
 
 
 def _command(text: str) -> str:
-    (found,) = (command for command in commands() if text in command)
+    script = "".join(block.text for page in (INSTALL, KUSTOMIZE) for block in blocks(page, "sh"))
+    (found,) = (command for command in split_commands(script) if text in command)
     return found
 
 

@@ -115,12 +115,17 @@ def external_secrets(installation: Installation, directory: Path) -> Iterator[No
         with process(command, kubeconfig, directory / "external-secrets.log"):
             yield
         return
+    store = reader(installation, directory)
+    with KubeCluster(kubeconfig, now) as cluster, in_background(Projector(cluster, store, now)):
+        yield
+
+
+def reader(installation: Installation, directory: Path) -> KvStore:
+    """Return the access to OpenBao of the simulated External Secrets."""
     token = directory / "reader-token"
     token.touch(mode=0o600)
     token.write_text(installation.openbao.token(reader_policy(MOUNT, BASE_PATH)))
-    store = KvStore(installation.openbao.address, MOUNT, token, installation.openbao.ca_file)
-    with KubeCluster(kubeconfig, now) as cluster, in_background(Projector(cluster, store, now)):
-        yield
+    return KvStore(installation.openbao.address, MOUNT, token, installation.openbao.ca_file)
 
 
 class Stoppable(ExitStack):

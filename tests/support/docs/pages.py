@@ -22,6 +22,7 @@ OPERATIONS = DOCS / "operate" / "operations.md"
 POSTGRESQL = DOCS / "start" / "postgresql.md"
 SHARED_SERVERS = DOCS / "guides" / "shared-servers.md"
 TROUBLESHOOTING = DOCS / "operate" / "troubleshooting.md"
+TRY = DOCS / "start" / "try.md"
 PREREQUISITES = "Install Metacontroller and External Secrets"
 """The section of INSTALL that uses the charts of other projects."""
 
@@ -122,6 +123,11 @@ def sql_blocks(title: str) -> list[str]:
 def commands(title: str, page: Path | None = None) -> list[str]:
     """Return the shell blocks of a section; `page` is needed if the title is ambiguous."""
     return [block.text for block in fenced(section(page or page_with_heading(title), title), "sh")]
+
+
+def split_commands(script: str) -> list[str]:
+    """Return the commands of a shell script: its lines, each with its continuation lines."""
+    return re.findall(r"(?:.*\\\n)*.+\n", script)
 
 
 def page_with_heading(title: str) -> Path:
