@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -41,6 +40,7 @@ class Diagnosis:
         details: further facts, by their key in the JSON output.
         commands: what to run before the kind's next steps.
         needs_sync: an action is needed that the last sync did not know of, so none may be due.
+        is_observed: it comes from the checks, and not only from the status.
     """
 
     ready: Condition
@@ -51,6 +51,7 @@ class Diagnosis:
     details: Mapping[str, str] = field(default_factory=dict)
     commands: tuple[str, ...] = ()
     needs_sync: bool = False
+    is_observed: bool = True
 
     def next_step(self, *, conflict: Remedy = Remedy.EDIT) -> Remedy:
         """Return the verdict's remedy, or the reason's usual one if there is only a status."""
@@ -107,17 +108,6 @@ class Kind:
     ready: Callable[[Manifest], Manifest] = ready_of
     by_status: Callable[[Manifest], Diagnosis] = _by_status
     from_outside: Callable[[Manifest, Kubernetes, datetime], Diagnosis] | None = None
-
-    @property
-    def aliases(self) -> frozenset[str]:
-        """The names that kubectl accepts for this kind."""
-        words = {self.short, self.name.lower(), self.resource.plural}
-        return frozenset(words | {f"{word}.{self.resource.group}" for word in words})
-
-    def has_alias(self, word: str) -> bool:
-        """Return whether a word names this kind, including short forms such as "tenants"."""
-        short = re.sub("^(postgresql|postgres|druid)", "", self.name.lower())
-        return bool({word.lower(), word.lower().removesuffix("s")} & {*self.aliases, short})
 
 
 def not_called(message: str) -> Diagnosis:

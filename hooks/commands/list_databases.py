@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from hooks import wiring
 from hooks.clients import INSTANCES
-from hooks.commands import EXIT_FAILURE, print_errors
+from hooks.commands import EXIT_FAILURE, kinds, names, print_errors
 from hooks.commands.inventory import list_databases
 from hooks.commands.tables import size, table
 from hooks.core import manifests
@@ -34,18 +34,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def main(arguments: argparse.Namespace) -> int:
     """Print the databases."""
+    try:
+        instance = _name(arguments.instance)
+    except names.Misnamed as error:
+        return print_errors(str(error))
     settings = Settings.from_process()
     telemetry.setup(settings.log_level, stream=sys.stderr)
-    services, instance = wiring.services(settings)(Deadline(_TIMEOUT_SECONDS)), arguments.instance
+    services = wiring.services(settings)(Deadline(_TIMEOUT_SECONDS))
     namespace = wiring.tenant_config(settings).controller_namespace
     try:
         if not instance:
-            names = sorted(map(manifests.name, services.kubernetes.list(INSTANCES)))
-            if len(names) != 1:
+            found = sorted(map(manifests.name, services.kubernetes.list(INSTANCES)))
+            if len(found) != 1:
                 return print_errors(
-                    f"specify a PostgreSQLInstance: found {', '.join(names) or 'none'}"
+                    f"specify a PostgreSQLInstance: found {', '.join(found) or 'none'}"
                 )
-            instance = names[0]
+            instance = found[0]
         databases = list_databases(services, namespace, instance)
     except EffectError as error:
         return print_errors(str(error), code=EXIT_FAILURE)
@@ -53,6 +57,11 @@ def main(arguments: argparse.Namespace) -> int:
     output = json.dumps(document, indent=2) if arguments.output == "json" else render(databases)
     sys.stdout.write(f"{output}\n")
     return 0
+
+
+def _name(word: str | None) -> str | None:
+    """Return the name in NAME or pginstance/NAME."""
+    return names.parse([word], [kinds.INSTANCE])[1][0].name if word and "/" in word else word
 
 
 def render(databases: Sequence[Manifest]) -> str:
@@ -63,9 +72,9 @@ def render(databases: Sequence[Manifest]) -> str:
     slots = [["INACTIVE REPLICATION SLOT", "DATABASE", "RETAINED WAL", "TO DROP IT"]]
     for each in databases:
         limits = {each["roleConnectionLimit"], each["databaseConnectionLimit"]} - {None}
-        names = each["database"], each["owner"], each["tenant"] or "-", each["state"]
+        cells = each["database"], each["owner"], each["tenant"] or "-", each["state"]
         limit = str(min(limits, default="-"))
-        usage.append((*names, size(each["sizeBytes"]), str(each["connections"]), limit))
+        usage.append((*cells, size(each["sizeBytes"]), str(each["connections"]), limit))
         accounts = {f"pgtenant {each['tenant']}": each["rotation"]}
         accounts |= {f"pglogin {login['name']}": login["rotation"] for login in each["logins"]}
         rotating += (

@@ -11,6 +11,7 @@ from hooks.commands.kinds import Kind
 
 _NAME = re.compile(r"[^-/\s][^/\s]*")
 """Anything that cannot be taken for an option or a path."""
+_WITH_NAMESPACE = re.compile(r"([^/\s]+)[/ ]([^/\s]*)/([^/\s]*)")
 
 
 class Misnamed(ValueError):
@@ -50,12 +51,10 @@ def parse(words: Sequence[str], accepted: Sequence[Kind]) -> tuple[list[Kind], l
 
 def without_namespace(words: Sequence[str], namespace: str | None) -> tuple[list[str], str | None]:
     """Rewrite TYPE NAMESPACE/NAME, which `why` also takes, as kubectl's words and namespace."""
-    parts = "/".join(words).split("/")
-    match words, parts:
-        case [_] | [_, _], [type_, before, name] if words[0] in (type_, "/".join(parts)):
-            kind = kinds.spelled(type_)
-            if kind and kind.namespaced:
-                return [type_, name], before or namespace
+    if found := _WITH_NAMESPACE.fullmatch(" ".join(words)):
+        type_, before, name = found.groups()
+        if (kind := kinds.spelled(type_)) and kind.namespaced:
+            return [type_, name], before or namespace
     return list(words), namespace
 
 
@@ -63,7 +62,8 @@ def _kind(word: str, accepted: Sequence[Kind]) -> Kind:
     kind = kinds.spelled(word)
     if kind is None or kind not in accepted:
         types = ", ".join(each.short for each in accepted)
-        raise Misnamed(f"'{word}' is not a type of this command: use TYPE/NAME with one of {types}")
+        problem = f"this command takes no {kind.name}" if kind else f"unknown kind {word}"
+        raise Misnamed(f"{problem}: use TYPE/NAME with one of {types}")
     return kind
 
 

@@ -19,7 +19,8 @@ from datetime import UTC, datetime
 from hooks import wiring
 from hooks.clients import Kubernetes
 from hooks.clients.kubernetes import connect, connect_as_user
-from hooks.commands import EXIT_FAILURE, print_errors
+from hooks.commands import EXIT_FAILURE, freshness, kinds, names, print_errors
+from hooks.commands.options import add_impersonation
 from hooks.commands.why_store import with_store
 from hooks.core import manifests, messages
 from hooks.core.conditions import READY, Condition
@@ -68,6 +69,8 @@ STATUS_OUTDATED = (
 )
 PAUSED = "paused"
 """The key of the detail that reports a pause."""
+CONTROLLER = "controller"
+"""The key of the detail that names a paused or stopped controller as a possible cause."""
 NOT_ALLOWED = (
     "The result of each check is not shown, because this account may not list the objects that"
     " it needs. Use your own account."
@@ -103,7 +106,7 @@ def text(kind: Kind, found: Manifest, why: Diagnosis, controller_namespace: str)
     lines += _details(why)
     observed = (found.get("status") or {}).get("observedGeneration")
     is_outdated = kind is not CLUSTER and observed != manifests.generation(found)
-    if (not is_reported or is_outdated) and ready.reason != NOT_CALLED:
+    if (not is_reported or is_outdated) and ready.reason != NOT_CALLED and why.is_observed:
         lines += ["", *_wrapped("", STATUS_OUTDATED)]
     lines += ["", why.footer] if why.footer else []
     return "\n".join(lines) + "\n"
@@ -134,9 +137,16 @@ def _trigger_sync(kind: Kind, found: Manifest, why: Diagnosis) -> tuple[str, ...
     """Return the command that triggers a sync, if that sync would do something."""
     if PAUSED in why.details or not (why.notes or why.needs_sync):
         return ()
-    here = kubectl(found) if kind.namespaced else "kubectl"
-    name = shlex.quote(manifests.name(found))
-    return (f"{here} annotate {kind.short} {name} {SYNC_REQUEST}=$(date +%s) --overwrite",)
+    if kinds.BY_NAME[kind.name] in kinds.POSTGRESQL:
+        return (_plugin_command("sync", kind, found),)
+    target = f"{kind.short} {shlex.quote(manifests.name(found))}"
+    return (f"{kubectl(found)} annotate {target} {SYNC_REQUEST}=$(date +%s) --overwrite",)
+
+
+def _plugin_command(command: str, kind: Kind, found: Manifest) -> str:
+    namespace = ["-n", manifests.namespace(found)] if kind.namespaced else []
+    words = [command, f"{kind.short}/{manifests.name(found)}", *namespace]
+    return f"{messages.PLUGIN} {shlex.join(words)}"
 
 
 def _heading(kind: Kind, found: Manifest, ready: Condition, before: Manifest) -> str:
@@ -183,8 +193,8 @@ class NoSuchObject(Exception):
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Accept the object as `kubectl get` does, or as KIND NAMESPACE/NAME."""
-    kinds = [kind.short for kind in KINDS]
-    parser.add_argument("kind", metavar="KIND", help=f"{', '.join(kinds[:-1])} or {kinds[-1]}")
+    types = [kind.short for kind in KINDS]
+    parser.add_argument("kind", metavar="KIND", help=f"{', '.join(types[:-1])} or {types[-1]}")
     parser.add_argument(
         "target", nargs="?", default="", metavar="[NAMESPACE/]NAME", help="name of the object"
     )
@@ -200,18 +210,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "-o", "--output", choices=("text", "json"), default="text", help="format (default: text)"
     )
+    add_impersonation(parser)
+    # For the plugin. With the first, settings in the environment cannot select another account.
+    for option in ("--outside-pod", "--controller-stopped"):
+        parser.add_argument(option, action="store_true", help=argparse.SUPPRESS)
 
 
 def main(arguments: argparse.Namespace) -> int:
     """Print the diagnosis; the exit code is 0 if the object is Ready."""
     telemetry.setup("error", stream=sys.stderr)
-    word, target = arguments.kind, arguments.target
-    if not target:
-        word, _, target = word.partition("/")  # kubectl's form: pgtenant/orders
     try:
-        kind, namespace, name = _parse_target(word, target, arguments.namespace)
-        found, why, controller_namespace = _diagnose(kind, namespace, name, arguments.context)
-    except (NoSuchObject, EffectError) as error:
+        kind, namespace, name = _parse_target(arguments)
+        found, why, controller_namespace = _diagnose(kind, namespace, name, arguments)
+    except (NoSuchObject, names.Misnamed, EffectError) as error:
         return print_errors(str(error))
     shown = text(kind, found, why, controller_namespace)
     if arguments.output == "json":
@@ -220,27 +231,19 @@ def main(arguments: argparse.Namespace) -> int:
     return 0 if why.ready.status == "True" else EXIT_FAILURE
 
 
-def _parse_target(word: str, target: str, namespace: str) -> tuple[Kind, str, str]:
-    """Return kind, namespace and name; the target may be NAMESPACE/NAME."""
-    kind = next((one for one in KINDS if one.has_alias(word)), None)
-    if kind is None:
-        raise NoSuchObject(
-            f"unknown kind {word}: use one of {', '.join(one.short for one in KINDS)}"
-        )
-    before, slash, name = target.rpartition("/")
-    namespace = before if slash else namespace
-    if (namespace and not kind.namespaced) or not name:
-        raise _wrongly_named(kind)
-    return kind, namespace, name
-
-
-def _wrongly_named(kind: Kind) -> NoSuchObject:
-    wanted = "NAME -n NAMESPACE" if kind.namespaced else "NAME, without a namespace"
-    return NoSuchObject(f"name the {kind.name} as {wanted}")
+def _parse_target(arguments: argparse.Namespace) -> tuple[Kind, str, str]:
+    """Return kind, namespace and name."""
+    words = [arguments.kind, *filter(None, [arguments.target])]
+    words, namespace = names.without_namespace(words, arguments.namespace)
+    _, named = names.parse(words, kinds.MANAGED)
+    if len(named) != 1:
+        raise NoSuchObject(f"name one object as TYPE/NAME, or run {messages.PLUGIN} why")
+    kind = next(each for each in KINDS if each.name == named[0].kind.name)
+    return kind, (namespace or "") if kind.namespaced else "", named[0].name
 
 
 def _diagnose(
-    kind: Kind, namespace: str, name: str, context: str
+    kind: Kind, namespace: str, name: str, arguments: argparse.Namespace
 ) -> tuple[Manifest, Diagnosis, str]:
     """Return the object, its diagnosis and the controller's namespace.
 
@@ -248,22 +251,48 @@ def _diagnose(
         NoSuchObject: there is no object of this name.
         EffectError: it cannot be read.
     """
-    try:
-        settings = Settings.from_process()
-    except SettingsError:  # not in the controller's pod
-        server = connect_as_user(context)
+    given = {"as": arguments.as_user, "as-groups": arguments.as_groups, "as-uid": arguments.as_uid}
+    impersonation = {key: value for key, value in given.items() if value}
+    settings = None if arguments.outside_pod or impersonation else _settings()
+    if settings is None:
+        server = connect_as_user(arguments.context, impersonation)
         kubernetes = server.bind(Deadline())
         if kind.namespaced:
             namespace = namespace or server.account.namespace
         found = _read(kubernetes, kind, namespace, name)
         why = with_store(from_outside(kind, found, kubernetes), found, kubernetes, None)
-        return found, why, DEFAULT_NAMESPACE
+        if arguments.controller_stopped:  # the plugin has said so, and no Pod can tell more
+            return found, replace(why, footer=""), DEFAULT_NAMESPACE
+        return found, _with_stall(kind, found, why), DEFAULT_NAMESPACE
     if kind.namespaced and not namespace:
-        raise _wrongly_named(kind)
+        raise NoSuchObject(f"name the {kind.name} as NAME -n NAMESPACE")
     found, why = _diagnose_in_pod(kind, namespace, name, settings)
     if settings.paused:
         why = replace(why, details={**why.details, PAUSED: messages.PAUSED})
     return found, why, settings.controller_namespace
+
+
+def _settings() -> Settings | None:
+    """Return the controller's settings; None outside its Pod."""
+    try:
+        return Settings.from_process()
+    except SettingsError:
+        return None
+
+
+def _with_stall(kind: Kind, found: Manifest, why: Diagnosis) -> Diagnosis:
+    """Name a paused or stopped controller as a possible cause, since a team cannot check that."""
+    if kind is CLUSTER and why.is_observed:
+        is_stalled = why.ready.reason not in (NOT_CALLED, kind.ready(found).get("reason"))
+    else:
+        is_outdated = kind is not CLUSTER and freshness.is_outdated(found)
+        is_stalled = is_outdated or why.ready.reason == NOT_CALLED
+    if not is_stalled:
+        return why
+    state = (
+        "the status predates the object's last change; " if kind.ready(found).get("reason") else ""
+    )
+    return replace(why, details={**why.details, CONTROLLER: state + freshness.NOT_SYNCED})
 
 
 def _diagnose_in_pod(
@@ -305,10 +334,9 @@ def from_outside(kind: Kind, found: Manifest, kubernetes: Kubernetes) -> Diagnos
     if kind.from_outside is not None:
         diagnose, now = kind.from_outside, datetime.now(UTC)  # noqa: TID251  a command has no request time
         return _or_status(kind, found, lambda: diagnose(found, kubernetes, now))
-    program = messages.PROGRAM.format(DEFAULT_NAMESPACE)
-    command = f"{program} why {kind.short} {_qualified_name(found)}"
-    footer = f"To see the result of each check, run:\n  {command}"
-    return replace(kind.by_status(found), footer=footer)
+    command = _plugin_command("why", kind, found)
+    footer = f"To see the result of each check, an administrator can run:\n  {command}"
+    return replace(kind.by_status(found), footer=footer, is_observed=False)
 
 
 def _or_status(kind: Kind, found: Manifest, diagnose: Callable[[], Diagnosis]) -> Diagnosis:
@@ -316,7 +344,7 @@ def _or_status(kind: Kind, found: Manifest, diagnose: Callable[[], Diagnosis]) -
     try:
         return diagnose()
     except Denied:
-        return replace(kind.by_status(found), footer=NOT_ALLOWED)
+        return replace(kind.by_status(found), footer=NOT_ALLOWED, is_observed=False)
 
 
 def _read(kubernetes: Kubernetes, kind: Kind, namespace: str, name: str) -> Manifest:

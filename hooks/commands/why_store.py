@@ -74,8 +74,7 @@ def _checks(store: object, settings: Settings | None) -> Iterator[str]:
     accessor = f"bao read{option} -field=accessor {quote(f'sys/auth/{mount}')}"
     yield f"{accessor}  # the policy must contain this"
     if settings is not None:
-        program = messages.PROGRAM.format(settings.controller_namespace)
-        yield f"{program} onboard --all-namespaces  # prints a script that repairs both"
+        yield f"{messages.PLUGIN} onboard --all-namespaces  # prints a script that repairs both"
 
 
 def _section(value: object, *keys: str) -> Manifest:

@@ -6,8 +6,6 @@ from collections.abc import Iterable
 
 PLUGIN = "kubectl hooks"
 """How advice names the command line."""
-PROGRAM = "kubectl -n {} exec deploy/database-hooks -- python -m hooks"
-"""Runs the CLI in the controller's pod, given the controller's namespace."""
 
 PAUSED = (
     "the controller is paused, so nothing is reconciled, deleted, revoked or rotated until PAUSED"

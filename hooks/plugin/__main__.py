@@ -9,8 +9,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from hooks import __version__
-from hooks.commands import EXIT_FAILURE, print_errors
-from hooks.plugin import adopt, arguments, in_pod, pause, sync
+from hooks.commands import EXIT_FAILURE, kinds, print_errors
+from hooks.commands.kinds import Kind
+from hooks.plugin import adopt, arguments, in_pod, pause, sync, why
 from hooks.plugin.check import command as check
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
@@ -20,20 +21,31 @@ _OWN_OPTIONS = ("-h", "--help", "--version")
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A subcommand."""
+    """A subcommand, and the kinds of the objects that it takes."""
 
     run: Callable[[Kubectl, argparse.Namespace], int]
     add_arguments: Callable[[argparse.ArgumentParser], None]
     summary: str
     example: str
+    kinds: Sequence[Kind] = ()
+
+
+def _help(_kubectl: Kubectl, given: argparse.Namespace) -> int:
+    top, of_commands = parsers()
+    if given.topic and given.topic not in of_commands:
+        raise Usage(f"unknown command {given.topic}: use one of {', '.join(COMMANDS)}")
+    of_commands.get(given.topic, top).print_help()
+    return 0
 
 
 COMMANDS = {
     "why": Command(
-        in_pod.why,
+        why.main,
         arguments.why,
-        "explain why an object is not Ready and how to fix it",
-        "pgtenant orders -n team-a",
+        "explain why an object is not Ready and how to fix it; without a name, list the objects"
+        " that are not Ready or have a warning",
+        "pgtenant/orders -n team-a",
+        kinds.MANAGED,
     ),
     "check": Command(
         check.main,
@@ -47,12 +59,14 @@ COMMANDS = {
         "sync objects now and wait for the result; fail if one is not Ready, or if a login's"
         " privileges are missing or unverified",
         "pglogin/reader -n team-a",
+        kinds.POSTGRESQL,
     ),
     "list": Command(
         in_pod.list_databases,
         arguments.list_databases,
         "list all databases on an Instance's server, with their Tenants, sizes and connections",
-        "shared",
+        "pginstance/shared",
+        [kinds.INSTANCE],
     ),
     "onboard": Command(
         in_pod.onboard,
@@ -60,13 +74,15 @@ COMMANDS = {
         "print a shell script that sets up OpenBao for the controller and all namespaces, or a"
         " SecretStore for one namespace",
         "--all-namespaces | sh",
+        [kinds.NAMESPACE],
     ),
     "adopt": Command(
         adopt.main,
         arguments.adopt,
         "list the adoption steps; with --apply, apply them, replace restored ExternalSecrets and"
         " wait until the objects are Ready",
-        "team-a/orders --apply retained",
+        "pgtenant/orders -n team-a --apply retained",
+        kinds.POSTGRESQL,
     ),
     "pause": Command(
         pause.pause,
@@ -80,6 +96,13 @@ COMMANDS = {
         "remove PAUSED, and wait until no paused Pod is left",
         "--timeout 10m",
     ),
+    "version": Command(
+        in_pod.version,
+        arguments.version,
+        "print the versions of the plugin and the controller",
+        "--client",
+    ),
+    "help": Command(_help, arguments.help_topic, "describe a command", "why"),
 }
 
 
@@ -88,10 +111,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal may lack a character of a message
         sys.stdout.reconfigure(errors="backslashreplace")
     command, given = _parse(list(sys.argv[1:] if argv is None else argv))
-    options = {"--kubeconfig": given.kubeconfig, "--context": given.context}
-    kubectl = Kubectl(tuple(f"{name}={value}" for name, value in options.items() if value))
     try:
-        return command.run(kubectl, given)
+        return command.run(Kubectl.of(given), given)
     except Usage as error:
         return print_errors(str(error))
     except Failure as error:
@@ -103,17 +124,20 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
     """Parse the command line. As with kubectl, options can also precede the command."""
     top, of_commands = parsers()
-    index = 0
-    while index < len(words) and words[index].startswith("-"):
-        index += 2 if words[index] in arguments.COMMON else 1
+    index = position_of_command(words)
     if index >= len(words) or words[index] not in COMMANDS:
         top.parse_args([word for word in words[:index] if word in _OWN_OPTIONS] + words[index:])
         top.error("specify a command")
     name = words.pop(index)
-    given = of_commands[name].parse_intermixed_args(words)
-    if name == "adopt":  # until it uses adopt_targets
-        given.target = next(iter(given.objects), None)
-    return COMMANDS[name], given
+    return COMMANDS[name], of_commands[name].parse_intermixed_args(words)
+
+
+def position_of_command(words: Sequence[str]) -> int:
+    """Return the index of the first word that is neither an option nor its value."""
+    index = 0
+    while index < len(words) and words[index].startswith("-"):
+        index += 2 if words[index] in arguments.COMMON else 1
+    return index
 
 
 def parsers() -> tuple[argparse.ArgumentParser, dict[str, argparse.ArgumentParser]]:

@@ -7,18 +7,20 @@ from __future__ import annotations
 
 from argparse import ArgumentParser, ArgumentTypeError
 
+from hooks.commands.options import add_impersonation, not_empty
 from hooks.core import durations
 
-COMMON = ("-n", "--namespace", "--context", "--kubeconfig", "--controller-namespace")
+COMMON = (
+    *("-n", "--namespace", "--context", "--kubeconfig", "--controller-namespace"),
+    *("--as", "--as-group", "--as-uid"),
+)
 """The options that can precede the command. Each takes a value."""
 
 
 def why(parser: ArgumentParser) -> None:
     """Add the arguments of `why`."""
-    kinds = "pginstance, pgtenant, pglogin, druidin or postgrescluster"
-    parser.add_argument("kind", metavar="KIND", help=kinds)
-    parser.add_argument("target", nargs="?", metavar="[NAMESPACE/]NAME", help="name of the object")
-    _namespace(parser, "namespace of the object (default: that of the context)")
+    types = "pginstance, pgtenant, pglogin, druidin or postgrescluster"
+    _objects(parser, f"TYPE is {types}; omit the name for the overview")
     _output(parser)
     _controller(parser)
 
@@ -31,21 +33,19 @@ def check(parser: ArgumentParser) -> None:
 
 def sync(parser: ArgumentParser) -> None:
     """Add the arguments of `sync`."""
-    parser.add_argument(
-        "objects", nargs="*", metavar="KIND/NAME", help="KIND is pginstance, pgtenant or pglogin"
-    )
-    parser.add_argument(
-        "--all", action="store_true", help="all Tenants and PostgreSQLLogins of the namespace"
-    )
-    _namespace(parser, "namespace of the objects (default: that of the context)")
+    _objects(parser, "TYPE is pginstance, pgtenant or pglogin")
+    _all(parser, "all objects of TYPE; by default, the namespace's Tenants and PostgreSQLLogins")
     _timeout(parser, "5m")
     _cluster(parser)
 
 
 def list_databases(parser: ArgumentParser) -> None:
     """Add the arguments of `list`."""
-    parser.add_argument(
-        "instance", nargs="?", metavar="INSTANCE", help="optional if there is only one"
+    _objects(
+        parser,
+        "pginstance/NAME, or just NAME; optional if there is only one Instance",
+        namespace="ignored, because an Instance has no namespace",
+        all_namespaces="select all Instances",
     )
     _output(parser)
     _controller(parser)
@@ -53,19 +53,24 @@ def list_databases(parser: ArgumentParser) -> None:
 
 def onboard(parser: ArgumentParser) -> None:
     """Add the arguments of `onboard`."""
-    parser.add_argument(
-        "target",
-        nargs="?",
-        metavar="NAMESPACE",
-        help="application namespace; omit it to set up OpenBao for the controller",
+    _objects(
+        parser,
+        "namespace/NAME, or just NAME; omit it to set up OpenBao for the controller",
+        namespace="the same as namespace/NAME",
+        all_namespaces="set up OpenBao for the controller and for the ClusterSecretStore",
     )
-    parser.add_argument(
-        "--all-namespaces",
-        action="store_true",
-        help="set up OpenBao for the controller and for the ClusterSecretStore",
-    )
-    _namespace(parser, "the same as NAMESPACE")
     _controller(parser)
+
+
+def version(parser: ArgumentParser) -> None:
+    """Add the arguments of `version`."""
+    parser.add_argument("--client", action="store_true", help="print only the plugin's version")
+    _controller(parser)
+
+
+def help_topic(parser: ArgumentParser) -> None:
+    """Add the argument of `help`."""
+    parser.add_argument("topic", nargs="?", metavar="COMMAND", help="omit it to list the commands")
 
 
 def adopt(parser: ArgumentParser) -> None:
@@ -116,7 +121,7 @@ def _objects(
     _namespace(parser, namespace)
     parser.add_argument("-A", "--all-namespaces", action="store_true", help=all_namespaces)
     parser.add_argument(
-        "-l", "--selector", type=_not_empty, help="select by labels, such as app=shop,tier!=test"
+        "-l", "--selector", type=not_empty, help="select by labels, such as app=shop,tier!=test"
     )
     parser.set_defaults(all=False)
 
@@ -126,7 +131,7 @@ def _all(parser: ArgumentParser, text: str) -> None:
 
 
 def _namespace(parser: ArgumentParser, text: str) -> None:
-    parser.add_argument("-n", "--namespace", type=_not_empty, help=text)
+    parser.add_argument("-n", "--namespace", type=not_empty, help=text)
 
 
 def _output(parser: ArgumentParser) -> None:
@@ -157,12 +162,7 @@ def _controller(parser: ArgumentParser) -> None:
 def _cluster(parser: ArgumentParser) -> None:
     parser.add_argument("--context", help="kubeconfig context (default: the current context)")
     parser.add_argument("--kubeconfig", metavar="FILE", help="kubeconfig file, as for kubectl")
-
-
-def _not_empty(text: str) -> str:
-    if not text:  # a script's variable may have been empty
-        raise ArgumentTypeError("must not be empty")
-    return text
+    add_impersonation(parser)
 
 
 def _seconds(text: str) -> int:

@@ -5,12 +5,20 @@ Passwords are sent to that Pod, so it is found only through objects that no team
 
 from __future__ import annotations
 
+import os
+import re
 import subprocess
-from collections.abc import Sequence
+import sys
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 
+from hooks.commands import print_errors
 from hooks.core.manifests import Manifest
+from hooks.plugin import workload
 from hooks.plugin.kubectl import Failure, Kubectl
+from hooks.plugin.workload import Problem
 
 CONTAINER = "hooks"
 _NAME = "database-hooks"
@@ -21,6 +29,18 @@ _METACONTROLLER_OBJECTS = (
     "decoratorcontrollers.metacontroller.k8s.io/init-sql.database.ddupan.top",
 )
 """Every installation has at least one of these."""
+_EXITED = re.compile(rb"command terminated with exit code \d+\r?\n?")
+"""What kubectl adds to the output of a command that has failed."""
+_KUBECTL_ERRORS = (b"error: ", b"Error from server")
+_KILLED = 128
+
+
+class NotRunning(Failure):
+    """The controller has no ready Pod."""
+
+    def __init__(self, problem: Problem) -> None:
+        super().__init__(f"the controller is not running, because {problem.cause}: {problem.fix}")
+        self.problem = problem
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +56,21 @@ class Controller:
         """The arguments that select the Deployment."""
         return f"--namespace={self.namespace}", f"deployment/{self.name}"
 
+    def not_running(self) -> NotRunning | None:
+        """Return why no Pod is ready; None if one is, or if the Deployment cannot be read."""
+        try:
+            found = self.kubectl.get(*self.deployment)
+        except Failure:
+            return None
+        if not found:
+            cause = f"Deployment {self.namespace}/{self.name} does not exist"
+            return NotRunning(Problem(cause, "install it, or check --controller-namespace"))
+        (deployment,) = found
+        if deployment["spec"]["replicas"] and deployment.get("status", {}).get("readyReplicas"):
+            return None
+        problem = workload.problem(self.kubectl, deployment)
+        return NotRunning(problem) if problem else None
+
     def may_exec(self) -> bool:
         """Return whether the user may run commands in the Pods."""
         args = ("auth", "can-i", "create", "pods", "--subresource=exec", "--quiet")
@@ -50,13 +85,51 @@ class Controller:
         stderr: int | None = None,
         timeout: float | None = None,
     ) -> subprocess.CompletedProcess[bytes]:
-        """Run `hooks` in a Pod. A stream that is None is inherited."""
-        options = [*self.deployment, f"--container={CONTAINER}"]
+        """Run `hooks` in a Pod, or raise NotRunning. A stream that is None is inherited."""
+        # By default, kubectl waits a minute for a Deployment without Pods.
+        options = [*self.deployment, f"--container={CONTAINER}", "--pod-running-timeout=2s"]
         options += [] if stdin == b"" else ["--stdin"]
         command = ["exec", *options, "--", "python", "-m", "hooks", *arguments]
-        return self.kubectl.call(
-            command, stdin=stdin, stdout=stdout, stderr=stderr, timeout=timeout
-        )
+        sys.stdout.flush()
+        with _forwarded_stderr() as (pipe, held):
+            streams = {"stdout": stdout, "stderr": pipe if stderr is None else stderr}
+            result = self.kubectl.call(command, stdin=stdin, timeout=timeout, **streams)
+        has_exited = _EXITED.search(result.stderr or b"".join(held))
+        is_killed = result.returncode > _KILLED
+        if result.returncode and (is_killed or not has_exited) and (error := self.not_running()):
+            raise error
+        sys.stderr.write(_EXITED.sub(b"", b"".join(held)).decode(errors="replace"))
+        if result.stderr:
+            result.stderr = _EXITED.sub(b"", result.stderr)
+        if is_killed and stderr is None:
+            print_errors(
+                f"the command in the Pod was killed by signal {result.returncode - _KILLED}"
+            )
+        return result
+
+
+@contextmanager
+def _forwarded_stderr() -> Iterator[tuple[int, list[bytes]]]:
+    """Yield a pipe whose lines go to stderr at once, and kubectl's own, which are held back."""
+    held: list[bytes] = []
+    source, pipe = os.pipe()
+
+    def forward() -> None:
+        with os.fdopen(source, "rb") as lines:
+            for line in lines:
+                if _EXITED.search(line) or line.startswith(_KUBECTL_ERRORS):
+                    held.append(line)
+                else:
+                    sys.stderr.write(line.decode(errors="replace"))
+
+    thread = threading.Thread(target=forward, daemon=True)
+    thread.start()
+    try:
+        yield pipe, held
+    finally:
+        os.close(pipe)
+        # A child of kubectl, such as the browser of a login, can keep the pipe open.
+        thread.join(timeout=5)
 
 
 def find(kubectl: Kubectl, namespace: str | None) -> Controller:

@@ -1,65 +1,78 @@
-"""`kubectl hooks why`, `list` and `onboard`, which only run `hooks` in the controller's Pod."""
+"""`kubectl hooks list`, `onboard` and `version`, which only run `hooks` in the controller's Pod."""
 
 from __future__ import annotations
 
 import argparse
-import os
 import shlex
 import subprocess
 import sys
 
+from hooks import __version__
 from hooks.commands import print_errors
-from hooks.plugin import controller, objects
+from hooks.commands.kinds import INSTANCE, NAMESPACE
+from hooks.commands.names import Named
+from hooks.core import manifests
+from hooks.plugin import controller, selection
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 
 def list_databases(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
-    """Run `hooks list`."""
-    words = ["list", *filter(None, [arguments.instance]), f"--output={arguments.output}"]
-    return controller.find(kubectl, arguments.controller_namespace).run(words).returncode
+    """Run `hooks list` for each Instance."""
+    selected = selection.parse(arguments, [INSTANCE], bare=INSTANCE)
+    instances = [each.name for each in selected.named]
+    if selected.is_bulk:
+        instances = list(map(manifests.name, selected.read(kubectl, [INSTANCE])))
+    pod = controller.find(kubectl, arguments.controller_namespace)
+    output = f"--output={arguments.output}"
+    if not instances:
+        return pod.run(["list", output]).returncode
+    codes: list[int] = []
+    for name in instances:
+        if len(instances) > 1 and arguments.output == "text":
+            sys.stdout.write("\n" * bool(codes) + f"{Named(INSTANCE, name)}:\n")
+        codes.append(pod.run(["list", name, output]).returncode)
+    return max(codes)
 
 
 def onboard(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
-    """Run `hooks onboard`; -n names the namespace too."""
-    namespaces = {arguments.target, arguments.namespace} - {None}
-    if len(namespaces) > 1:
-        raise Usage("specify only one namespace")
-    words = ["onboard", *namespaces, *(["--all-namespaces"] if arguments.all_namespaces else [])]
+    """Run `hooks onboard` for each namespace, or once if there is none."""
+    runs = [[name] for name in _namespaces(kubectl, arguments)]
     pod = controller.find(kubectl, arguments.controller_namespace)
-    if kubectl.options:  # or the script would change the cluster of the current context
+    if kubectl.options:  # or the script would act as the user of the current context
         sys.stdout.write(f'kubectl() {{ command kubectl {shlex.join(kubectl.options)} "$@"; }}\n')
-        sys.stdout.flush()
-    return pod.run(words).returncode
+    for words in runs or [["--all-namespaces"] if arguments.all_namespaces else []]:
+        if code := pod.run(["onboard", *words]).returncode:
+            return code
+    return 0
 
 
-def why(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
-    """Run `hooks why` in the Pod or, for a user who may not do that, on this machine."""
-    words = ["why", arguments.kind, *filter(None, [arguments.target])]
-    words += f"--namespace={_namespace(kubectl, arguments)}", f"--output={arguments.output}"
+def _namespaces(kubectl: Kubectl, arguments: argparse.Namespace) -> list[str]:
+    selected = selection.parse(arguments, [NAMESPACE], bare=NAMESPACE)
+    named = list(selected.named)
+    if selected.namespace:
+        if named not in ([], [Named(NAMESPACE, selected.namespace)]):
+            raise Usage("specify the namespace either with -n or by name")
+        named = [Named(NAMESPACE, selected.namespace)]
+    if sum(map(bool, (named, selected.all_namespaces, selected.selector))) > 1:
+        raise Usage("specify either namespaces, -l or --all-namespaces")
+    if selected.selector:
+        return list(map(manifests.name, selected.read(kubectl, [NAMESPACE])))
+    if missing := [str(each) for each in named if selection.exists(kubectl, each) is False]:
+        raise Failure(f"there is no {', '.join(missing)}: check the name, or create it first")
+    return [each.name for each in named]
+
+
+def version(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
+    """Print the plugin's version and, if the user may exec, the controller's."""
+    sys.stdout.write(f"Plugin: database-hooks {__version__}\n")
+    if arguments.client:
+        return 0
     try:
         pod = controller.find(kubectl, arguments.controller_namespace)
-    except Failure:
-        pod = None
-    if pod and pod.may_exec():
-        return pod.run(words).returncode
-    print_errors(
-        "this account cannot run commands in the controller's Pod, so this diagnosis sees less:"
-        " the Kubernetes objects, but not PostgreSQL, OpenBao or the controller's settings"
-    )
-    environment = dict(os.environ)  # noqa: TID251  passed on unread
-    if arguments.kubeconfig:
-        environment["KUBECONFIG"] = arguments.kubeconfig
-    # -P: a directory named hooks in the working directory must not be imported.
-    command = [sys.executable, "-P", "-m", "hooks", *words, f"--context={arguments.context or ''}"]
-    return subprocess.run(command, env=environment, check=False).returncode  # noqa: S603  no shell
-
-
-def _namespace(kubectl: Kubectl, arguments: argparse.Namespace) -> str:
-    """Return the namespace as kubectl chooses it; empty for an Instance."""
-    if objects.kind_of(arguments.kind.partition("/")[0]) == objects.INSTANCE:
-        return ""
-    view = ("config", "view", "--minify", "--output=jsonpath={.contexts[0].context.namespace}")
-    try:
-        return str(arguments.namespace or kubectl.run(*view) or "default")
-    except Failure:  # in a Pod, kubectl needs no kubeconfig
-        return ""
+        result = pod.run(["--version"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        if result.returncode:
+            raise Failure(result.stderr.decode(errors="replace").strip())  # noqa: TRY301  one message for all causes
+    except Failure as error:
+        return print_errors(f"the controller's version is unknown: {error}", code=0)
+    sys.stdout.write(f"Controller: {result.stdout.decode().strip()}\n")
+    return 0

@@ -5,12 +5,19 @@ from __future__ import annotations
 import json
 import shlex
 import subprocess
+from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from hooks.core.manifests import Manifest
 
+_OPTIONS = {
+    "--kubeconfig": "kubeconfig",
+    "--context": "context",
+    "--as": "as_user",
+    "--as-uid": "as_uid",
+}
 _POD_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
@@ -27,6 +34,14 @@ class Kubectl:
     """kubectl, with the options that select the cluster and the user."""
 
     options: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, arguments: Namespace) -> Kubectl:
+        """Return kubectl with the options of the command line."""
+        given = vars(arguments)
+        values = [(name, given.get(dest)) for name, dest in _OPTIONS.items()]
+        values += (("--as-group", each) for each in given.get("as_groups") or ())
+        return cls(tuple(f"{name}={value}" for name, value in values if value))
 
     def run(self, *args: str, stdin: str = "") -> str:
         """Return the output of a command, or raise Failure with its error."""

@@ -6,29 +6,15 @@ import json
 from collections.abc import Collection
 from dataclasses import dataclass
 
+from hooks.commands import kinds
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.plugin.kubectl import Kubectl
 
-GROUP = "database.ddupan.top"
-API_VERSION = f"{GROUP}/v1alpha1"
-INSTANCE, TENANT, LOGIN = "PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"
-SHORT_NAMES = {INSTANCE: "pginstance", TENANT: "pgtenant", LOGIN: "pglogin"}
+API_VERSION = f"{kinds.GROUP}/v1alpha1"
+INSTANCE, TENANT, LOGIN = kinds.INSTANCE.name, kinds.TENANT.name, kinds.LOGIN.name
+SHORT_NAMES = {each.name: each.short for each in kinds.POSTGRESQL}
 """Each kind depends on the one before it."""
-
-
-def kind_of(word: str) -> str | None:
-    """Return the kind that a word names, as for `hooks why`."""
-    word = word.lower().removesuffix(f".{GROUP}").removesuffix("s")
-    for kind, short in SHORT_NAMES.items():
-        if word in (kind.lower(), short, short.removeprefix("pg")):
-            return kind
-    return None
-
-
-def resource(kind: str) -> str:
-    """Return the unambiguous name of a kind for kubectl."""
-    return f"{kind.lower()}s.{GROUP}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ import sys
 from hooks.commands import USAGE, print_errors
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from hooks.plugin import controller
+from hooks.plugin import controller, workload
 from hooks.plugin.controller import CONTAINER, Controller
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.plugin.waiting import Waiter
@@ -66,6 +66,14 @@ def resume(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
         raise Failure(_set_elsewhere(pod))
     sys.stdout.write("The controller is not paused.\n")
     return 0
+
+
+def is_set(pod: Controller) -> bool:
+    """Return whether the Deployment is known to set PAUSED."""
+    try:
+        return _variable(_deployment(pod)["spec"]["template"]).get("value") == "true"
+    except Failure:
+        return False
 
 
 def _set_elsewhere(pod: Controller) -> str:
@@ -150,7 +158,7 @@ def _await_rollout(pod: Controller, seconds: float, *, wanted: bool) -> bool | N
 def _progress(pod: Controller, deployment: Manifest) -> str | None:
     """Return what is left of the rollout. Its status omits terminating Pods, which still serve."""
     spec, status = deployment["spec"], deployment.get("status", {})
-    selector = ",".join(map("=".join, spec["selector"]["matchLabels"].items()))
+    selector = workload.selector(deployment)
     pods = pod.kubectl.get("pods", f"--namespace={pod.namespace}", f"--selector={selector}")
     running = [each for each in pods if each["status"].get("phase") not in ("Succeeded", "Failed")]
     if old := sum(_variable(each) != _variable(spec["template"]) for each in running):

@@ -138,7 +138,9 @@ def _with_failed_tenant(
     tenants = (each for each in results if each.kind == objects.TENANT)
     failed = {(each.namespace, each.name) for each in tenants if results[each].problem}
     for each, manifest in found.items():
-        if (each.namespace, manifests.spec_text(manifest, "tenantRef")) in failed:
+        # Not every failure of a Tenant affects a login that already works.
+        is_ready = manifests.condition(manifest, READY).get("status") == "True"
+        if not is_ready and (each.namespace, manifests.spec_text(manifest, "tenantRef")) in failed:
             yield each
 
 

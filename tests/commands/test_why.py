@@ -17,14 +17,12 @@ from hooks.clients.postgres import PostgresServers
 from hooks.commands import why
 from hooks.commands.why import INGESTION, TENANT
 from hooks.core.manifests import Manifest
-from hooks.core.messages import PROGRAM
 from hooks.tenant.gates import PROVISIONING_GATES
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment, set_policy
 from tests.support.docs.manual import Manual
-from tests.support.manifests.contracts import CONTRACTS
 from tests.support.server.process import restored_logging, run_why
 
 HOME = "database-hooks"
@@ -132,7 +130,7 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
             renamed,
             "DatabaseReady",
             'run ALTER DATABASE "aside_NAME" RENAME TO "NAME"',
-            f"{PROGRAM.format(HOME)} adopt team-a/NAME",
+            "kubectl hooks adopt pgtenant/NAME -n team-a",
         ),
         (
             taken,
@@ -197,12 +195,12 @@ def test_ready_objects_show_an_action_that_needs_a_sync(env):
     env.create_ready_tenant()
     set_policy(env, connection_limit="7")
     for found, target in (
-        (env.tenant(), f"-n team-a annotate pgtenant {env.name}"),
-        (env.get(INSTANCES, "shared"), "annotate pginstance shared"),
+        (env.tenant(), f"pgtenant/{env.name} -n team-a"),
+        (env.get(INSTANCES, "shared"), "pginstance/shared"),
     ):
         shown = explained(env, found)
         assert "A sync is needed, which starts with: setting the connection limit of" in shown
-        assert (" is Ready" in shown, f"Next: kubectl {target} sync-req" in shown) == (True, True)
+        assert (" is Ready" in shown, f"Next: kubectl hooks sync {target}" in shown) == (True, True)
     env.sync_instance()
     assert "Next:" not in explained(env, env.tenant())
 
@@ -221,7 +219,7 @@ def test_why_reports_a_pause_instead_of_suggesting_a_sync(env):
     settings = Manual(env, env.directory).settings() | {"PAUSED": "true"}
     code, shown = run_why("pgtenant", f"team-a/{env.name}", settings)
     assert (code, "Paused: the controller is paused" in shown) == (1, True)
-    assert "annotate" not in shown
+    assert "hooks sync" not in shown
 
 
 def test_why_is_read_only(env: TenantEnvironment) -> None:
@@ -235,13 +233,13 @@ def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: TenantEnvironme
     env.make_tenant()
     env.settle()
     manual = Manual(env, env.reader.parent)
-    manual.follow(f"{PROGRAM.format(HOME)} why pgtenant team-a/orders")
+    manual.follow("kubectl hooks why pgtenant/orders -n team-a")
     first, _, *gates = manual.output
     assert first.startswith(f"PostgreSQLTenant team-a/{env.name} is Ready since 2")
     assert gates == [f"ok {gate.name}" for gate in PROVISIONING_GATES]
 
 
-def test_why_outside_pod_uses_conditions_and_suggests_exec(
+def test_why_outside_pod_uses_conditions_and_suggests_the_plugin(
     env: TenantEnvironment,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -264,8 +262,8 @@ def test_why_outside_pod_uses_conditions_and_suggests_exec(
             "  kubectl get pginstance -o wide",
             "  docs/reference/reasons.md#instancenotready",
             "",
-            "To see the result of each check, run:",
-            f"  {PROGRAM.format(HOME)} why pgtenant team-a/far",
+            "To see the result of each check, an administrator can run:",
+            "  kubectl hooks why pgtenant/far -n team-a",
         ]
         for typed in ("tenant far -n team-a", "PostgreSQLTenants/far --namespace=team-a"):
             assert main(["why", *typed.split()]) == 1
@@ -288,6 +286,23 @@ def test_why_outside_pod_uses_conditions_and_suggests_exec(
     assert capsys.readouterr().err == expected
 
 
+def test_why_outside_pod_suspects_the_controller_without_a_current_status(env, monkeypatch, capsys):
+    def suspects():
+        with restored_logging():
+            main(["why", f"pgtenant/{env.name}", "-n", "team-a"])
+        return "the controller may be paused or stopped" in " ".join(
+            capsys.readouterr().out.split()
+        )
+
+    monkeypatch.setenv("KUBECONFIG", str(env.reader.with_name("kubeconfig")))
+    env.make_tenant()
+    assert suspects()
+    env.settle()
+    assert not suspects()
+    env.edit(extensions=["citext"])
+    assert suspects()
+
+
 def test_why_outside_pod_diagnoses_ingestion_from_status() -> None:
     types = {"Accepted": "True", "Submitted": "False", "Ready": "False"}
     conditions = [
@@ -300,10 +315,3 @@ def test_why_outside_pod_diagnoses_ingestion_from_status() -> None:
     assert "ok Accepted\n-> Submitted\n   Needed: Druid has accepted the ingestion spec.\n" in shown
     assert "\n   NoLeader: Druid has none\n" in shown
     assert "docs/reference/druid-reasons.md#noleader" in shown
-
-
-def test_kind_aliases_match_kubectl() -> None:
-    for kind in why.KINDS:
-        contract = CONTRACTS[kind.name]
-        names = {contract.plural, kind.name.lower(), *contract.short_names}
-        assert names | {f"{name}.{contract.group}" for name in names} == kind.aliases

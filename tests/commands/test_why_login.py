@@ -54,7 +54,7 @@ def test_why_shows_what_differs_and_how_to_sync_after_a_table_is_recreated(env):
     output = " ".join(shown(env, "reader").split())
     assert "Reconciling: a sync is needed, which starts with: granting role" in output
     assert "lacks SELECT on table public.pay" in output
-    assert "Next: kubectl -n team-a annotate pglogin reader sync-requested-at=" in output
+    assert "Next: kubectl hooks sync pglogin/reader -n team-a" in output
     assert "--watch" not in output
     env.sync_login()
     assert "Next:" not in shown(env, "reader")

@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from hooks.commands import onboard
-from hooks.core.messages import PROGRAM
 from hooks.settings import Settings
 from hooks.tenant.hooks import TenantHooks
 from metalocal.http_server import Fault
@@ -14,7 +13,6 @@ from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.manual import Manual
 from tests.support.manifests.files import ROOT, load
 
-IN_POD = PROGRAM.format("database-hooks")
 CRDS = ROOT / "tests" / "support" / "cluster" / "external-secrets-crds.yaml"
 MISSING = "openbao does not exist: see docs/start/openbao.md#secret-stores"
 
@@ -41,7 +39,7 @@ def unprojected(env, kind):
 
 
 def diagnosis(manual):
-    return json.loads(manual.follow(f"{IN_POD} why pgtenant team-a/orders -o json"))
+    return json.loads(manual.follow("kubectl hooks why pgtenant/orders -n team-a -o json"))
 
 
 @pytest.mark.exhaustive

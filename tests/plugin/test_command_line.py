@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from argparse import SUPPRESS
 
 import pytest
 
@@ -25,7 +26,7 @@ def exit_code(line):
 @pytest.mark.parametrize("command", ["why", "list", "onboard", "adopt"])
 def test_commands_take_the_options_of_hooks(command):
     def arguments(parser):
-        actions = parser._actions  # noqa: SLF001  argparse has no public accessor
+        actions = [each for each in parser._actions if each.help != SUPPRESS]  # noqa: SLF001  no accessor
         return {(each.nargs, name) for each in actions for name in each.option_strings}
 
     _, in_pod = hooks_cli._parsers(command)  # noqa: SLF001  what --help prints
@@ -45,6 +46,17 @@ def test_commands_take_the_options_of_hooks(command):
         "sync pgtenant/orders --all",
         "sync --all --timeout 5",
         "sync --all --namespace=",
+        "sync pgtenant",
+        "sync pgtenant/",
+        "sync pgtenant/orders -A",
+        "sync pgtenant orders pglogin/reader",
+        "sync --all --as=",
+        "why orders",
+        "why pgtenant/orders -l app=shop",
+        "why pginstance team-a/shared",
+        "list pgtenant/orders",
+        "onboard team-a -A",
+        "help serve",
         "pause -n team-a",
         "adopt team-b/orders -n team-a",
         "adopt --instance shared -n team-a",
@@ -60,6 +72,19 @@ def test_invalid_arguments_are_rejected_before_kubectl_runs(line):
 )
 def test_options_can_precede_or_follow_the_command(line, capsys):
     assert (exit_code(line), capsys.readouterr().err) == (1, "hooks: kubectl is not in PATH\n")
+
+
+@pytest.mark.parametrize(
+    ("line", "start"),
+    [
+        ("help", "usage: kubectl hooks [-h]"),
+        ("help sync", "usage: kubectl hooks sync"),
+        ("version --client", "Plugin: database-hooks "),
+        ("version", "Plugin: database-hooks "),
+    ],
+)
+def test_help_and_version_need_no_cluster(line, start, capsys):
+    assert (exit_code(line), capsys.readouterr().out.startswith(start)) == (0, True)
 
 
 @pytest.mark.servers

@@ -1,36 +1,14 @@
 """How the plugin finds the controller's Pod, and what it makes of the commands there."""
 
-from copy import deepcopy
-
 import pytest
 
-from hooks.core import manifests
-from hooks_demo.shipped import controllers
-from metalocal import kubernetes_yaml
-from tests.support.docs.pages import ROOT
-from tests.support.kubernetes import SimulatedApi
-from tests.support.simulated_kubectl import SimulatedKubectl
-
-CRDS = kubernetes_yaml.read((ROOT / "tests/support/cluster/metacontroller-crds.yaml").read_bytes())
-
-
-def installed(*namespaces):
-    """Return a cluster in which the shipped controllers call Services in these namespaces."""
-    kubectl = SimulatedKubectl(SimulatedApi(*deepcopy(CRDS)).cluster)
-    kubectl.hooks = lambda arguments: (3, " ".join(arguments))
-    names = ("postgresqltenants", "druidingestions", "init-sql")
-    found = {manifests.name(each).partition(".")[0]: each for each in controllers()}
-    for name, namespace in zip(names, namespaces, strict=False):
-        found[name]["spec"]["hooks"]["sync"]["webhook"]["service"]["namespace"] = namespace
-        kubectl.cluster.load(found[name])
-    return kubectl
+from tests.support.simulated_kubectl import installed
 
 
 @pytest.mark.parametrize(
     ("line", "printed"),
     [
         ("list shared -o json", ["list shared --output=json"]),
-        ("onboard -n team-a", ["onboard team-a"]),
         (
             "onboard --all-namespaces --context green",
             ['kubectl() { command kubectl --context=green "$@"; }', "onboard --all-namespaces"],

@@ -1,6 +1,8 @@
 """`kubectl hooks sync` while objects change, disappear or are never synced."""
 
+from hooks.account.gates import APPLY_SECONDS
 from hooks.core.report import HANDLED_SYNC_REQUEST
+from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
 from tests.support.builders import merged
 
@@ -71,3 +73,38 @@ def test_obstacles_are_named_before_any_wait(env, kubectl):
     schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
     del schema["properties"]["status"]["properties"][HANDLED_SYNC_REQUEST]
     assert "the CRD of PostgreSQLTenant is too old" in error(env.name)
+
+
+def test_missing_instance_or_tenant_ends_the_wait(env, kubectl):
+    def later():
+        env.wait(APPLY_SECONDS)
+        usual()
+
+    usual, kubectl.between_polls = kubectl.between_polls, later
+    env.make_tenant("lost", instanceRef="absent")
+    env.make_login()
+    outcome = kubectl.plugin(f"{ALL} --timeout=5s")
+    states = [line.split(": ")[1] for line in outcome.stdout[:-1]]
+    assert (outcome.code, states) == (1, ["InstanceNotReady", "TenantNotReady"])
+
+
+def test_login_that_works_is_ready_although_its_tenant_fails(env, kubectl):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    env.edit(extensions=["missing"])
+    assert kubectl.plugin(ALL).stdout[0] == "pglogin team-a/reader: Ready"
+
+
+def test_login_that_lacks_privileges_counts_as_ready_and_fails(env, kubectl):
+    env.create_ready_tenant()
+    env.create_ready_login(access="Custom", grants=[{"schema": "public", "tables": ["absent"]}])
+    code, (_, login, summary), _ = kubectl.plugin(ALL)
+    assert (code, login.split(": ")[1]) == (1, "Ready, but MissingPrivileges")
+    assert summary == "2 of 2 objects are Ready, 1 of them with missing or unverified privileges."
+
+
+def test_rejected_admin_password_ends_the_wait(env, kubectl):
+    env.make_instance(login=Credentials(env.postgres.admin.name, "not-the-password"))
+    outcome = kubectl.plugin("sync pginstance/shared --timeout=2s")
+    env.make_instance()
+    assert outcome.stdout[0].startswith("pginstance shared: AuthenticationFailed: ")

@@ -8,23 +8,32 @@ from __future__ import annotations
 
 import io
 import json
+import os
 import subprocess
 from collections.abc import Callable
 from contextlib import redirect_stderr, redirect_stdout
+from copy import deepcopy
 from typing import NamedTuple
 
 import pytest
+import yaml
 
 from hooks.core import manifests
 from hooks.plugin import waiting
 from hooks.plugin.__main__ import main
 from hooks.plugin.kubectl import Kubectl
-from hooks_demo.shipped import crds
+from hooks_demo.shipped import controllers, crds
+from metalocal import kubernetes_yaml
 from metalocal.cluster.kinds import ApiError, Kind
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.builders import merged
+from tests.support.docs.pages import ROOT
+from tests.support.kubernetes import SimulatedApi
 
 DEPLOYMENT = Kind("apps/v1", "Deployment", "deployments", namespaced=True)
+_CRDS = kubernetes_yaml.read((ROOT / "tests/support/cluster/metacontroller-crds.yaml").read_bytes())
+_DEPLOYMENT = yaml.safe_load((ROOT / "metacontroller/base/deployment.yaml").read_text())
+_CONTROLLERS = {manifests.name(each).partition(".")[0]: each for each in controllers()}
 
 
 class Outcome(NamedTuple):
@@ -69,7 +78,7 @@ class SimulatedKubectl:
         self.seconds += seconds
         self.between_polls()
 
-    def _call(self, args, *, stdin=b"", stdout=subprocess.PIPE, **_):
+    def _call(self, args, *, stdin=b"", stdout=subprocess.PIPE, stderr=None, **_):
         verb, *words = (each for each in args if not each.startswith("--"))
         options = dict(each[2:].partition("=")[::2] for each in args if each.startswith("--"))
         self.before.get(verb, lambda: None)()
@@ -82,10 +91,14 @@ class SimulatedKubectl:
             else:
                 code, printed = 0, json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
         except ApiError as error:
-            return subprocess.CompletedProcess(args, 1, b"", str(error).encode())
+            return _completed(args, 1, "", f"error: {error}" if verb == "exec" else error, stderr)
         if stdout is None:
             print(printed, end="")  # noqa: T201  the inherited stream
-        return subprocess.CompletedProcess(args, code, printed.encode(), b"")
+        errors = f"command terminated with exit code {code}" if code else ""
+        return _completed(args, code, printed, errors, stderr)
+
+    def _auth(self, _words, _options, _stdin):
+        self._authorize("exec")
 
     def _authorize(self, name):
         if name in self.forbidden:
@@ -93,7 +106,9 @@ class SimulatedKubectl:
 
     def _kind(self, word):
         name = word.lower().partition(".")[0]
-        kind = next(k for k in self.cluster.kinds if name in (k.plural, k.kind.lower()))
+        kind = next((k for k in self.cluster.kinds if name in (k.plural, k.kind.lower())), None)
+        if kind is None:
+            raise ApiError(404, "NotFound", f"the server doesn't have a resource type {name}")
         self._authorize(kind.plural)
         return kind
 
@@ -156,6 +171,29 @@ class SimulatedKubectl:
             raise ApiError(422, "Invalid", "the test of the patch failed")
         del entries[index]
         self.cluster.load(found)
+
+
+def _completed(args, code, printed, error, stderr):
+    """Return the result of kubectl; `stderr` can be a file descriptor."""
+    errors = f"{error}\n".encode() if error else b""
+    if stderr is not None and stderr >= 0:
+        os.write(stderr, errors)
+        errors = None
+    return subprocess.CompletedProcess(args, code, printed.encode(), errors)
+
+
+def installed(*namespaces):
+    """Return a cluster whose controllers call Services in these namespaces, with ready Pods."""
+    kubectl = SimulatedKubectl(SimulatedApi(*deepcopy(_CRDS)).cluster)
+    kubectl.hooks = lambda arguments: (3, " ".join(arguments))
+    names = ("postgresqltenants", "druidingestions", "init-sql")
+    for name, namespace in zip(names, namespaces, strict=False):
+        controller = deepcopy(_CONTROLLERS[name])
+        controller["spec"]["hooks"]["sync"]["webhook"]["service"]["namespace"] = namespace
+        kubectl.cluster.load(controller)
+        ready = {"metadata": {"namespace": namespace}, "status": {"readyReplicas": 2}}
+        kubectl.cluster.load(merged(_DEPLOYMENT, ready))
+    return kubectl
 
 
 def with_variable(deployment, name, value, manager):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from hooks.clients.kubernetes import account
 from hooks.clients.kubernetes.api import ApiServer
+from hooks.core.manifests import Manifest
 
 __all__ = ["ApiServer", "connect", "connect_as_user"]
 
@@ -23,6 +24,6 @@ def connect(kubeconfig: Path | None) -> ApiServer:
     return ApiServer(account.find(kubeconfig))
 
 
-def connect_as_user(context: str = "") -> ApiServer:
+def connect_as_user(context: str = "", impersonation: Manifest | None = None) -> ApiServer:
     """Return the API server that the user's kubectl connects to, or raise Misconfigured."""
-    return ApiServer(account.of_user(context))
+    return ApiServer(account.of_user(context, impersonation))

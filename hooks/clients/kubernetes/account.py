@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
-from urllib.request import getproxies_environment
 
 import yaml
 from kubernetes.client import Configuration
@@ -16,9 +15,10 @@ from kubernetes.config.incluster_config import InClusterConfigLoader
 
 from hooks.clients.files import credential
 from hooks.clients.http_adapter import POOL_SIZE
-from hooks.clients.kubernetes import kubeconfig
+from hooks.clients.kubernetes import kubeconfig, proxy
 from hooks.clients.tls import create_tls_context
 from hooks.core.errors import Misconfigured
+from hooks.core.manifests import Manifest
 
 SYSTEM = "Kubernetes"
 CHECK = "the API server's address and CA"
@@ -99,15 +99,15 @@ def find(file: Path | None) -> Account:
     return _from_pod() if file is None else _from_kubeconfig(str(file.expanduser()))
 
 
-def of_user(context: str = "") -> Account:
+def of_user(context: str = "", impersonation: Manifest | None = None) -> Account:
     """Return the account that the user's kubectl uses, or raise Misconfigured.
 
     Args:
         context: a kubeconfig context; empty for the current one.
+        impersonation: replaces the fields as, as-groups and as-uid of the kubeconfig's user.
     """
-    account = _from_kubeconfig(kubeconfig.paths_of_user(), context)
-    if not account.config.proxy:
-        _use_proxy_of_environment(account.config)
+    account = _from_kubeconfig(kubeconfig.paths_of_user(), context, impersonation)
+    account.config.proxy = account.config.proxy or proxy.from_environment(account.url)
     return account
 
 
@@ -131,10 +131,11 @@ def _reload_token(path: Path, what: str, config: Configuration) -> None:
     config.api_key["BearerToken"] = f"Bearer {credential(path, SYSTEM, what)}"
 
 
-def _from_kubeconfig(paths: str, name: str = "") -> Account:
+def _from_kubeconfig(paths: str, name: str = "", impersonation: Manifest | None = None) -> Account:
     config = _new_config()
     try:
         context = kubeconfig.select(paths, name)
+        context.user.update(impersonation or {})
         load_kube_config_from_dict(context.document(), client_configuration=config)  # type: ignore[no-untyped-call]  # untyped library
         account = Account(config, context.namespace, tuple(context.impersonation()))
     except _UNUSABLE:
@@ -152,14 +153,6 @@ def _from_kubeconfig(paths: str, name: str = "") -> Account:
         # The package has logged the cause, and would continue as the anonymous user.
         raise Misconfigured(SYSTEM, "the kubeconfig's plugin returned no credentials")
     return account
-
-
-def _use_proxy_of_environment(config: Configuration) -> None:
-    """Apply HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Like kubectl, never use a proxy for loopback."""
-    proxies = getproxies_environment()
-    if proxy := proxies.get(config.host.partition(":")[0]):
-        config.proxy = proxy if "://" in proxy else f"http://{proxy}"
-        config.no_proxy = "localhost,127.0.0.0/8,::1," + proxies.get("no", "").replace("*.", ".")
 
 
 def _new_config() -> Configuration:

@@ -76,7 +76,7 @@ def test_commands_run_in_the_pod_with_their_exit_codes(shared, orders):
     listed = json.loads(hooks("list", "shared", "-o", "json").stdout)
     assert f"team-a/{name}" in [each["tenant"] for each in listed["databases"]]
     assert "ok LoginWorks" in hooks("-n", "team-a", "why", f"pgtenant/{name}").stdout
-    script = hooks("onboard", "team-b", "--context", "test").stdout
+    script = hooks("onboard", "namespace/team-a", "--context", "test").stdout
     assert script.startswith('kubectl() { command kubectl --context=test "$@"; }\n')
     assert "kind: SecretStore" in script
     assert outcome(hooks("why", "pgtenant", "absent")) == (2, "")
@@ -118,7 +118,7 @@ def test_sync_returns_when_recreated_table_is_readable(shared, team, orders):
 
     sql(shared, owner, "DROP TABLE orders")
     code, printed = sync()
-    assert (code, printed.split(": ")[1]) == (1, "MissingPrivileges")
+    assert (code, printed.split(": ")[1]) == (1, "Ready, but MissingPrivileges")
     postgres = shared.installation.postgres
     waiting = (
         "SELECT 1 FROM pg_locks WHERE relation = 'tenant_registry.login'::regclass AND NOT granted"
@@ -300,7 +300,7 @@ def sync_during_deletion(operation):
     return waiting.result().stdout.strip().partition(": ")[2]
 
 
-def test_pause_holds_objects_until_resume(shared, orders):
+def test_pause_holds_objects_until_resume(shared, team, orders):
     admin, name = shared.administrator, manifests.name(orders[0])
     with shared.rollouts():
         try:
@@ -312,6 +312,8 @@ def test_pause_holds_objects_until_resume(shared, orders):
                 admin.hooks("sync", f"tenant/{name}", "-nteam-a", "--timeout=1s")
             )
             assert (code, "controller is paused" in printed) == (1, True)
+            result = admin.hooks("why", f"pgtenant/{name}", "-n", "team-a", *team)
+            assert "may be paused or stopped" in " ".join(result.stdout.split())
             result = admin.hooks("adopt", f"team-a/{name}", "--apply=retained")
             assert (result.returncode, "run kubectl hooks resume" in result.stderr) == (1, True)
             assert sync_during_deletion(shared) in ("deleted", "being deleted")

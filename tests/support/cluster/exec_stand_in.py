@@ -20,6 +20,7 @@ def main(kubectl: str, environment_file: str, *words: str) -> int:
     parser.add_argument("-n", "--namespace", required=True)
     parser.add_argument("-c", "--container", choices=["hooks"])
     parser.add_argument("-i", "--stdin", action="store_true")
+    parser.add_argument("--pod-running-timeout")
     split = words.index("--")
     given, cluster = parser.parse_known_intermixed_args(words[:split])
     program, *arguments = words[split + 1 :]

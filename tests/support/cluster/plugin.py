@@ -32,7 +32,6 @@ exec {kubectl} "$@"
 def install(directory: Path, *, has_node: bool) -> Path:
     """Write the programs, and return the directory that must come first in PATH."""
     scripts = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["scripts"]
-    module, _, function = scripts["kubectl-hooks"].partition(":")
     paths = {
         "root": ROOT,
         "python": sys.executable,
@@ -43,8 +42,9 @@ def install(directory: Path, *, has_node: bool) -> Path:
     values = {name: shlex.quote(str(path)) for name, path in paths.items()}
     programs = directory / "bin"
     programs.mkdir(exist_ok=True)
-    texts = {"kubectl-hooks": _PLUGIN} | ({} if has_node else {"kubectl": _KUBECTL})
-    for name, text in texts.items():
+    texts = {name: _PLUGIN for name in scripts if name.startswith("kubectl")}
+    for name, text in (texts | ({} if has_node else {"kubectl": _KUBECTL})).items():
+        module, _, function = scripts.get(name, "").partition(":")
         (programs / name).write_text(text.format(module=module, function=function, **values))
         (programs / name).chmod(0o755)
     return programs

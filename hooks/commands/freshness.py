@@ -1,0 +1,24 @@
+"""Tell from an object alone whether the controller has yet to sync it."""
+
+from __future__ import annotations
+
+from hooks.commands.kinds import GROUP
+from hooks.core import manifests, report
+from hooks.core.conditions import READY
+from hooks.core.manifests import Manifest
+
+NOT_SYNCED = (
+    "if the status stays missing or outdated, the controller may be paused or stopped: ask an"
+    " administrator, or see docs/operate/troubleshooting.md#no-status-or-an-old-one"
+)
+
+
+def is_outdated(found: Manifest) -> bool:
+    """Return whether the status predates an edit, a deletion or a sync request."""
+    status = found.get("status") or {}
+    if status.get("observedGeneration") != manifests.generation(found):
+        return True
+    # Some failures leave a request unanswered, and only the PostgreSQL kinds answer at all.
+    is_ready = manifests.condition(found, READY).get("status") == "True"
+    answers = str(found.get("apiVersion")).startswith(f"{GROUP}/")
+    return is_ready and answers and report.acknowledged(status, found) != status

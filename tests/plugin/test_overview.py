@@ -1,0 +1,128 @@
+"""`kubectl hooks why` without a name."""
+
+import json
+
+import pytest
+
+from hooks.initsql import gates, spec, status
+from tests.support.simulated_kubectl import DEPLOYMENT, installed, with_variable
+
+DOWN = "InstanceNotReady", "PostgreSQLInstance shared is not Ready: see its status"
+
+
+def add(kubectl, path, failure=None, *, warning=None, **fields):
+    """Add KIND/NAMESPACE/NAME, which is Ready unless it has a reason and a message."""
+    kind, namespace, name = path.split("/")
+    reason, message = failure or ("Ready", "")
+    conditions = [
+        {"type": "Ready", "status": str(not failure), "reason": reason, "message": message}
+    ]
+    if warning:
+        conditions.append({"type": "Warning", "status": "True", "message": warning})
+    metadata = {"name": name, **({"namespace": namespace} if namespace else {})}
+    found = {
+        "apiVersion": "database.ddupan.top/v1alpha1",
+        "kind": f"PostgreSQL{kind}",
+        "metadata": metadata | fields.pop("metadata", {}),
+        "spec": {"Tenant": {"instanceRef": "shared"}, "Login": {"tenantRef": "orders"}}.get(
+            kind, {}
+        ),
+        "status": {"observedGeneration": 1, "conditions": conditions},
+    }
+    kubectl.cluster.load(found | fields)
+
+
+@pytest.fixture
+def kubectl():
+    return installed("hooks")
+
+
+@pytest.fixture
+def outage(kubectl):
+    add(kubectl, "Instance//shared", ("DependencyUnavailable", "PostgreSQL: no connection"))
+    add(kubectl, "Tenant/a/orders", DOWN)
+    add(kubectl, "Login/a/reader", DOWN)
+    add(kubectl, "Tenant/a/typo", ("InvalidSpec", "no \x1b[2J\nname"))
+    add(kubectl, "Tenant/a/warned", warning="an annotation is invalid")
+    add(kubectl, "Tenant/a/fine")
+    add(kubectl, "Tenant/b/orders", ("Conflict", "the name is taken"))
+    add(kubectl, "Login/b/reader", ("TenantNotReady", "see its status"))
+    return kubectl
+
+
+def test_objects_are_grouped_under_their_cause(outage):
+    assert outage.plugin("why -A") == (
+        1,
+        [
+            "pginstance/shared: DependencyUnavailable: PostgreSQL: no connection",
+            "  pgtenant/orders -n a: InstanceNotReady",
+            "  pglogin/reader -n a: InstanceNotReady",
+            "pgtenant/orders -n b: Conflict: the name is taken",
+            "  pglogin/reader -n b: TenantNotReady",
+            "pgtenant/typo -n a: InvalidSpec: no  [2J name",
+            "pgtenant/warned -n a: Warning: an annotation is invalid",
+            "2 of 8 objects are Ready, 1 of them with a warning.",
+        ],
+        [],
+    )
+    document = json.loads("".join(outage.plugin("why pgtenant -n a -o json").stdout))
+    causes = {each["name"]: each["cause"] and each["cause"]["name"] for each in document["objects"]}
+    assert causes == {"orders": "shared", "typo": None, "warned": None}
+
+
+def test_team_sees_the_group_without_the_instance(outage):
+    outage.forbidden |= {"postgresqlinstances", "compositecontrollers", "druidingestions"}
+    code, printed, errors = outage.plugin("why -n a")
+    assert (code, printed[:3]) == (1, [": ".join(DOWN), "  pgtenant/orders", "  pglogin/reader"])
+    assert errors == ["hooks: DruidIngestion is left out: druidingestions is forbidden"]
+
+
+def test_failed_read_is_not_taken_for_health(kubectl):
+    add(kubectl, "Login/a/reader", warning="it has too many privileges")
+    assert kubectl.plugin("why -n a").code == 0
+    kubectl.forbidden.add("postgresqltenants")
+    assert kubectl.plugin("why -n a").code == 1
+    assert kubectl.plugin("why -n b") == (1, [], ["hooks: postgresqltenants is forbidden"])
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [
+        ({"status": {}}, "NotCalled"),
+        ({"metadata": {"generation": 2}}, "Outdated"),
+        ({"metadata": {"annotations": {"sync-requested-at": "1"}}}, "Outdated"),
+    ],
+)
+def test_missing_or_outdated_status_points_at_the_controller(kubectl, fields, reason):
+    add(kubectl, "Tenant/a/orders", **fields)
+    code, (note, line, _), _ = kubectl.plugin("why -n a")
+    assert (code, "may be paused or stopped" in note, line.split(": ")[1]) == (1, True, reason)
+
+
+def test_administrator_is_told_of_a_pause(kubectl):
+    add(kubectl, "Tenant/a/orders")
+    (deployment,) = kubectl.cluster.list(DEPLOYMENT)
+    kubectl.cluster.load(with_variable(deployment, "PAUSED", "true", "helm"))
+    code, (note, _), _ = kubectl.plugin("why -n a")
+    assert (code, note.startswith("Controller: the controller is paused")) == (1, True)
+
+
+def test_only_clusters_that_request_init_sql_are_listed(kubectl):
+    failed = {spec.FROM: "sql/init.sql", status.STATE: f"{gates.SQL_FAILED}: line 1"}
+    applied = failed | {status.STATE: f"{gates.APPLIED}: done"}
+    enabled = {spec.LABEL: "enabled"}
+    for name, labels, annotations in (
+        ("failed", enabled, failed),
+        ("applied", enabled, applied),
+        ("unlabelled", {}, failed),
+        ("without-sql", enabled, {}),
+    ):
+        metadata = {"name": name, "namespace": "a", "labels": labels, "annotations": annotations}
+        version = "postgres-operator.crunchydata.com/v1beta1"
+        kubectl.cluster.load(
+            {"apiVersion": version, "kind": "PostgresCluster", "metadata": metadata}
+        )
+    assert kubectl.plugin("why -n a").stdout == [
+        f"postgrescluster/failed: {gates.SQL_FAILED}: line 1",
+        "1 of 2 objects are Ready.",
+    ]
