@@ -17,6 +17,7 @@ from hooks.clients.postgres.values import Settings, SettingValue
 
 _MAX_INTEGER = 2**31 - 1
 _MAX_NAME_BYTES = 63
+_MAX_SCHEMAS = 64
 _MAX_WORKERS = 1024
 _NUMBER = r"[0-9]{1,10}(?:\.[0-9]{1,6})?"
 _MILLISECONDS = {"ms": 1, "s": 1000, "min": 60_000, "h": 3_600_000, "d": 86_400_000}
@@ -172,8 +173,10 @@ def _value(name: str, node: yaml.Node) -> SettingValue:
         names = tuple(_listed_schema(_text(each)) for each in node.value)
     else:
         names = _search_path(_text(node))
-    if not names or not all(map(_is_schema_name, names)):
-        raise ValueError(f"one or more schema names of 1 to {_MAX_NAME_BYTES} bytes")
+    if not (0 < len(names) <= _MAX_SCHEMAS and all(map(_is_schema_name, names))):
+        raise ValueError(
+            f"between 1 and {_MAX_SCHEMAS} schema names of up to {_MAX_NAME_BYTES} bytes"
+        )
     return names
 
 

@@ -87,12 +87,14 @@ class RoleSettings:
         """Return the fix if the server does not accept a value, and otherwise nothing."""
         if not self._table.since(since := TIMEOUTS_SINCE.get(name, 0)):
             return f"remove {name}, which needs PostgreSQL {since // 10000} or later"
-        # A timeout could end this session. Neither it nor a list of schemas needs to be tested.
-        if name.endswith("_timeout") or name == "search_path":
-            return ""
         try:
-            # The value lasts only until the end of this statement.
-            self._connection.rows("SELECT set_config(%s, %s, true)", [name, *value])
+            if name == "search_path":  # any name will do, if the server's encoding has it
+                self._connection.rows("SELECT %s::text[]", [list(value)])
+            elif not name.endswith("_timeout"):  # which could end this session, and is valid
+                # The value lasts only until the end of this statement.
+                self._connection.rows("SELECT set_config(%s, %s, true)", [name, *value])
+        except psycopg.errors.UntranslatableCharacter:
+            return f"correct {name}, which has a character that the server's encoding lacks"
         except psycopg.errors.InvalidParameterValue:
             hint = "; pg_timezone_names lists the time zones" if name == "TimeZone" else ""
             return f"correct {name}, because the server does not accept {value[0]!r}{hint}"

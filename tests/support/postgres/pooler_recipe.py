@@ -39,8 +39,11 @@ def _blocks(language):
 
 def prepare_server(server):
     """Run the recipe's SQL, and return the roles for CONNECT_KEEPERS."""
+    grant = reader = "GRANT pg_read_all_data TO pgbouncer"
+    if server.sql("SELECT to_regrole('pg_read_all_data')") == [(None,)]:
+        reader = "ALTER ROLE pgbouncer SUPERUSER"  # the variation does not support PostgreSQL 13
     for statements in _blocks("sql"):
-        server.sql(statements.replace("hooks_admin", server.admin.name))
+        server.sql(statements.replace("hooks_admin", server.admin.name).replace(grant, reader))
     server.sql(sql.SQL("ALTER ROLE pgbouncer PASSWORD {}").format(AUTH_USER.password))
     return frozenset() if has_auth_dbname() else frozenset({AUTH_USER.name})
 
