@@ -52,7 +52,7 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
 
 def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, monkeypatch):
     account = create(env, most_hostile(env))
-    assert (account.rotate_twice().name, warning(account)) == (f"{env.name}_b", None)
+    assert (account.start().name, warning(account)) == (f"{env.name}_a", None)
     monkeypatch.setattr(pooler_login, "_SESSION", "SELECT pg_catalog.pg_sleep(2)")  # a slow server
     account.reconcile()
     assert (warning(account), env.secret()["port"]) == (None, str(pooler.port))
