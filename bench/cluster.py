@@ -9,9 +9,8 @@ from collections.abc import Sequence
 
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
-from tests.support.cluster.installation import TEAMS, Installation
-from tests.support.cluster.tenants import API, tenant
-from tests.support.server.process import until
+from tests.support.cluster.installation import Installation
+from tests.support.cluster.tenants import tenant
 
 _TIMEOUT_SECONDS = 600
 _READY = 'jsonpath={.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}'
@@ -52,9 +51,11 @@ def create_ready(cluster: Installation, objects: Sequence[Manifest]) -> float:
     raise AssertionError(f"{len(pending)} Tenants are not Ready")
 
 
-def delete_tenants(cluster: Installation) -> None:
-    """Delete all Tenants, and wait until they are finalized."""
+def discard(cluster: Installation, resource: str, *selection: str) -> None:
+    """Delete objects without finalizing them, which is faster. Metacontroller must be stopped."""
     admin = cluster.administrator
-    for team in TEAMS:
-        admin.kubectl("delete", "--raw", f"/apis/{API}/namespaces/{team}/postgresqltenants")
-    until(lambda: not admin.get("pgtenant", "-A")["items"], seconds=600)
+    listed = admin.get(resource, *selection)
+    if listed["items"]:
+        patch = ("--type=merge", "-p", '{"metadata": {"finalizers": null}}')
+        admin.kubectl("patch", *patch, "-f", "-", stdin=json.dumps(listed))
+        admin.kubectl("delete", "--wait=false", "-f", "-", stdin=json.dumps(listed))

@@ -1,60 +1,84 @@
 """Provisioning on a real API server: `python -m bench.end_to_end`.
 
-It measures a batch of new Tenants, and how long other teams delay a single one. With --baseline,
-the controller of another commit runs alternately. Metacontroller and External Secrets are simulated
-unless their binaries are configured, as in the end-to-end tests.
+It measures a burst of new Tenants, and how long another team delays a single one. The variants that
+--baseline and --tuned add run alternately with this checkout. Metacontroller and External Secrets
+are simulated unless their binaries are configured, as in the end-to-end tests.
 """
 
 from __future__ import annotations
 
 import argparse
+import shlex
 import statistics
 import subprocess
 import tempfile
-from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 from secrets import token_hex
 
 from bench import team_delays
-from bench.cluster import create_ready, delete_tenants, tenants
-from bench.processes import cpu_by_program
-from bench.results import Result, table
+from bench.cluster import create_ready, discard, tenants
+from bench.usage import Figures
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.shipped import ROOT
 from tests.support.cluster import control_plane, pod, third_party
 from tests.support.cluster.installation import NAMESPACE, Installation, install, prepared
+from tests.support.server.process import until
+from tests.support.tools.programs import path_from_env
 
-_CONTROLLER = f"system:serviceaccount:{NAMESPACE}:database-hooks"
+STUCK_PER_TENANT = 3
 
-Figures = Mapping[str, float]
+Run = Mapping[str, Figures]
+"""The figures of each case."""
+
+
+@dataclass(frozen=True)
+class Variant:
+    """One column of the results: the controller's code, and further flags for Metacontroller."""
+
+    name: str
+    source: Path = ROOT
+    flags: tuple[str, ...] = ()
 
 
 def main() -> None:
     """Run the rounds, and print the medians."""
+    arguments = _arguments()
+    with tempfile.TemporaryDirectory(prefix="bench-") as name:
+        directory = Path(name)
+        variants = [Variant("this checkout")]
+        if arguments.baseline:
+            variants.insert(0, Variant(arguments.baseline, _export(arguments.baseline, directory)))
+        if arguments.tuned:
+            variants.append(Variant("tuned", flags=tuple(shlex.split(arguments.tuned))))
+        runs: dict[str, list[Run]] = {variant.name: [] for variant in variants}
+        authority = Authority(directory / "authority")
+        with _installed(directory, authority) as cluster:
+            for turn in range(arguments.rounds):
+                for variant in reversed(variants) if turn % 2 else variants:
+                    runs[variant.name].append(_run(cluster, authority, variant, arguments.tenants))
+                    print(f"round {turn + 1} of {arguments.rounds}: {variant.name}", flush=True)
+    print(tables(runs))
+
+
+def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m bench.end_to_end", description=__doc__)
-    parser.add_argument("--tenants", type=int, default=100)
+    parser.add_argument("--tenants", type=int, default=100, help="the size of the burst")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--baseline", metavar="COMMIT", help="a commit to compare with")
+    parser.add_argument("--tuned", metavar="FLAGS", help="Metacontroller flags to compare with")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="bench-") as name, _installed(Path(name)) as cluster:
-        sources = [ROOT, *([_export(arguments.baseline, Path(name))] if arguments.baseline else [])]
-        runs: dict[Path, list[Figures]] = {source: [] for source in sources}
-        for turn in range(arguments.rounds):
-            for source in reversed(sources) if turn % 2 else sources:
-                with _running(cluster, source):
-                    batch = _batch(cluster, arguments.tenants)
-                    runs[source].append({**batch, **team_delays.measure(cluster)})
-                print(f"round {turn + 1} of {arguments.rounds}: one run finished", flush=True)
-    print(table(list(_results(*runs.values()))))
+    if arguments.tuned and not path_from_env("METACONTROLLER_BIN"):
+        parser.error("--tuned needs the real Metacontroller: set METACONTROLLER_BIN")
+    return arguments
 
 
 @contextmanager
-def _installed(directory: Path) -> Iterator[Installation]:
-    authority = Authority(directory / "authority")
+def _installed(directory: Path, authority: Authority) -> Iterator[Installation]:
     with (
         PostgresServer.start(directory / "postgres", authority) as postgres,
         OpenBaoServer.start(directory / "openbao", authority) as openbao,
@@ -73,44 +97,78 @@ def _export(commit: str, directory: Path) -> Path:
     return target
 
 
+def _run(cluster: Installation, authority: Authority, variant: Variant, count: int) -> Run:
+    """Measure each case once. The controllers restart between the two that leave work queued."""
+    stuck = count * STUCK_PER_TENANT
+    with (
+        PostgresServer.start(cluster.directory / token_hex(4), authority) as server,
+        _running(cluster, variant) as log,
+    ):
+        burst = team_delays.burst(cluster, log, server, count)
+        alone = team_delays.alone(cluster)
+        hung = team_delays.beside_hung_server(cluster, log, server, count)
+    with _running(cluster, variant) as log:
+        behind = team_delays.behind_stuck_tenants(cluster, log, stuck)
+    return {
+        f"{count} new Tenants": burst,
+        "Alone": alone,
+        f"Behind {stuck} with an unavailable extension": behind,
+        f"While the server of {count} others hangs": hung,
+    }
+
+
 @contextmanager
-def _running(cluster: Installation, source: Path) -> Iterator[None]:
-    """Run the three controllers. Afterwards, remove the Tenants, which the next would resync."""
+def _running(cluster: Installation, variant: Variant) -> Iterator[Path]:
+    """Run the three controllers, and yield the path of our log. Then remove what a case created."""
     admin, directory = cluster.administrator, cluster.directory / token_hex(4)
     directory.mkdir()
     deployment = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
-    with ExitStack() as stack:
-        stack.enter_context(pod.running(deployment, directory, cluster, source))
-        stack.enter_context(third_party.metacontroller(cluster, directory))
-        stack.enter_context(third_party.external_secrets(cluster, directory))
-        create_ready(cluster, tenants(1))
-        yield
-        delete_tenants(cluster)
+    (container,) = deployment["spec"]["template"]["spec"]["containers"]
+    # The tests shorten this interval, which would add requests that no installation makes.
+    container["env"] = [each for each in container["env"] if each["name"] != "SWEEP_SECONDS"]
+    with (
+        pod.running(deployment, directory, cluster, variant.source) as running,
+        third_party.external_secrets(cluster, directory),
+    ):
+        with _metacontroller(cluster, directory, variant.flags):
+            create_ready(cluster, tenants(1))  # opens the connections, and starts the watches
+            yield running.log
+        discard(cluster, "pgtenant", "-A")
+        discard(
+            cluster, "pginstance", f"--field-selector=metadata.name={team_delays.OTHER_INSTANCE}"
+        )
+        left = ("get", "externalsecrets,secrets", "-n", team_delays.OTHER_TEAM, "-o", "name")
+        until(lambda: "postgresql" not in admin.kubectl(*left), seconds=600)
 
 
-def _batch(cluster: Installation, count: int) -> Figures:
-    events, before = len(cluster.control_plane.audited()), cpu_by_program()
-    seconds = create_ready(cluster, tenants(count))
-    used = {name: total - before.get(name, 0) for name, total in cpu_by_program().items()}
-    requests: dict[str, float] = defaultdict(float)
-    for event in cluster.control_plane.audited()[events:]:
-        if event["user"]["username"] == _CONTROLLER:
-            requests["API requests of the controller per Tenant"] += 1 / count
-            requests[f"- {event['verb']} {event['objectRef']['resource']}"] += 1 / count
-    cpu = {f"CPU seconds: {name}": used[name] for name in sorted(used)}
-    return {f"seconds until {count} Tenants are Ready": seconds, **requests, **cpu}
+def _metacontroller(
+    cluster: Installation, directory: Path, flags: Sequence[str]
+) -> AbstractContextManager[None]:
+    program = path_from_env("METACONTROLLER_BIN")
+    if program is None:
+        return third_party.metacontroller(cluster, directory)
+    command = [program, *third_party.METACONTROLLER_FLAGS, *flags]  # the last value counts
+    kubeconfig = cluster.control_plane.kubeconfig
+    return third_party.process(command, kubeconfig, directory / "metacontroller.log")
 
 
-def _results(measured: list[Figures], baseline: list[Figures] | None = None) -> Iterator[Result]:
-    for name in dict.fromkeys(name for run in (*measured, *(baseline or ())) for name in run):
-        ours, theirs = ([run.get(name, 0) for run in runs] for runs in (measured, baseline or []))
-        reference = statistics.median(theirs or [0])
-        ratio = statistics.median(ours) / reference if reference else None
-        yield Result(name, _format(ours), _format(theirs) if theirs else "", ratio)
+def tables(runs: Mapping[str, Sequence[Run]]) -> str:
+    """Render a Markdown table per case, with each variant's ratio to the first."""
+    every = [run for each in runs.values() for run in each]
+    lines = []
+    for case in every[0]:
+        rows = [[case, *runs], ["---"] * (len(runs) + 1)]
+        for name in dict.fromkeys(name for run in every for name in run[case]):
+            first, *others = ([run[case].get(name, 0) for run in each] for each in runs.values())
+            rows.append([name, _cell(first), *(_cell(values, first) for values in others)])
+        lines += ["", *(f"| {' | '.join(row)} |" for row in rows)]
+    return "\n".join(lines)
 
 
-def _format(values: list[float]) -> str:
-    return f"{statistics.median(values):.1f} ({min(values):.1f} to {max(values):.1f})"
+def _cell(values: Sequence[float], reference: Sequence[float] = (0,)) -> str:
+    median, base = statistics.median(values), statistics.median(reference)
+    ratio = f", {median / base:.2f}x" if base else ""
+    return f"{median:.1f} ({min(values):.1f} to {max(values):.1f}){ratio}"
 
 
 if __name__ == "__main__":

@@ -1,49 +1,89 @@
-"""How long a new Tenant takes while another team's objects keep the controller busy."""
+"""A burst of new Tenants, and how long one takes while another team keeps the controller busy."""
 
 from __future__ import annotations
 
-import time
+import os
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from bench.cluster import create, create_ready, tenants
-from tests.support.cluster.installation import Installation
-from tests.support.postgres.relay import Relay
+from bench.usage import Figures, Usage, await_quiet
+from hooks_demo.samples import LocalServer, localized
+from hooks_demo.servers.postgres import PostgresServer
+from tests.support.cluster.installation import NAMESPACE, Installation
+from tests.support.server.process import children_of
 
-ON_HUNG_SERVER, INVALID = 20, 300
-_SETTLE_SECONDS = 2
-
-
-def measure(cluster: Installation) -> dict[str, float]:
-    """Return the seconds until one Tenant is Ready, in each situation."""
-    time.sleep(_SETTLE_SECONDS)  # noqa: TID251  no event marks the end
-    return {
-        "seconds for a new Tenant: alone": create_ready(cluster, tenants(1)),
-        f"- while the server of {ON_HUNG_SERVER} others hangs": _beside_hung_server(cluster),
-        f"- behind {INVALID} invalid Tenants": _behind_invalid_tenants(cluster),
-    }
+OTHER_TEAM, OTHER_INSTANCE = "team-b", "other"
+_SECONDS = "seconds for a new Tenant"
 
 
-def _beside_hung_server(cluster: Installation) -> float:
-    admin = cluster.administrator
-    with Relay(cluster.postgres.port) as relay:
-        (instance,) = cluster.sample("postgresqlinstance-minimal")
-        name = instance["metadata"]["name"] = f"hung-{relay.port}"
-        instance["spec"]["endpoint"]["port"] = relay.port
-        admin.apply(instance)
-        others = tenants(ON_HUNG_SERVER, "team-b", instanceRef=name)
-        for each in others:  # they can be deleted while the server is down
-            each["spec"]["deletionPolicy"] = "Retain"
-        create_ready(cluster, others)
-        relay.go_silent()
-        admin.kubectl("annotate", "pgtenant", "-n", "team-b", "--all", "sync-requested-at=now")
+def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) -> Figures:
+    """Create the other team's Tenants at once, on a server of its own."""
+    _create_instance(cluster, server)
+    others = tenants(count, OTHER_TEAM, instanceRef=OTHER_INSTANCE)
+    await_quiet(log)
+    usage = Usage(cluster.control_plane.audit_file, log)
+    seconds = create_ready(cluster, others)
+    await_quiet(log)
+    return {"seconds until all are Ready": seconds} | usage.cpu_seconds() | usage.per_tenant(count)
+
+
+def alone(cluster: Installation) -> Figures:
+    """Create one Tenant while nothing else happens."""
+    return {_SECONDS: create_ready(cluster, tenants(1))}
+
+
+def beside_hung_server(
+    cluster: Installation, log: Path, server: PostgresServer, count: int
+) -> Figures:
+    """Create one Tenant right after those of the burst were annotated, while their server hangs."""
+    with _hung(server):
+        usage = Usage(cluster.control_plane.audit_file, log)
+        cluster.administrator.kubectl(
+            "annotate", "pgtenant", "-n", OTHER_TEAM, "--all", "sync-requested-at=now"
+        )
         seconds = create_ready(cluster, tenants(1))
-    admin.kubectl("delete", "pgtenant", "-n", "team-b", "--all")
-    admin.kubectl("delete", "pginstance", name, "--wait=false")
-    return seconds
+        # The others are retried for as long as the server hangs, so their work has no end.
+        return {_SECONDS: seconds} | usage.controller_cpu_seconds() | usage.per_tenant(count + 1)
 
 
-def _behind_invalid_tenants(cluster: Installation) -> float:
-    invalid = tenants(INVALID, "team-b")
-    for each in invalid:
-        each["metadata"]["name"] += "-app"  # not a valid default name for a database
-    create(cluster, invalid)
-    return create_ready(cluster, tenants(1))
+def behind_stuck_tenants(cluster: Installation, log: Path, count: int) -> Figures:
+    """Create one Tenant right after many that ask for an extension that the server lacks."""
+    stuck = tenants(count, OTHER_TEAM)
+    for each in stuck:
+        each["spec"]["extensions"] = ["unavailable"]
+    await_quiet(log)
+    usage = Usage(cluster.control_plane.audit_file, log)
+    create(cluster, stuck)
+    seconds = create_ready(cluster, tenants(1))
+    await_quiet(log)
+    return {_SECONDS: seconds} | usage.controller_cpu_seconds() | usage.per_tenant(count + 1)
+
+
+def _create_instance(cluster: Installation, server: PostgresServer) -> None:
+    (instance,) = cluster.sample("postgresqlinstance-minimal")
+    instance["metadata"]["name"] = instance["spec"]["adminCredentialRef"]["name"] = OTHER_INSTANCE
+    admin = cluster.administrator
+    admin.apply(*localized([instance], LocalServer.of(server), NAMESPACE))
+    admin.kubectl("wait", "--for=condition=Ready", f"pginstance/{OTHER_INSTANCE}", "--timeout=2m")
+
+
+@contextmanager
+def _hung(server: PostgresServer) -> Iterator[None]:
+    """Suspend the server's processes. The kernel still accepts connections, and none responds."""
+    assert server.pid is not None
+    os.kill(server.pid, signal.SIGSTOP)  # first, so that it starts no more backends
+    pids = [*children_of(server.pid), server.pid]
+    try:
+        _send(pids, signal.SIGSTOP)
+        yield
+    finally:
+        _send(pids, signal.SIGCONT)
+
+
+def _send(pids: list[int], number: signal.Signals) -> None:
+    for pid in pids:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
