@@ -23,7 +23,6 @@ from functools import partial
 from urllib.parse import quote, unquote
 
 from kubernetes.client import ApiClient, ApiException, Configuration
-from kubernetes.client.rest import should_bypass_proxies
 from urllib3 import HTTPHeaderDict
 from urllib3.util import make_headers, parse_url
 
@@ -197,7 +196,7 @@ def _create_client(account: Account) -> ApiClient:
 
 def _prepare_proxy(config: Configuration) -> None:
     """Validate the proxy's URL, and pass on its credentials, which urllib3 would ignore."""
-    if not config.proxy or should_bypass_proxies(config.host, config.no_proxy or ""):
+    if not config.proxy:
         return
     if config.proxy.lower().startswith("socks"):
         fix = "use an HTTP proxy in the kubeconfig's proxy-url or in HTTPS_PROXY"

@@ -195,6 +195,10 @@ def config(name="a", *, cluster=None, user=None, context=None, current=None) -> 
         ),
         "a proxy's user alone": (config(cluster={"proxy-url": "http://%C3%A9%E2%82%AC@PROXY"}), {}),
         "the environment's proxy": (config(cluster=REMOTE), {"HTTPS_PROXY": "PROXY"}),
+        "variables in both cases": (
+            config(cluster=REMOTE),
+            {"HTTPS_PROXY": "PROXY", "https_proxy": "socks5://PROXY"},
+        ),
         "no proxy for loopback": (config(), {"HTTPS_PROXY": "socks5://PROXY"}),
     },
 )
