@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from hooks.__main__ import main
 from hooks.core import manifests
 from hooks.core.manifests import Manifest
 from hooks.wiring import TokenFiles
@@ -22,7 +23,6 @@ from metalocal.cluster.kinds import CONFIG_MAP, SECRET
 from metalocal.cluster.memory import MemoryCluster
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment
-from tests.support.builders import merged
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.manual import Manual
@@ -37,7 +37,8 @@ from tests.support.docs.pages import (
     commands,
 )
 from tests.support.docs.shell import Shell
-from tests.support.server.process import run_why
+from tests.support.server.process import restored_logging
+from tests.support.simulated_kubectl import SimulatedKubectl
 
 
 @pytest.fixture
@@ -62,9 +63,10 @@ def test_diagnostic_commands_show_unready_object_and_reason(
     env.make_tenant("lost", instanceRef="shraed")
     env.settle("lost")
     lists, one = commands("Why is an object not Ready?")
-    shown = {line.split()[0]: line for line in manual.follow(lists).splitlines()}
-    assert shown.keys() == {"shared", "lost", env.name}
-    assert "PostgreSQLInstance shraed does not exist" in shown["lost"]
+    overview = SimulatedKubectl(env.cluster).plugin(lists.removeprefix("kubectl hooks "))
+    failure, summary = overview.stdout
+    assert "PostgreSQLInstance shraed does not exist" in failure
+    assert summary == "2 of 3 objects are Ready."
     manual.follow(one, *commands("A sync"), *commands("Sync from a pipeline"))
     assert "is Ready" in manual.output[0]
     assert env.name in manual.follow(*commands("Without the plugin"))
@@ -74,21 +76,19 @@ def test_hooks_why_shows_blocking_check_for_ingestion(
     env: TenantEnvironment, manual: Manual
 ) -> None:
     manifest = yaml.safe_load(blocks(INGESTION, "yaml")[0].text)
-    manual.placeholders = {f"{manifest['metadata']['namespace']}/": f"{NAMESPACE}/"}
-    env.cluster.create(merged(manifest, {"metadata": {"namespace": NAMESPACE}}))
+    env.cluster.load(manifest)
     manual.follow(commands("When it fails", INGESTION)[0])
     assert "-> RouterFound" in manual.output
 
 
-def test_hooks_why_shows_blocking_check_for_init_sql(
-    env: TenantEnvironment, manual: Manual
-) -> None:
+def test_hooks_why_shows_blocking_check_for_init_sql(env, manual, monkeypatch, capsys):
     manifest = yaml.safe_load(blocks(INIT_SQL, "yaml")[0].text)
-    env.cluster.create(merged(manifest, {"metadata": {"namespace": NAMESPACE}}))
-    *words, kind, target = commands("When it fails", INIT_SQL)[0].split()
-    name = target.partition("/")[2]
-    _, shown = run_why(kind, f"{NAMESPACE}/{name}", {"KUBECONFIG": str(manual.home / "kubeconfig")})
-    assert (words, "-> SQLReadable" in shown) == (["hooks", "why"], True)
+    env.cluster.load(manifest)
+    program, *words = commands("When it fails", INIT_SQL)[0].split()
+    monkeypatch.setenv("KUBECONFIG", str(manual.home / "kubeconfig"))
+    with restored_logging():
+        assert (program, main(words)) == ("hooks", 1)
+    assert "-> SQLReadable" in capsys.readouterr().out
 
 
 def test_events_command_shows_sync_error(env: TenantEnvironment, manual: Manual) -> None:

@@ -7,6 +7,7 @@ import pytest
 from hooks.commands import kinds
 from hooks.core import manifests
 from hooks.core.report import SYNC_REQUEST
+from tests.support.docs.pages import commands as documented
 from tests.support.manifests.contracts import CONTRACTS
 from tests.support.simulated_kubectl import installed
 
@@ -140,6 +141,15 @@ NOT_KUBECTLS = [
 )
 def test_selection(kubectl, line, expected):
     assert selected(kubectl, line) == expected.split()
+
+
+def test_examples_of_the_manual(kubectl):
+    lines = documented("Name objects")[0].replace("kubectl hooks ", "").splitlines()
+    assert [selected(kubectl, line) for line in lines] == [
+        ["team-a/orders"],
+        ["team-a/orders", "team-a/stock"],
+        ["team-a/orders", "team-a/stock", "team-b/mail"],  # the previous request is still there
+    ]
 
 
 def test_namespace_that_is_named_like_a_type_keeps_its_meaning(kubectl):
