@@ -198,7 +198,11 @@ def _metrics() -> Iterator[tuple[str, ...]]:
 def cli() -> Iterator[str]:
     """Describe the commands and their arguments."""
     yield "# Command line"
-    yield "See docs/start/concepts.md#the-cli for where to run each command."
+    yield (
+        "You operate the controller with `kubectl hooks`: see docs/start/plugin.md. It runs some"
+        " commands of `hooks` in the controller's Pod. For the other commands of `hooks` and for"
+        " `metalocal`, run `pip install '.[demo]'` in the root of this repository."
+    )
     for name, command in hooks_cli.COMMANDS.items():
         _, parser = hooks_cli._parsers(name)  # noqa: SLF001  what --help prints
         if command.summary and parser:
