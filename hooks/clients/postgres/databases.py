@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from contextlib import suppress
 
 import psycopg
@@ -95,11 +95,12 @@ class Databases:
     def available(self, extensions: frozenset[str]) -> list[Available]:
         """Read which of these extensions the server offers, and who can install them.
 
-        The query reads every control file, so the session caches its result. For an unknown name,
-        extensions with a similar spelling are returned.
+        The query lists the directory again for every extension, so the session caches its result.
+        That an extension is missing is never cached. For an unknown name, extensions with a similar
+        spelling are returned.
         """
         known = self._connection.extensions
-        if not extensions <= known.keys():
+        if not extensions <= known.keys() and self._offers_more_than(known):
             found = self._connection.rows(
                 """
                 SELECT e.name::text, v.trusted OR NOT v.superuser, v.requires IS NOT NULL
@@ -114,6 +115,10 @@ class Databases:
         return [
             each for each in offered if each.name in extensions or any(map(each.resembles, missing))
         ]
+
+    def _offers_more_than(self, names: Container[str]) -> bool:
+        offered = self._connection.rows("SELECT name::text FROM pg_available_extensions()")
+        return any(name not in names for (name,) in offered)
 
     @translating("cannot create the database", locales.ERRORS)
     def create_database(

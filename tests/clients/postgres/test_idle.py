@@ -165,6 +165,13 @@ def test_newly_available_extension_is_found(env: ServerEnvironment, connection: 
     assert admin.databases.available(extensions) == [Available("hstore", by_owner=True)]
 
 
+def test_unknown_extension_does_not_reread_the_others(env, connection):
+    admin = Admin(connection, env.schema, frozenset())
+    (hstore,) = admin.databases.available(frozenset({"hstore"}))
+    (again,) = admin.databases.available(frozenset({"hstore", "nonesuch"}))
+    assert again is hstore
+
+
 def test_reused_session_reads_restored_registry(
     servers: PostgresServers, env: ServerEnvironment, admin: Admin
 ) -> None:
