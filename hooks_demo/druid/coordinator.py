@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import json
 from urllib.parse import unquote
 
+from hooks_demo.druid import bodies
 from hooks_demo.druid.behaviour import User
 from hooks_demo.druid.responses import Document, druid_exception, error, json_response
 from metalocal.http_server import Request, Response
@@ -45,13 +45,16 @@ class Coordinator:
 
     def compact(self, method: str, datasource: str, body: bytes) -> Response:
         """Handle a compaction request that the Overlord forwards."""
-        if method == "POST" and json.loads(body).get("dataSource") != datasource:
+        if method != "POST":
+            return self._compaction(method, datasource, body)
+        config = bodies.parse(body, bodies.COMPACTION)
+        if config.get("dataSource") != datasource:
             return druid_exception(400, "DataSource in spec does not match DataSource in path")
-        return self._compaction(method, "" if method == "POST" else datasource, body)
+        return self._set_compaction(config)
 
     def _compaction(self, method: str, datasource: str, body: bytes) -> Response:
         if method == "POST" and not datasource:
-            return self._set_compaction(json.loads(body))
+            return self._set_compaction(bodies.parse(body, bodies.COMPACTION))
         if method == "GET" and not datasource:
             return json_response({"compactionConfigs": list(self.compaction.values())})
         if method == "GET":
@@ -76,7 +79,7 @@ class Coordinator:
     def _rules(self, method: str, datasource: str, body: bytes) -> Response:
         if method == "GET":
             return json_response(self.rules.get(datasource, []))
-        rules = json.loads(body)
+        rules = bodies.parse(body, bodies.RULES)
         for rule in rules:
             if not str(rule.get("type")).startswith(_RULE_TYPES):
                 text = f"Could not resolve type id '{rule.get('type')}' as a subtype of"

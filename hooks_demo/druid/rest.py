@@ -9,9 +9,9 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Literal
 
-from hooks_demo.druid import specs
+from hooks_demo.druid import bodies, specs
 from hooks_demo.druid import sql as druid_sql
 from hooks_demo.druid.authentication import authenticate
 from hooks_demo.druid.behaviour import Behaviour, Submission, User
@@ -23,7 +23,6 @@ from hooks_demo.druid.responses import (
     json_response,
     page,
     plain,
-    uncaught,
 )
 from hooks_demo.druid.supervisors import Supervisors, datasource_of, unknown_type
 from hooks_demo.druid.tasks import Tasks, unknown
@@ -33,8 +32,6 @@ _TASK = "org.apache.druid.indexing.common.task.Task"
 _TYPES = ("compact", "index", "index_hadoop", "index_parallel", "kill", "noop")
 _RESOURCE = re.compile(r"/druid/indexer/v1/(task|supervisor)/([^/]+)(?:/([a-z]+))?")
 _COMPACTION = re.compile(r"/druid/indexer/v1/compaction/config/datasources/([^/]+)")
-_PARSE = "javax.servlet.ServletException: com.fasterxml.jackson.core.JsonParseException"
-_NULL = 'java.lang.NullPointerException: Cannot invoke "getDestinationResource()"'
 _RESERVED_PATHS = frozenset(
     {
         *(f"/druid/indexer/v1/supervisor/{verb}All" for verb in ("resume", "suspend", "terminate")),
@@ -148,7 +145,7 @@ class Api:
             return json_response(found.spec["spec"]) if found else NO_COMPACTION
         if request.method == "DELETE":
             return self.supervisors.handle("POST", f"autocompact__{datasource}", "terminate")
-        document = {"type": "autocompact", "spec": json.loads(request.body)}
+        document = {"type": "autocompact", "spec": bodies.parse(request.body, bodies.COMPACTION)}
         self.supervisors.submit(document, skip_unmodified=False)
         return json_response({"success": True})
 
@@ -169,8 +166,6 @@ class Api:
 
     def _submit_task(self, request: Request, user: User | None) -> Response:
         document = _document(request, _TASK)
-        if document is None:
-            return uncaught(_NULL)
         kind, datasource = str(document["type"]), specs.datasource(document)
         types = [known for known in _TYPES if known != "index_hadoop" or self._knows_hadoop]
         if kind not in types:
@@ -194,8 +189,6 @@ class Api:
         document = _document(
             request, "org.apache.druid.indexing.overlord.supervisor.SupervisorSpec"
         )
-        if document is None:
-            return uncaught(_NULL)
         if user and not user.may("write", datasource_of(document)):
             return _forbidden()
         skips = request.query.get("skipRestartIfUnmodified") == "true"
@@ -235,18 +228,11 @@ class Api:
                 pass
 
 
-def _document(request: Request, java_class: str) -> Document | None:
-    """Return the JSON object in a request; None if the body is empty or null."""
+def _document(request: Request, java_class: str) -> Document:
+    """Return the task or supervisor in a request."""
     _check_media_type(request)
-    if not request.body.strip():
-        return None
-    try:
-        found: Any = json.loads(request.body)
-    except (ValueError, RecursionError) as cause:
-        raise ErrorResponse(uncaught(f"{_PARSE}: {cause}")) from cause
-    if found is None:
-        return None
-    if not isinstance(found, dict) or "type" not in found:
+    found: Document = bodies.parse(request.body, bodies.SPEC)
+    if "type" not in found:
         text = f"Could not resolve subtype of [simple type, class {java_class}]"
         raise ErrorResponse(error(400, f"{text}: missing type id property 'type'"))
     return found

@@ -108,7 +108,7 @@ def supervisor(document: Document, *, own_id: str) -> Document:
 
 def compaction(document: Document) -> Document:
     """Return Druid's copy of a compaction supervisor, which keeps only its tasks' context."""
-    specified = document.get("spec") or {}
+    specified = {**(document.get("spec") or {}), "dataSource": datasource(document)}
     spec = {"type": "inline", "taskPriority": 25, "engine": None, "taskContext": None, **specified}
     return {"type": "autocompact", "spec": spec, "suspended": bool(document.get("suspended"))}
 

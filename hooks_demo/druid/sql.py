@@ -10,6 +10,7 @@ import json
 import re
 import uuid
 
+from hooks_demo.druid import bodies
 from hooks_demo.druid.behaviour import Behaviour, User
 from hooks_demo.druid.responses import Document, ErrorResponse, exception, json_response
 from hooks_demo.druid.tasks import SQL, SimulatedTask, Tasks
@@ -34,7 +35,7 @@ def submit(behaviour: Behaviour, tasks: Tasks, user: User | None, body: bytes) -
     """Handle POST /druid/v2/sql/task."""
     if not behaviour.sql:
         return Response(405)
-    document = _parsed(body)
+    document = bodies.conformed(_parsed(body), {"context": {}})
     query, context = _statement(document["query"]), document.get("context") or {}
     query_id = str(context.get("sqlQueryId") or uuid.uuid4())
     if _EXPLAIN.match(query):

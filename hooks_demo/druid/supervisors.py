@@ -289,12 +289,16 @@ def _check_io(kind: str, document: Document) -> None:
 
 
 def _check_stream(old: Document, new: Document) -> None:
-    before, after = old["ioConfig"]["stream"], new["ioConfig"]["stream"]
+    """Reject a change of stream or type; supervisors without a stream accept every update."""
+    if old["type"] not in _STREAMS:
+        return
+    exception = "org.apache.druid.error.DruidException"
     if old["type"] != new["type"]:
-        after = new["type"]
+        text = f"Cannot update supervisor spec from type[{old['type']}] to type[{new['type']}]"
+        raise ErrorResponse(uncaught(f"{exception}: {text}"))
+    before, after = old["ioConfig"]["stream"], new["ioConfig"]["stream"]
     if before != after:
         text = f"Update of the input source stream from [{before}] to [{after}]"
-        exception = "org.apache.druid.error.DruidException"
         raise ErrorResponse(
             uncaught(f"{exception}: {text} is not supported for a running supervisor.")
         )

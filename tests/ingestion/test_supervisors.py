@@ -28,9 +28,9 @@ ANY = pytest.mark.parametrize(
 
 
 @contextmanager
-def started(document: dict[str, Any]) -> Iterator[IngestionEnvironment]:
+def started(document: dict[str, Any], version: str = "33.0.0") -> Iterator[IngestionEnvironment]:
     """Yield an environment with this supervisor, on a Druid that uses compaction supervisors."""
-    with IngestionEnvironment(Behaviour(compacts="Supervisor")) as env:
+    with IngestionEnvironment(Behaviour(version=version, compacts="Supervisor")) as env:
         env.start("", "supervisor", ingestion={"nativeSpec": document})
         yield env
 
@@ -58,8 +58,9 @@ def test_every_supervisor_type_runs_suspends_and_terminates(document: dict[str, 
 
 
 @ANY
-def test_edit_updates_supervisor_in_place(document: dict[str, Any]) -> None:
-    with started(document) as env:
+@pytest.mark.parametrize("version", ["33.0.0", "34.0.0"])
+def test_edit_updates_supervisor_in_place(document: dict[str, Any], version: str) -> None:
+    with started(document, version) as env:
         (before,) = env.druid.supervisors
         env.edit(ingestion={"nativeSpec": {**document, "spec": {**document["spec"], "x": 1}}})
         env.settle()
