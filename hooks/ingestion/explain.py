@@ -35,6 +35,7 @@ _SPEC_REASONS = (
     reasons.IMMUTABLE_FIELD,
     reasons.SUBMISSION_REJECTED,
     reasons.STREAM_CHANGE_NOT_ALLOWED,
+    reasons.OFFSETS_CONFLICT,
     reasons.ID_CONFLICT,
     reasons.HADOOP_REMOVED,
     reasons.TASK_FAILED,

@@ -38,6 +38,19 @@ class SentWrite:
 
 
 @dataclass(frozen=True, slots=True)
+class ForeignOffsets:
+    """Stored offsets of a stream that the supervisor no longer reads.
+
+    Attributes:
+        stream: the topic, topic pattern or stream that they belong to.
+        is_confirmed: a task has just failed on them. Otherwise they may have been reset.
+    """
+
+    stream: str
+    is_confirmed: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Facts:
     """The observed state.
 
@@ -54,6 +67,8 @@ class Facts:
         just_recorded: this request added the current run, so only a later one may submit it.
         task, supervisor: the state of the current run in Druid, if it was read.
         drift: how the current supervisor was changed in Druid.
+        offsets: stored offsets that block the current supervisor, or why they could not be checked.
+        had_offsets_conflict: the status reports such offsets.
         previous_spec: the last spec of a supervisor that Druid stopped during a failed update.
         leftover_tasks: the running tasks of a terminated supervisor.
         resubmit_error: why Druid rejected this request's attempt to restore a supervisor.
@@ -77,6 +92,8 @@ class Facts:
     task: Task | None = None
     supervisor: Supervisor | None = None
     drift: str = ""
+    offsets: ForeignOffsets | EffectError | None = None
+    had_offsets_conflict: bool = False
     previous_spec: Document | None = None
     leftover_tasks: tuple[str, ...] = ()
     resubmit_error: str = ""

@@ -155,8 +155,8 @@ def _rejection(run: Run, facts: Facts) -> Wait | Stuck:
         return Stuck(
             reasons.STREAM_CHANGE_NOT_ALLOWED,
             f"Druid cannot change the stream or the type of a supervisor{running}. To change them,"
-            " undo this edit, suspend the supervisor, reset it in Druid, delete this DruidIngestion"
-            f" and create it with the new stream. {cause}",
+            " undo this edit, set spec.suspend, wait for its tasks to end, reset it in Druid,"
+            f" delete this DruidIngestion and create it with the new stream. {cause}",
         )
     return Stuck(
         reasons.SUBMISSION_REJECTED,

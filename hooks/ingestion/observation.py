@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from hooks.clients import Resource, Services
 from hooks.clients.druid.cluster import Cluster
 from hooks.core import manifests
+from hooks.core.conditions import READY
 from hooks.core.contract import Request
 from hooks.core.errors import Denied, EffectError, read_or_error
 from hooks.core.manifests import Manifest
@@ -20,7 +21,7 @@ from hooks.ingestion.policies import comparison
 from hooks.ingestion.policies import observation as policies
 from hooks.ingestion.policies.applied import Applied
 from hooks.ingestion.policies.peers import Peers
-from hooks.ingestion.reasons import INVALID_SPEC, Fault
+from hooks.ingestion.reasons import INVALID_SPEC, OFFSETS_CONFLICT, Fault
 from hooks.ingestion.runs import from_status, next_run
 from hooks.ingestion.spec import configmap
 from hooks.ingestion.spec.model import STREAMING, Invalid, Owner, Spec, is_operator_managed
@@ -126,6 +127,8 @@ class Reader:
             applied=applied,
             has_history=has_history,
             generation_submitted=is_generation_submitted(parent),
+            had_offsets_conflict=manifests.condition(parent, READY).get("reason")
+            == OFFSETS_CONFLICT,
         )
 
     def _connection(self, facts: Facts) -> ResolvedConnection | Fault:
@@ -167,6 +170,7 @@ def read_druid(facts: Facts, druid: Cluster) -> Facts:
         just_recorded=False,
         supervisor=None,
         drift="",
+        offsets=None,
         previous_spec=None,
         leftover_tasks=(),
     )

@@ -60,9 +60,8 @@ SUBMISSION_FAILED = "SubmissionFailed"
 retries with a backoff from five seconds to five minutes. The Overlord's log has the details.
 """
 STREAM_CHANGE_NOT_ALLOWED = "StreamChangeNotAllowed"
-"""Druid does not allow changing the stream or type of a supervisor, because the stored offsets
-depend on them. Revert the edit. To switch streams, suspend the object, reset the supervisor in the
-Druid console, and recreate the object with the new stream.
+"""Druid 34 and later do not allow changing the stream or type of a supervisor, because the stored
+offsets depend on them. See docs/guides/druid.md#change-the-topic-or-stream.
 """
 ID_CONFLICT = "IdConflict"
 """The id is used by another DruidIngestion, a manually submitted task or supervisor, or a previous
@@ -112,6 +111,10 @@ credentials and failing tasks.
   cluster compaction config, or use `ingestion.compaction`.
 - `INVALID_SPEC` means that Druid stored a compaction supervisor but does not run it, although its
   state is `RUNNING`: correct the ingestion spec.
+"""
+OFFSETS_CONFLICT = "OffsetsConflict"
+"""The supervisor's tasks fail to publish, because Druid stores the offsets of a previous topic or
+stream. See docs/guides/druid.md#change-the-topic-or-stream.
 """
 SUPERVISOR_LOST = "SupervisorLost"
 """The supervisor was terminated in Druid, or lost during a failed update. To recreate it from the

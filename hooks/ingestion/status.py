@@ -18,6 +18,7 @@ from hooks.ingestion.legacy.druid_operator import previous_fields, status_fields
 from hooks.ingestion.policies.comparison import Unverified
 from hooks.ingestion.runs import State, to_status
 from hooks.ingestion.spec.model import LET_GO, Invalid
+from hooks.ingestion.supervisors.gates import offsets_warning
 from hooks.ingestion.writes import Action
 
 TYPES = ("Accepted", "Submitted", READY)
@@ -165,6 +166,8 @@ def _warnings(facts: Facts) -> Iterator[str]:
     yield from facts.desired.warnings
     if facts.current and facts.current.warning:
         yield facts.current.warning
+    if warning := offsets_warning(facts):
+        yield warning
     for finding in facts.findings:
         if isinstance(finding, Unverified):
             yield f"compaction is not checked for drift: {finding.error}"

@@ -65,5 +65,5 @@ def conformed(value: object, shape: Shape) -> Any:  # noqa: ANN401  JSON
         return value if isinstance(value, str) else json.dumps(value)
     if shape is object:
         return value
-    expected = {dict: "java.util.Map", list: "java.util.List"}.get(type(shape), "java.lang.String")
+    expected = "String" if shape is str else "List" if isinstance(shape, list) else "Map"
     raise ErrorResponse(error(400, f"Cannot deserialize value of type `{expected}`"))

@@ -109,6 +109,7 @@ class Api:
             if query.get("datasource", task.datasource) == task.datasource
             and query.get("type", task.type) == task.type
             and (task.state == "RUNNING" or task.since >= since)
+            and (task.state != "RUNNING" or query.get("state") != "complete")
             and (user is None or user.may("read", task.datasource))
         ]
         tasks.sort(key=lambda task: task.state == "RUNNING")

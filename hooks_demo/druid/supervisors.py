@@ -34,6 +34,7 @@ class SimulatedSupervisor:
     Attributes:
         restarts: how often its tasks were restarted since it was created.
         compacts: whether compaction supervisors are enabled; if not, they are only stored.
+        partitions: those that it has found, such as `0`, or `topic:0` with a topic pattern.
     """
 
     id: str
@@ -45,6 +46,7 @@ class SimulatedSupervisor:
     errors: list[str] = field(default_factory=list, repr=False)
     restarts: int = 0
     compacts: bool = True
+    partitions: Sequence[str] = ()
 
     @property
     def suspended(self) -> bool:
@@ -73,6 +75,7 @@ class SimulatedSupervisor:
             "replicas": io["replicas"],
             "activeTasks": [],
             "publishingTasks": [],
+            **({"latestOffsets": dict.fromkeys(self.partitions, 0)} if self.partitions else {}),
             "aggregateLag": 0,
             "suspended": self.suspended,
             "healthy": self.healthy,

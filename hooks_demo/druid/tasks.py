@@ -55,7 +55,7 @@ class SimulatedTask:
         """The `status` of GET /status."""
         return {
             "id": self.id,
-            "groupId": self.id,
+            "groupId": self.payload.get("groupId", self.id),
             "type": self.type,
             "createdTime": self.created,
             "queueInsertionTime": "1970-01-01T00:00:00.000Z",

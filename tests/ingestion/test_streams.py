@@ -30,14 +30,15 @@ def round_of(env: IngestionEnvironment) -> list[str]:
 
 
 @pytest.mark.parametrize("suspend", [False, True], ids=["running", "suspended"])
-def test_steady_supervisor_needs_two_reads_and_no_write_per_sync(
+def test_steady_supervisor_needs_few_reads_and_no_write_per_sync(
     env: IngestionEnvironment, *, suspend: bool
 ) -> None:
     run(env, suspend=suspend)
     written = env.writes
     sent = round_of(env)
     path = f"GET /druid/indexer/v1/supervisor/{CLICKS}"
-    assert sorted(sent) == sorted([path, f"{path}/status"] * 10)
+    tasks = [] if suspend else ["GET /druid/indexer/v1/tasks"]
+    assert sorted(sent) == sorted([path, f"{path}/status", *tasks] * 10)
     assert env.writes == written
 
 
@@ -192,6 +193,9 @@ def test_topic_change_is_rejected_with_remediation(env: IngestionEnvironment) ->
     assert env.condition() == ("False", "StreamChangeNotAllowed")
     assert "reset" in env.message()
     assert env.druid.supervisors[CLICKS].spec["ioConfig"]["topic"] == "shop.checkout.v3"
+    env.edit(KAFKA)
+    env.settle()
+    assert env.condition() == ("True", "SupervisorRunning")
 
 
 def test_explicit_supervisor_id_is_used_on_druid_34(env: IngestionEnvironment) -> None:

@@ -61,6 +61,8 @@ _NOT_FOUND_MESSAGES = (
     b"No history for [",
 )
 _MAX_RUNNING_TASKS = 100
+_MAX_FINISHED_TASKS = 1000
+"""With their error messages, that many stay within LARGE_RESPONSE."""
 _ALL_TIME = "2000-01-01_2100-01-01"
 _SUPERVISOR_RESPONSE = 4 * LARGE_RESPONSE
 """The size limit for Druid's copy of a supervisor, which contains the spec twice."""
@@ -132,12 +134,27 @@ class Cluster:
 
     def last_spec(self, id: str) -> Document | None:  # noqa: A002
         """Read the latest spec in a supervisor's history; None if it was terminated."""
-        path = f"{_SUPERVISOR}{path_segment(id)}/history?count=1"
-        response = self._router.send(DruidRequest("GET", path, _READ, limit=_SUPERVISOR_RESPONSE))
-        if not is_success(response) and _object_or_none(response) is None:
-            return None
-        spec = _object(first(response)).get("spec")
+        spec = self._last_version(id).get("spec")
         return spec if isinstance(spec, dict) and spec.get("type") not in _TOMBSTONES else None
+
+    def supervisor_changed_at(self, id: str) -> str:  # noqa: A002
+        """Return when a supervisor was last updated, suspended or resumed; empty if unknown."""
+        return string(self._last_version(id).get("version"))
+
+    def finished_tasks(self, supervisor: Supervisor, type_: str) -> list[Task]:
+        """List the finished tasks of a supervisor of this type, such as kafka, newest first.
+
+        By default, Druid lists the tasks of the last 24 hours.
+        """
+        task_type = f"index_{type_}"
+        path = (
+            f"/druid/indexer/v1/tasks?state=complete&max={_MAX_FINISHED_TASKS}"
+            f"&type={path_segment(task_type)}&datasource={path_segment(supervisor.datasource)}"
+        )
+        group = f"{task_type}_{supervisor.id}"  # since Druid 34, a datasource can have several
+        own = (one for one in self._read_list(path) if one.get("groupId") == group)
+        found = filter(None, (statuses.task({"status": one}) for one in own))
+        return sorted(found, key=lambda task: task.created, reverse=True)
 
     def running_tasks(self, datasource: str) -> tuple[str, ...]:
         """Return the IDs of up to 100 running or pending tasks of a datasource.
@@ -241,6 +258,14 @@ class Cluster:
         path = f"{_RULES}{path_segment(datasource)}"
         request = DruidRequest("POST", path, _WRITE, _json(list(rules)), SMALL_RESPONSE)
         return config_result(self._router.send(request), datasource)
+
+    def _last_version(self, id: str) -> Document:  # noqa: A002
+        """Read the latest entry of a supervisor's history; empty if it has none."""
+        path = f"{_SUPERVISOR}{path_segment(id)}/history?count=1"
+        response = self._router.send(DruidRequest("GET", path, _READ, limit=_SUPERVISOR_RESPONSE))
+        if not is_success(response) and _object_or_none(response) is None:
+            return {}
+        return _object(first(response))
 
     def _read(self, path: str, permission: str, limit: int = LARGE_RESPONSE) -> Document | None:
         return _object_or_none(

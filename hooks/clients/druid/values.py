@@ -275,6 +275,8 @@ class Supervisor:
         healthy: None if Druid does not report it, as for scheduled batches.
         suspended: payload.suspended, regardless of the state; None for scheduled batches and
             compaction.
+        stream: the topic, topic pattern or stream; empty for other types of supervisors.
+        topics: the topics that the pattern matches, or else only `stream`; empty while it starts.
         errors: the messages of recentErrors, newest first; not masked.
     """
 
@@ -285,6 +287,7 @@ class Supervisor:
     suspended: bool | None = None
     datasource: str = ""
     stream: str = ""
+    topics: frozenset[str] = frozenset()
     errors: tuple[str, ...] = field(default=(), repr=False)
 
     @property

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from hooks.clients.druid.router import path_segment
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
-from hooks.core.errors import Remedy
+from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import reasons
-from hooks.ingestion.facts import Facts
+from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
 
@@ -66,6 +67,8 @@ def healthy(facts: Facts) -> Verdict[Action]:
         return Met() if run.suspended else starting
     if supervisor.suspended:
         return Met()
+    if conflict := _offsets_conflict(facts):
+        return conflict
     if supervisor.has_invalid_spec:
         return Stuck(
             reasons.SUPERVISOR_UNHEALTHY,
@@ -84,3 +87,40 @@ def healthy(facts: Facts) -> Verdict[Action]:
     else:
         return starting if supervisor.is_starting else Met()
     return Wait(reasons.SUPERVISOR_UNHEALTHY, text, recheck=30.0)
+
+
+def _offsets_conflict(facts: Facts) -> Stuck | Wait | None:
+    """Return the verdict if tasks fail on stored offsets. A failed read does not end the report."""
+    found = facts.offsets
+    if isinstance(found, EffectError) and facts.had_offsets_conflict:
+        text = f"tasks failed on the offsets of another stream, and the new check failed: {found}"
+        return Wait(reasons.OFFSETS_CONFLICT, text)
+    if not isinstance(found, ForeignOffsets) or not found.is_confirmed:
+        return None
+    return Stuck(
+        reasons.OFFSETS_CONFLICT,
+        f"supervisor {facts.run.id} cannot publish its rows, because Druid stores the offsets of"
+        f" its previous stream {found.stream!r}: {_offsets_fix(facts)}",
+    )
+
+
+def offsets_warning(facts: Facts) -> str:
+    """Return a warning about offsets on which no task has failed yet; empty for none."""
+    found = facts.offsets
+    if isinstance(found, EffectError):
+        return f"the stored offsets could not be checked: {found}"
+    if found is None or found.is_confirmed:
+        return ""
+    return (
+        f"supervisor {facts.run.id} stored offsets for its previous stream {found.stream!r}. Unless"
+        f" they have been reset, its tasks will fail to publish: {_offsets_fix(facts)}"
+    )
+
+
+def _offsets_fix(facts: Facts) -> str:
+    reset = f"/druid/indexer/v1/supervisor/{path_segment(facts.run.id)}/reset"
+    return (
+        f"return to that stream, or delete the offsets with POST {reset} on the Router. After a"
+        " reset, it skips the existing records unless the ingestion spec starts at the earliest"
+        " offset"
+    )

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import Document, Supervisor
+from hooks.core.errors import read_or_error
 from hooks.ingestion import transitions
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.ownership import Ownership
@@ -17,6 +18,7 @@ from hooks.ingestion.reasons import ID_CONFLICT, Fault
 from hooks.ingestion.runs import Run, next_run
 from hooks.ingestion.spec.document import MAX_ID
 from hooks.ingestion.spec.model import Spec, datasource_of
+from hooks.ingestion.supervisors import offsets
 from hooks.ingestion.supervisors.drift import detect_drift
 
 
@@ -75,6 +77,9 @@ def _observe_current(facts: Facts, druid: Cluster) -> Facts:
     if copy and selected.state in ("Running", "Rejected"):
         facts = detect_drift(selected, copy, facts)
         status = _status(id_, copy, druid)
+        if status and status.stream and not status.suspended and selected.state == "Running":
+            found = read_or_error(lambda: offsets.find(status, copy["type"], selected, druid))
+            facts = replace(facts, offsets=found)
         return _record_suspension(replace(facts, supervisor=status), id_, spec)
     return facts
 

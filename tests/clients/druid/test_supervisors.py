@@ -30,6 +30,7 @@ FAKE = {"type": "fake", "topic": "a", "suspended": False, "fail": None, "slowMs"
                 suspended=True,
                 datasource="clicks2",
                 stream="shop.checkout.v3",
+                topics=frozenset({"shop.checkout.v3"}),
             ),
         ),
         "unreachable-brokers": (
