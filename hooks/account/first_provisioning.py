@@ -24,7 +24,8 @@ def hold(facts: Observed) -> Stuck | Wait | None:
     if isinstance(facts.settings, EffectError):
         return Wait.on(facts.settings, reason=DEPENDENCY_UNAVAILABLE)
     refused = role_settings.refusals(account, facts.settings)
-    if not (options.invalid or refused):
+    # A new account has no password to revoke, and templates write an empty rotate-now.
+    if not (options.invalid - {"rotate_now"} or refused):
         return None
     subject = f"a new {account.spec.identity.kind.noun}"
     problem = f"{subject} is not provisioned while an annotation is invalid"

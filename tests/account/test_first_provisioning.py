@@ -17,8 +17,8 @@ TOO_LONG = "x" * 20_000
 
 
 def mistakes(options):
-    """Yield an invalid value and a misspelt name for each option of a kind."""
-    for name in options.declared():
+    """Yield an invalid value and a misspelt name for each option that a new object can use."""
+    for name in sorted(options.declared().keys() - {"rotate-now"}):
         yield name, TOO_LONG, f"{name} is invalid"
         yield name + name[-1], "x", f"rename it to database.ddupan.top/{name}"
 
@@ -60,6 +60,13 @@ def test_name_that_resembles_no_option_is_only_a_warning(env):
     env.annotate(ticket="4711")
     reason, message = env.settled_status()
     assert (reason, "ticket is unknown" in message) == ("Ready", True)
+
+
+def test_empty_rotate_now_is_only_a_warning(env):
+    env.make_tenant()
+    env.annotate(rotate_now="")
+    reason, message = env.settled_status()
+    assert (reason, "rotate-now is invalid" in message) == ("Ready", True)
 
 
 def test_unfinished_tenant_is_held_and_can_be_deleted(env):
