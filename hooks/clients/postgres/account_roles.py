@@ -23,7 +23,7 @@ class Member:
         is_member, sets_role: it is a member of the original role; its sessions start as that role.
         starts_as: the role that sessions of the original role start as, if that is another one.
         settings: by whether they apply only to the account's database, and by name. None if there
-            are too many to read.
+            are too many to read, or one is not UTF-8.
         owns_objects, has_grants: what depends on a slot in the account's database.
         is_used_elsewhere: something inside another database depends on a slot.
         has_sessions: clients are connected as it; background workers do not count.

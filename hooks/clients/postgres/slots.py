@@ -27,16 +27,18 @@ from hooks.clients.postgres.values import RETIRED_AT, Credentials, Rotation, Row
 from hooks.core.errors import Denied
 
 MAX_SETTINGS = 64 * 1024
-"""Characters of role settings that are copied."""
+"""Bytes of role settings that are copied."""
 
 _SHOWN_STATEMENTS = 4
 
 # The columns are those of `Slots._member`. A dependency with dbid 0 is on a database itself.
+# A role stores its settings in the encoding of its own database, so they are read as bytes.
 _MEMBERS = """
     SELECT pg_get_userbyid(t.oid::oid), to_json(t),
         ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members WHERE member = t.oid::oid),
-        (SELECT CASE WHEN coalesce(sum(length(s)), 0) <= %(limit)s
-            THEN coalesce(json_agg(json_build_array(setdatabase <> 0, s)), '[]') END
+        (SELECT CASE WHEN coalesce(sum(octet_length(s)), 0) <= %(limit)s
+            THEN coalesce(
+                json_agg(json_build_array(setdatabase <> 0, encode(textsend(s), 'hex'))), '[]') END
         FROM pg_db_role_setting, unnest(setconfig) s
         WHERE setrole = t.oid::oid AND setdatabase IN (0, %(database)s::int8::oid)),
         (SELECT g.rolname::text FROM pg_db_role_setting, unnest(setconfig) s, pg_roles g
@@ -118,7 +120,9 @@ class Slots:
     def _member(self, row: Row, name: str, columns: TupleRow) -> Member:
         found, groups, entries, starts_as, dependencies, is_connected = columns
         role = self._roles.load(found | {"is_member": bool(set(groups) - {row.role})})
-        parsed = ((local, *parse_setting(entry)) for local, entry in entries or ())
+        texts = [(local, bytes.fromhex(s).decode(errors="replace")) for local, s in entries or ()]
+        is_readable = entries is not None and all("\ufffd" not in text for _, text in texts)
+        parsed = ((local, *parse_setting(text)) for local, text in texts)
         settings = {(local, key): value for local, key, value in parsed}
         default_roles = settings.pop((False, "role"), None), settings.pop((True, "role"), None)
         others = frozenset(each for each in role.memberships if each.through != row.role)
@@ -130,7 +134,7 @@ class Slots:
             is_member=row.role in groups,
             sets_role=default_roles == ((row.role,), None),
             starts_as=None if starts_as == row.role else starts_as,
-            settings=None if entries is None else settings,
+            settings=settings if is_readable else None,
             owns_objects="objects" in (dependencies or ()),
             has_grants="grants" in (dependencies or ()),
             is_used_elsewhere="elsewhere" in (dependencies or ()),

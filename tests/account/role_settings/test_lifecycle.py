@@ -22,7 +22,7 @@ from tests.support.accounts.role_settings import (
     stored,
     warning,
 )
-from tests.support.accounts.rotation import Account
+from tests.support.accounts.rotation import Account, blocked
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import DOCS
 
@@ -208,6 +208,18 @@ def test_value_in_another_encoding_is_corrected(env):
     account = Account(env)
     account.reconcile()
     assert (warning(account), stored(account)) == (None, STORED)
+
+
+def test_value_in_another_encoding_does_not_block_a_revocation(env):
+    env.make_tenant()
+    env.annotate(encoding="LATIN1", locale="C")
+    env.settle()
+    env.as_owner("ALTER ROLE {me} SET search_path = 'é'")
+    account = Account(env)
+    leaked = account.credentials()
+    current = account.annotate(rotate_now="leak")
+    assert (account.works(leaked), account.works(current)) == (False, True)
+    assert "reset some of them" in blocked(account)
 
 
 def test_no_allowed_parameter_reaches_the_controllers_sessions(env):
