@@ -42,7 +42,7 @@ COMMANDS = {
     "why": Command(
         "why",
         "explain why an object is not Ready and how to fix it",
-        "hooks why pgtenant orders -n team",
+        "hooks why pgtenant/orders -n team-a",
     ),
     "serve": Command("serve", "serve the Metacontroller webhooks until SIGTERM", "hooks serve"),
     **{
@@ -67,7 +67,7 @@ COMMANDS = {
     "adopt": Command(
         "adopt",
         "import or adopt a database for a Tenant, or replace a lost database or password",
-        "hooks adopt team-a/orders --apply=restored",
+        "hooks adopt pgtenant/orders -n team-a --apply=restored",
     ),
     "list": Command(
         "list_databases",

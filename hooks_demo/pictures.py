@@ -39,7 +39,8 @@ def main() -> None:
         _write_broken_tenant(Path(directory) / "mistakes")
         view.watch(threading.Event(), once=True)
         output = _why(running, f"team-a/{BROKEN_TENANT[1]}")
-        _save_svg("why", f"hooks why pgtenant team-a/{BROKEN_TENANT[1]}", Text(output), width=84)
+        title = f"kubectl hooks why pgtenant/{BROKEN_TENANT[1]} -n team-a"
+        _save_svg("why", title, Text(output), width=84)
 
 
 def _write_broken_tenant(directory: Path) -> None:

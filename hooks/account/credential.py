@@ -54,7 +54,7 @@ def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provi
     if credential.credentials is not None and credential.credentials.username in accepted:
         expiry = (
             f"the credential at {row.kv_path} will be deleted by delete_version_after: unset that"
-            " and store the credential again; see docs/start/openbao.md#automatic-deletion"
+            " and store the credential again; see docs/operate/openbao.md#automatic-deletion"
         )
         return Met(expiry if credential.expires else "")
     if row.role_oid is None:  # no password is in use yet

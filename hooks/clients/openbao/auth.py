@@ -154,7 +154,7 @@ def _refused(auth: AppRole | KubernetesAuth, status: int) -> Refused:
     else:
         detail = (
             "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
-            " wait until it ends or unlock the role: see docs/start/openbao.md#approle-lockout"
+            " wait until it ends or unlock the role: see docs/operate/openbao.md#approle-lockout"
         )
     return Refused(SYSTEM, detail, code=str(status))
 

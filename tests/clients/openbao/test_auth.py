@@ -31,7 +31,7 @@ INVALID = Refused(
 LOCKED = Refused(
     SYSTEM,
     "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
-    " wait until it ends or unlock the role: see docs/start/openbao.md#approle-lockout",
+    " wait until it ends or unlock the role: see docs/operate/openbao.md#approle-lockout",
     code="403",
 )
 REJECTED = (
