@@ -51,10 +51,10 @@ def remarks(entry: Manifest, tenant: Manifest, *, is_dry_run: bool) -> Iterator[
     yield from (*entry["problems"], *entry.get("notes", ()))
     has_failed = entry["problems"] or tenant["problems"] or tenant["result"] == "skipped"
     if has_failed or (entry["unapprovedSteps"] and not is_dry_run):
-        yield risk(entry)
+        yield _risk(entry)
 
 
-def risk(entry: Manifest) -> str:
+def _risk(entry: Manifest) -> str:
     """Return what a Tenant or login that is not adopted has to lose."""
     if entry["result"] == "skipped":
         return SKIPPED

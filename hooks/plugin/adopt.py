@@ -225,7 +225,4 @@ def _why_not_adopted(entry: Manifest) -> str:
     cause = "; ".join(entry["problems"]) or "waits for its Tenant"
     if entry["unapprovedSteps"]:
         cause = f"--apply lacks {','.join(entry['unapprovedSteps'])}"
-    if entry["result"] == "skipped":
-        return cause
-    risk = f"; {adopt_text.risk(entry)}" if entry.get("passwordAtRisk") else ""
-    return f"not adopted: {cause}{risk}"
+    return cause if entry["result"] == "skipped" else f"not adopted: {cause}"
