@@ -195,9 +195,7 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
             pass
 
 
-def test_restored_credential_is_accepted_after_suggested_command(
-    env: TenantEnvironment, tmp_path: Path
-) -> None:
+def test_restored_credential_is_accepted_after_suggested_command(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     credential = env.credential()
     assert credential is not None
@@ -207,7 +205,7 @@ def test_restored_credential_is_accepted_after_suggested_command(
     env.postgres.sql(f"ALTER ROLE {env.name} PASSWORD 'of-the-lost-version'")
     env.sync()
     assert env.reason() == "Conflict"
-    Manual(env, tmp_path).follow(env.ready()["message"].partition("on the role, run ")[2])
+    Manual(env, env.directory).follow(env.ready()["message"].partition("on the role, run ")[2])
     env.settle()
     assert env.reason() == "Ready"
 

@@ -72,7 +72,7 @@ def test_registry_rebind_maps_to_adopt_restored_and_instance(
     monkeypatch.setattr("hooks.commands.adopt.main", lambda given: typed.append(given) or 0)
     assert main(["registry", "rebind", "team-a/orders"]) == 0
     assert main(["registry", "rebind", "team-a/orders", "--apply"]) == 0
-    assert [(one.target, one.apply) for one in typed] == [
+    assert [(*one.objects, one.apply) for one in typed] == [
         ("team-a/orders", ""),
         ("team-a/orders", "restored,instance"),
     ]

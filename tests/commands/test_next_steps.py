@@ -131,10 +131,7 @@ def test_fixed_failure_shows_pending_action_and_resync_command() -> None:
         f"{reason}: it took too long\n   The next sync tries again: creating ExternalSecret"
         in shown
     )
-    assert (
-        "  kubectl -n team-a annotate pgtenant orders sync-requested-at=$(date +%s) --overwrite\n"
-        in shown
-    )
+    assert "  kubectl hooks sync pgtenant/orders -n team-a\n" in shown
 
 
 def test_deleting_instance_suggests_listing_tenants_and_logins() -> None:

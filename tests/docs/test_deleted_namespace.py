@@ -102,7 +102,7 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     reason, message = env.login_status("reader")
     assert (reason, env.login_resources()) == ("Conflict", set())
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert table(env)[1][1] == ("pglogin", "-", "new")
+    assert table(env)[1][1] == ("pglogin", "-", "nothing to adopt")
     assert env.login_status("reader")[0] == "Ready"
     reader = Account(env, "reader")
     assert reader.works(reader.credentials())

@@ -48,11 +48,16 @@ class Clusters:
             return ""
         if "--apply" in block:
             self._last_approval = block
+        if not block.startswith("kubectl hooks adopt"):
+            return self.green.follow(block)
+        result = self.admin.hooks(*block.split()[2:])
+        expected = r"Waiting for|Replacing|hooks: pg\w+ team-a/x-"
+        errors = [each for each in result.stderr.splitlines() if not re.match(expected, each)]
         if self._is_stopped and "--apply" in block:
-            result = self.admin.hooks(*block.split()[2:])
-            assert (result.returncode, "--replicas=1" in result.stderr) == (1, True), result
-            return result.stdout
-        return self.green.follow(block)
+            assert (result.returncode, ["--replicas=1" in e for e in errors]) == (1, [True]), result
+        else:
+            assert (result.returncode, errors) == (0, []), result
+        return result.stdout
 
     def _scale_external_secrets(self, command):
         """Make the process of External Secrets follow its Deployment."""

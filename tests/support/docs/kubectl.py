@@ -232,7 +232,8 @@ class Kubectl:
         )
         name = words[1].removeprefix("pgtenant/") if words[1].startswith("pgtenant/") else ""
         for one in (*tenants, *logins):
-            if name in ("", one["spec"].get("tenantRef", manifests.name(one))):
+            is_selected = name in ("", one["spec"].get("tenantRef", manifests.name(one)))
+            if is_selected and not manifests.deleting(one):
                 ready = manifests.condition(one, "Ready")
                 assert ready.get("status") == "True", ready
 
