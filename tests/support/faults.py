@@ -69,6 +69,8 @@ READS = frozenset(
         "last_spec",
         "tasks",
         "running_tasks",
+        "finished_tasks",
+        "supervisor_changed_at",
         "rules",
         "compaction",
     }
