@@ -26,7 +26,7 @@ def adopt(env, *target):
 @pytest.mark.parametrize("spec", [{"loginRole": "pg_invalid"}, {"extensions": ["nonesuch"]}])
 def test_invalid_new_tenant_is_skipped_unless_it_is_named(env, spec):
     env.make_tenant(**spec)
-    env.make_login()
+    env.make_login(f"{env.name}-reader")  # other tests leave registry rows of the default name
     for target in (("pginstance/shared",), ("-n", "team-a")):
         code, results, errors = adopt(env, *target)
         assert (code, results, errors.count(SKIPPED)) == (0, [("skipped", False)] * 2, 2)
