@@ -129,7 +129,8 @@ bench: $(STAMP) ## Benchmark the hooks against direct calls to the servers
 	@$(BIN)/python -m bench
 
 bench-e2e: $(STAMP) ## Benchmark 100 Tenants on a real API server (BASELINE=commit to compare with)
-	@$(BIN)/python -m bench.end_to_end $(if $(BASELINE),--baseline $(BASELINE))
+	@$(BIN)/python -m bench.end_to_end $(if $(BASELINE),--baseline $(BASELINE)) \
+		$(if $(TUNED),--tuned='$(TUNED)')
 
 replay: $(STAMP) ## Replay tests/fixtures/calls and show differences; part of make test
 	@$(BIN)/python -m hooks test $(CALLS)
