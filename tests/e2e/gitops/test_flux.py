@@ -12,7 +12,7 @@ from tests.support.cluster import third_party
 from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import external_resources, log_in
-from tests.support.docs.pages import commands
+from tests.support.docs.pages import GITOPS, commands
 from tests.support.server.process import until
 
 RELEASES = "database-hooks/releases.yaml"
@@ -68,7 +68,7 @@ def guide(installation):
 @pytest.fixture(scope="module")
 def operation(guide):
     with run_installation(guide.installation) as operation:
-        operation.follow(*commands("Set up"))
+        operation.follow(*commands("Set up", GITOPS))
         for name in ("instances", "apps"):
             await_applied(guide, name, guide.fleet.git("rev-parse", "HEAD"))
         yield operation
