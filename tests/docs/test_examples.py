@@ -16,6 +16,7 @@ from tests.support.docs.pages import (
     commands,
     label,
     pages,
+    split_commands,
     sql_blocks,
 )
 from tests.support.manifests.files import (
@@ -63,7 +64,7 @@ def test_example_files_match_crd_schemas() -> None:
 
 def test_trial_uses_prerequisites_and_admin_role_of_installation() -> None:
     charts, _ = commands(PREREQUISITES)
-    assert charts in commands("Set up", TRY)
+    assert set(split_commands(charts)) <= set(commands("Set up", TRY))
     (role,) = sql_blocks("The admin role")
     assert role in (EXAMPLES / "try" / "servers" / "admin-role.sql").read_text()
 

@@ -148,7 +148,7 @@ def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual
     meta = {"name": "openbao-ca", "namespace": NAMESPACE}
     old = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"ca.crt": "old"}}
     env.cluster.create(old)
-    manual.follow("bao auth enable kubernetes", *commands("Rotate OpenBao's CA"))
+    manual.follow("bao auth enable kubernetes", *commands("Onboard every namespace"))
     data = env.get(CONFIG_MAP, "openbao-ca", NAMESPACE)["data"]
     manual.follow("bao auth disable kubernetes")
     assert data == {"ca.crt": env.openbao.ca_file.read_text()}

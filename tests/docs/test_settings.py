@@ -7,7 +7,16 @@ import pytest
 import yaml
 
 from hooks.settings import SETTINGS
-from tests.support.docs.pages import PREREQUISITES, ROOT, code, commands, label, pages, spans
+from tests.support.docs.pages import (
+    PREREQUISITES,
+    ROOT,
+    code,
+    commands,
+    label,
+    pages,
+    spans,
+    split_commands,
+)
 from tests.support.manifests.files import COMPONENTS, load
 
 NAMES = {setting.name for setting in SETTINGS}
@@ -45,7 +54,7 @@ def test_settings_used_by_components_exist() -> None:
 def test_documented_helm_values_exist(page: Path) -> None:
     charts = [yaml.safe_load(path.read_text()) for path in ROOT.glob("charts/*/values.yaml")]
     other_charts, _ = commands(PREREQUISITES)
-    pieces = set(code(page)) - {other_charts}
+    pieces = set(code(page)) - {other_charts, *split_commands(other_charts)}
     given = {path for piece in pieces for path in re.findall(r"--set(?:-file)? ([\w.]+)=", piece)}
     assert {path for path in given if not any(has(values, path) for values in charts)} == set()
 

@@ -70,7 +70,8 @@ def test_secrets_are_unchanged_by_switching_back_and_forth(installed):
         found = admin.get("secret", SECRET, "-n", "switch")
         return found["metadata"]["uid"], found["data"]
 
-    onboard_each, withdraw = commands("Switch back to SecretStores")
+    (onboard_each,) = commands("Onboard every namespace")
+    (withdraw,) = commands("Switch back to SecretStores")
     onboard_all, list_stores = commands("Switch to the ClusterSecretStore")
     with run_installation(installed) as operation:
         create_ready(operation, "switch")
