@@ -60,7 +60,7 @@ def annotations() -> Iterator[str]:
     yield (
         "Values are strings, so quote numbers. On the three PostgreSQL kinds, an invalid value or"
         " an unknown name is reported with the fix, and does not undo what was configured before."
-        " It keeps a new Tenant or PostgreSQLLogin from being provisioned."
+        " Except for `rotate-now`, it keeps a new Tenant or PostgreSQLLogin from being provisioned."
         f" A value can have {MAX_VALUE:,} characters, unless another limit is given."
     )
     yield (

@@ -19,7 +19,7 @@ from hooks.__main__ import main
 from hooks.clients.kubernetes import account
 from hooks_demo.servers.openbao import OpenBaoServer
 from metalocal.http_server import HttpServer
-from tests.support.openbao import accept_any_token, jwt
+from tests.support.openbao import accept_any_token, jwt, run_script, shell_of
 from tests.support.server.process import environ
 
 ALL = "database-hooks_all-namespaces"
@@ -36,25 +36,6 @@ def shell(openbao: OpenBaoServer, tmp_path: Path) -> Mapping[str, str]:
         "BAO_CACERT": str(openbao.ca_file),
         "BAO_TOKEN": openbao.root_token,
     }
-
-
-def shell_of(server: OpenBaoServer, home: Path) -> Mapping[str, str]:
-    """Return the environment of an administrator who has only this server's own CLI."""
-    return {
-        "PATH": f"{Path(server.executable()).parent}:{os.defpath}",
-        "HOME": str(home),
-        "VAULT_ADDR": server.address,
-        "VAULT_CACERT": str(server.ca_file),
-        "VAULT_TOKEN": server.root_token,
-    }
-
-
-def run_script(shell: Mapping[str, str], script: str) -> tuple[int, str]:
-    """Run a shell script; return its exit code and output."""
-    ended = subprocess.run(
-        ["/bin/sh"], input=script, env=shell, text=True, capture_output=True, check=False
-    )
-    return ended.returncode, ended.stdout
 
 
 Printer = Callable[..., str]
