@@ -9,9 +9,10 @@ from typing import Literal, get_args
 from hooks.account import refill
 from hooks.account.facts import AccountFacts
 from hooks.account.spec import Fix
-from hooks.clients import Row
+from hooks.clients import Credentials, Row
 from hooks.core import messages
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.reads import Absent, Unread
 
 StepName = Literal[
     "retained",
@@ -50,9 +51,12 @@ def command_for(facts: AccountFacts, tenant: str) -> str:
     return messages.adopt_tenant_command(facts.spec.identity.namespace, tenant)
 
 
-def password_steps(row: Row, credential: object, candidate: object) -> list[StepName]:
+def password_steps(
+    row: Row, credential: object, candidate: Credentials | EffectError | Absent | Unread
+) -> list[StepName]:
     """Return the step that gives OpenBao a password for the account, if it needs one."""
-    if candidate is not None:  # or an error: a Secret that could not be tested may still work
+    # A Secret that could not be tested may still work.
+    if isinstance(candidate, Credentials | EffectError):
         return ["refill"]
     is_unread = isinstance(credential, EffectError) and not refill.stored(credential)
     if not (is_unread or refill.usable(credential, row)):

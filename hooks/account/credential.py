@@ -16,6 +16,7 @@ from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Secret, StoredCredential
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Misconfigured, Taken
+from hooks.core.reads import ABSENT
 
 PASSWORD_LENGTH = 32
 PASSWORD_ALPHABET = string.ascii_letters + string.digits
@@ -78,7 +79,7 @@ def _outdated(facts: AccountFacts) -> Stuck:
     path = facts.spec.kv_path
     problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
     # A locked role rejects the current password too.
-    if facts.refill is None and isinstance(facts.secret, Secret):
+    if facts.refill is ABSENT and isinstance(facts.secret, Secret):
         problem += (
             " to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
             " not lock the role out; otherwise,"

@@ -28,6 +28,7 @@ from hooks.core.decision import Act, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy, read_or_error
 from hooks.core.events import Event
 from hooks.core.manifests import Manifest
+from hooks.core.reads import ABSENT, UNREAD, Absent, Found, Unread, read_or_absent
 
 DELETING = "Deleting"
 KNOWN = "RemainsKnown"
@@ -44,6 +45,8 @@ class DeletionFacts:
     Attributes:
         kv_path: from the row, or derived from the object's name if there is none.
         instance_name: from the credential's metadata, or else from the object.
+        server: read if the Instance exists.
+        external_secret: read if there is a row, which has its name.
         members: the recorded roles that still exist, if the account has slots.
     """
 
@@ -52,10 +55,10 @@ class DeletionFacts:
     recovery: Recovery
     kv_path: str
     instance_name: str | None
-    credential: StoredCredential | EffectError | None = None
-    instance: Instance | EffectError | None = None
-    server: Snapshot | EffectError | None = None
-    external_secret: Manifest | EffectError | None = None
+    credential: StoredCredential | EffectError | Absent | Unread = UNREAD
+    instance: Instance | EffectError | Absent | Unread = UNREAD
+    server: Snapshot | EffectError | Unread = UNREAD
+    external_secret: Found[Manifest] | EffectError | Absent | Unread = UNREAD
     members: tuple[Role, ...] = ()
 
     @property
@@ -90,10 +93,10 @@ def observe(
         session.services.kubernetes,
         facts.instance_name,
     )
-    credential = read_or_error(lambda: store.read(facts.kv_path))
+    credential = read_or_absent(lambda: store.read(facts.kv_path))
     if facts.identity.owns(credential):
         name = credential.owner.get("instance") or name
-    instance = read_instance(name, session) if name else None
+    instance = read_instance(name, session) if name else ABSENT
     facts = replace(facts, credential=credential, instance_name=name, instance=instance)
     if isinstance(instance, Instance):
         server = read_or_error(lambda: session.accounts().snapshot(facts.identity.uid))
@@ -107,8 +110,9 @@ def observe(
             return replace(facts, server=found)
         facts = replace(facts, members=tuple(each.role for each in found.recorded.values()))
     if row.kv_path != facts.kv_path:
-        credential = read_or_error(lambda: store.read(row.kv_path))
-    child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
+        credential = read_or_absent(lambda: store.read(row.kv_path))
+    read = read_or_absent(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
+    child = Found(read) if isinstance(read, dict) else read
     return replace(facts, kv_path=row.kv_path, credential=credential, external_secret=child)
 
 
@@ -123,7 +127,7 @@ def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
         return Wait.on(server, reason=INSTANCE_NOT_READY, subject=subject)
     if isinstance(facts.credential, EffectError):
         return Wait.on(facts.credential, reason=DEPENDENCY_UNAVAILABLE)
-    if server is None:
+    if server is UNREAD:
         fix = facts.manual_fix if facts.begun else instance_missing
         message = f"{subject} does not exist, so nothing can be dropped on its server: {fix.text}"
         return Wait(INSTANCE_NOT_READY, message)
@@ -138,10 +142,10 @@ def _was_never_provisioned(facts: DeletionFacts) -> bool:
     and there is no Instance either, the previous status decides.
     """
     if isinstance(facts.credential, EffectError):
-        return facts.previous.phase == PENDING and facts.instance is None
+        return facts.previous.phase == PENDING and facts.instance is ABSENT
     if facts.previous.provisioned or facts.identity.owns(facts.credential):
         return False
-    return facts.server is None or not facts.begun  # once begun, only the row may be left
+    return facts.server is UNREAD or not facts.begun  # once begun, only the row may be left
 
 
 def _unregistered(facts: DeletionFacts) -> Stuck:
@@ -187,10 +191,13 @@ def _renamed(facts: DeletionFacts) -> Stuck | None:
 
 def external_secret_deleted(facts: DeletionFacts) -> Verdict[Removal]:
     """The ExternalSecret is deleted, so applications lose the Secret first."""
-    child = facts.external_secret
-    if isinstance(child, EffectError):
-        return Wait.on(child, reason=DEPENDENCY_UNAVAILABLE)
-    if child is None or manifests.controller_uid(child) != facts.identity.uid:
+    read = facts.external_secret
+    if isinstance(read, EffectError):
+        return Wait.on(read, reason=DEPENDENCY_UNAVAILABLE)
+    if read is ABSENT or read is UNREAD:  # without a row, nothing is dropped
+        return Met()
+    child = read.value
+    if manifests.controller_uid(child) != facts.identity.uid:
         return Met()
     message = f"waiting for ExternalSecret {manifests.name(child)} to be deleted"
     finalizers = manifests.metadata(child).get("finalizers")

@@ -1,7 +1,7 @@
 """The observed state of an account; `observation` reads it.
 
-A failed read is an EffectError in place of its value. None means not found, or not read because an
-earlier read failed; the gate of that earlier read then stops the evaluation.
+A failed read is an EffectError in place of its value. None and ABSENT mean that the read found
+nothing, and UNREAD that there was no read; see `hooks.core.reads`.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from hooks.core import manifests, report
 from hooks.core.errors import Denied, EffectError
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.manifests import Manifest
+from hooks.core.reads import UNREAD, Absent, Found, Unread
 
 FORCE_SYNC = "force-sync"
 """Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
@@ -140,7 +141,7 @@ class AccountFacts:
 
     Attributes:
         now: the time of the observation, for grace periods.
-        probe: the result of logging in with the credential; None if that was not attempted.
+        probe: the result of logging in with the credential.
         client_probe: the same through the client endpoint, once the server accepts the password.
         is_secret_stale: the Secret has no ExternalSecret, and the server rejects its password. Only
             read if its address matters.
@@ -149,7 +150,8 @@ class AccountFacts:
         members: the original role and its slots, by name; only read if rotation is in use.
         is_revoked: a restore or a rollback has brought back a password that rotate-now revokes.
         original_password: the credentials to republish while rotation is turning off, or why not.
-        refill: the Secret's credentials, if they log in and OpenBao has none or older ones.
+        refill: the Secret's credentials, if they log in and OpenBao has none or older ones; only
+            read if OpenBao could be.
     """
 
     spec: AccountSpec
@@ -157,18 +159,18 @@ class AccountFacts:
     now: float
     instance: Instance
     server: Snapshot
-    credential: StoredCredential | EffectError | None = None
-    external_secret: Manifest | EffectError | None = None
-    secret: Secret | EffectError | None = None
-    probe: SessionInfo | EffectError | None = None
-    live: bool | EffectError | None = None
-    store: str | EffectError | None = None
+    credential: StoredCredential | EffectError | None
+    external_secret: Manifest | EffectError | None
+    secret: Secret | EffectError | None
+    probe: SessionInfo | EffectError | Unread = UNREAD
+    live: Found[bool] | EffectError | Unread = UNREAD
+    store: Found[str] | EffectError | Unread = UNREAD
     members: AccountRoles = field(default_factory=AccountRoles)
-    client_probe: SessionInfo | EffectError | None = None
+    client_probe: SessionInfo | EffectError | Unread = UNREAD
     is_secret_stale: bool = False
     is_revoked: bool = False
-    original_password: Credentials | NotReusable | None = None
-    refill: Credentials | EffectError | None = None
+    original_password: Credentials | NotReusable | Unread = UNREAD
+    refill: Credentials | EffectError | Absent | Unread = UNREAD
 
     @property
     def row_of_name(self) -> Row | None:
@@ -279,8 +281,8 @@ class Observed:
         settings: the state of the account's declared and recorded role settings.
     """
 
-    instance: Instance | EffectError | None = None
-    observation: AccountFacts | EffectError | None = None
+    instance: Instance | EffectError | Absent | Unread = UNREAD
+    observation: AccountFacts | EffectError | Unread = UNREAD
     settings: FoundSettings | EffectError = field(default_factory=FoundSettings)
 
     @property

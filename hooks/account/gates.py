@@ -11,6 +11,7 @@ from hooks.account.reasons import DEPENDENCY_UNAVAILABLE, INSTANCE_NOT_READY
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Decision, Gate, Met, Verdict, Wait, decide
 from hooks.core.errors import EffectError
+from hooks.core.reads import ABSENT, UNREAD
 
 F = TypeVar("F", bound=Observed)
 
@@ -25,7 +26,8 @@ def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
     instance, subject = facts.instance, f"PostgreSQLInstance {name}"
     if isinstance(instance, EffectError):
         return Wait.on(instance, reason=DEPENDENCY_UNAVAILABLE)
-    if instance is None:
+    assert instance is not UNREAD  # noqa: S101  guaranteed by the order of the gates
+    if instance is ABSENT:
         message = f"{subject} does not exist: create it, or correct spec.instanceRef"
         return Wait(
             INSTANCE_NOT_READY, message, inconclusive=True, grace=APPLY_SECONDS, definite=True

@@ -28,13 +28,15 @@ from hooks.clients import (
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed
 from hooks.core import manifests
 from hooks.core.errors import EffectError, Refused, read_or_error
+from hooks.core.manifests import Manifest
+from hooks.core.reads import ABSENT, UNREAD, Absent, Found, Unread, read_or_absent
 
 _POSTPONED = "the test login is postponed while the server has few free connections"
 
 
-def read_instance(name: str, session: AccountSession) -> Instance | EffectError | None:
+def read_instance(name: str, session: AccountSession) -> Instance | EffectError | Absent:
     """Read an Instance."""
-    manifest = read_or_error(lambda: session.instance(name))
+    manifest = read_or_absent(lambda: session.instance(name))
     return Instance.of(manifest) if isinstance(manifest, dict) else manifest
 
 
@@ -50,9 +52,12 @@ def observe(
     server = session.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
     managed = server.row is not None and server.row.state != "unmanaged"
     credential = read_or_error(lambda: session.services.credentials.read(spec.kv_path))
-    live = None if managed else read_or_error(lambda: _is_live(spec.identity, session))
+    live = UNREAD if managed else read_or_error(lambda: Found(_is_live(spec.identity, session)))
+    child, secret = _read_secrets(spec, session)
     now = session.services.now.timestamp()
-    facts = AccountFacts(spec, previous, now, instance, server, credential, live=live)
+    facts = AccountFacts(
+        spec, previous, now, instance, server, credential, child, secret, live=live
+    )
     return _completed(facts, session)
 
 
@@ -60,13 +65,14 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Observe, after the last action, what was created and which names were taken meanwhile."""
     wanted = intent(facts.spec, facts.instance)
     server = session.accounts().snapshot(wanted.uid, intent=wanted)
-    facts = replace(facts, server=server, probe=None, client_probe=None)
-    return _completed(facts, session)
+    child, secret = _read_secrets(facts.spec, session)
+    facts = replace(facts, server=server, external_secret=child, secret=secret)
+    return _completed(replace(facts, probe=UNREAD, client_probe=UNREAD), session)
 
 
 def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Add the facts that depend on the registry row and the credential."""
-    facts = _with_checked_version(_with_secret(facts, session), session)
+    facts = _with_checked_version(facts, session)
     facts = replace(
         facts,
         refill=_refill(facts, session),
@@ -83,19 +89,21 @@ def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     return with_probe(facts, session)
 
 
-def _with_secret(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Read the Secret, and the ExternalSecret, which can be missing from Metacontroller's cache."""
-    spec, api, namespace = facts.spec, session.services.kubernetes, facts.spec.identity.namespace
+def _read_secrets(
+    spec: AccountSpec, session: AccountSession
+) -> tuple[Manifest | EffectError | None, Secret | EffectError | None]:
+    """Read the ExternalSecret, which Metacontroller's cache can lack, and then the Secret."""
+    api, namespace = session.services.kubernetes, spec.identity.namespace
     child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
     secret = read_or_error(lambda: api.secret(namespace, spec.secret_name))
-    return replace(facts, external_secret=child, secret=secret)
+    return child, secret
 
 
-def _store(facts: AccountFacts, session: AccountSession) -> str | EffectError | None:
+def _store(facts: AccountFacts, session: AccountSession) -> Found[str] | EffectError | Unread:
     child, row = facts.external_secret, facts.server.row
     if isinstance(child, dict) or (child is None and row is not None and row.was_enabled):
-        return read_or_error(lambda: stores.choose(facts.spec, child, session.services))
-    return None
+        return read_or_error(lambda: Found(stores.choose(facts.spec, child, session.services)))
+    return UNREAD
 
 
 def _is_secret_stale(facts: AccountFacts, session: AccountSession) -> bool:
@@ -128,7 +136,7 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
             facts = _with_checked_version(replace(facts, credential=read), session)
             probe = _probe(facts, session)
     client_probe = (
-        _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else None
+        _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else UNREAD
     )
     return _with_history(replace(facts, probe=probe, client_probe=client_probe), session)
 
@@ -142,7 +150,7 @@ def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     if found.stamp != facts.recorded_stamp or not isinstance(facts.probe, AUTHENTICATED):
         revoked = read_or_error(lambda: history.is_revoked(found, row, services.credentials))
         if isinstance(revoked, EffectError):
-            return replace(facts, credential=revoked, probe=None)
+            return replace(facts, credential=revoked, probe=UNREAD)
         facts = replace(facts, is_revoked=facts.is_revoked or revoked)
     if facts.schedule is None and row.role in facts.members.previous(facts.username):
         endpoint = replace(facts.instance.endpoint, database=row.database)
@@ -167,12 +175,15 @@ def _with_checked_version(facts: AccountFacts, session: AccountSession) -> Accou
     return replace(facts, credential=checked)
 
 
-def _refill(facts: AccountFacts, session: AccountSession) -> Credentials | EffectError | None:
+def _refill(
+    facts: AccountFacts, session: AccountSession
+) -> Credentials | EffectError | Absent | Unread:
     row, secret, child = facts.row_of_name, facts.secret, facts.external_secret
     found = refill.stored(facts.credential)
-    is_unread = facts.credential is not None and found is None
-    if is_unread or not (row and row.was_enabled and facts.server.database and secret):
-        return None
+    if facts.credential is not None and found is None:
+        return UNREAD
+    if not (row and row.was_enabled and facts.server.database and secret):
+        return ABSENT
     if isinstance(secret, EffectError):
         return secret
     if isinstance(child, EffectError):
@@ -180,7 +191,7 @@ def _refill(facts: AccountFacts, session: AccountSession) -> Credentials | Effec
     # A restored ExternalSecret has no controller, but its stamp still dates the Secret.
     stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
     held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
-    return read_or_error(lambda: refill.candidate(row, found, held, stamp, server))
+    return read_or_absent(lambda: refill.candidate(row, found, held, stamp, server))
 
 
 def _is_live(who: Identity, session: AccountSession) -> bool:
@@ -188,29 +199,31 @@ def _is_live(who: Identity, session: AccountSession) -> bool:
     return found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
 
 
-def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
+def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | Unread:
     row, role, database = facts.server.row, facts.server.role, facts.server.database
     if row is None or role is None or database is None or database.oid != row.connects_to:
-        return None
+        return UNREAD
     if facts.username != row.role:
         if facts.username not in facts.members.slots:
-            return None
+            return UNREAD
         role = facts.members[facts.username].role
     connectable = database.allows_connections and database.connection_limit not in (0, -2)
     credentials = current_credentials(facts)
     is_enabled = role.can_login and not (role.expired or role.has_retired_password)
     if credentials is None or not is_enabled or not connectable:
-        return None
+        return UNREAD
     endpoint = replace(facts.instance.endpoint, database=row.database)
     return read_or_error(
         lambda: session.kind.probe(session.services.postgres, endpoint, credentials)
     )
 
 
-def _client_probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | None:
+def _client_probe(
+    facts: AccountFacts, session: AccountSession
+) -> SessionInfo | EffectError | Unread:
     client, credentials = facts.instance.client_endpoint, current_credentials(facts)
     if client is None or credentials is None:
-        return None
+        return UNREAD
     endpoint = replace(client, database=facts.row.database)
 
     def log_in() -> SessionInfo:

@@ -20,6 +20,7 @@ from hooks.core import manifests, report
 from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import decide
 from hooks.core.manifests import Manifest
+from hooks.core.reads import Found
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,12 +37,12 @@ def desired(facts: AccountFacts) -> Manifest | None:
     if (
         secret.name_conflict(facts)
         or not isinstance(credential, StoredCredential)
-        or not isinstance(store, str)
+        or not isinstance(store, Found)
     ):
         return None
     endpoints = client_endpoint.for_secret(facts), facts.instance.endpoint
     child = external_secret.render(
-        facts.spec, endpoints, credential, store, before, rotating=facts.is_rotating
+        facts.spec, endpoints, credential, store.value, before, rotating=facts.is_rotating
     )
     if facts.has_unverified_version:
         return external_secret.pinned(child, facts.published_stamp, credential)

@@ -24,6 +24,7 @@ from hooks.clients import Row
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.core.reads import Found
 
 
 def previous_instance(facts: AccountFacts) -> str | None:
@@ -154,7 +155,7 @@ def deleted(facts: AccountFacts) -> Wait | None:
     """Report a deleted object, so that a delayed request does not provision it again."""
     if isinstance(facts.live, EffectError):
         return Wait.on(facts.live, reason=DEPENDENCY_UNAVAILABLE)
-    if facts.live is False:
+    if isinstance(facts.live, Found) and not facts.live.value:
         message = f"this {facts.spec.identity.kind.noun} was deleted"
         return Wait(RECONCILING, message, inconclusive=True)
     return None

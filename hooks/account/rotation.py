@@ -33,6 +33,7 @@ from hooks.core import manifests, messages
 from hooks.core.conditions import MIN_RECHECK, RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
+from hooks.core.reads import UNREAD
 
 BLOCKED = "RotationBlocked"
 
@@ -213,7 +214,8 @@ def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     if is_due(facts):
         return Met()
     waiting = f"returning to role {role!r} when the current interval ends"
-    return Wait(RECONCILING, f"{waiting}, because {password.reason}" if password else waiting)
+    because = "" if password is UNREAD else f", because {password.reason}"
+    return Wait(RECONCILING, waiting + because)
 
 
 def published(facts: AccountFacts) -> Verdict[Provision]:

@@ -27,6 +27,7 @@ from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.core.manifests import Manifest
+from hooks.core.reads import UNREAD, Found
 
 GRACE_SECONDS = 60.0
 """How long External Secrets may take. A change of the ExternalSecret triggers a sync sooner."""
@@ -131,7 +132,8 @@ def projected(facts: AccountFacts) -> Verdict[Provision]:
 def _sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
     ready = manifests.condition(external, "Ready")
     name = f"ExternalSecret {facts.spec.external_secret_name}"
-    store = f"{facts.spec.config.store_kind} {facts.store} exists and is Ready"
+    store_name = facts.store.value if isinstance(facts.store, Found) else "of the ExternalSecret"
+    store = f"{facts.spec.config.store_kind} {store_name} exists and is Ready"
     if not ready:
         return f"{name} has no status: check that External Secrets runs and that {store}"
     reason = ready.get("reason")
@@ -192,7 +194,7 @@ def login_works(facts: AccountFacts) -> Verdict[Provision]:
         return client_endpoint.check(facts)
     if isinstance(probe, EffectError):
         return Wait.on(probe, reason=PROVISIONING_FAILED)
-    if probe is None:
+    if probe is UNREAD:
         return Wait(RECONCILING, "the credentials have not been tested yet")
     if (probe.role, probe.database) != (facts.row.role, facts.row.database):
         return Stuck(

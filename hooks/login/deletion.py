@@ -13,6 +13,7 @@ from hooks.account.spec import Fix
 from hooks.clients import Row, Snapshot, StoredCredential
 from hooks.core.decision import Act, Gate, Met, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.reads import UNREAD
 from hooks.login.facts import LoginDeletion
 from hooks.login.writes import TakeRights
 
@@ -80,7 +81,7 @@ def privileges_revoked(facts: LoginDeletion) -> Verdict[Removal]:
     # The OID is from the catalog: a deleted Tenant's row can predate a restore. Privileges in other
     # databases are reported when the role is dropped.
     database = server.database if isinstance(server, Snapshot) else None
-    if owner is None or database is None or database.oid not in facts.granted_in:
+    if not isinstance(owner, Row) or database is None or database.oid not in facts.granted_in:
         return Met()
     message = f"revoking the privileges of role {row.role!r} in database {row.database!r}"
     return Act(TakeRights(row.role, owner), PROVISIONING_FAILED, message)
@@ -95,7 +96,7 @@ def _keeps_role(facts: LoginDeletion) -> bool:
 
 def _removable(facts: LoginDeletion) -> DeletionFacts:
     """Hide a role that must stay, and its row. It is disabled, and its deletion is recorded."""
-    return replace(facts.account, server=None) if _keeps_role(facts) else facts.account
+    return replace(facts.account, server=UNREAD) if _keeps_role(facts) else facts.account
 
 
 DELETION_GATES: tuple[Gate[LoginDeletion, Removal], ...] = (

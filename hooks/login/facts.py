@@ -22,6 +22,7 @@ from hooks.clients import (
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.manifests import Manifest
+from hooks.core.reads import ABSENT, UNREAD, Absent, Unread, read_or_absent
 from hooks.login import drift
 from hooks.login.owner import as_owner, owner_credentials
 from hooks.login.spec import LOGIN, LoginSpec, recovery
@@ -34,16 +35,16 @@ class LoginFacts(Observed):
     Attributes:
         privileges: what the catalog shows; read once the role is verified and can log in.
         inherited: the memberships through which the Tenant's role inherits this one.
-        revision: of the registry row; read only while missing privileges await a request.
+        revision: the value that requests missing privileges again; empty if none is offered.
         others: the number of the Tenant's other logins; read only if it can keep this one out.
     """
 
     spec: LoginSpec
     tenant: Manifest | EffectError | None
-    tenant_row: Row | EffectError | None = None
-    privileges: Privileges | EffectError | None = None
+    tenant_row: Row | EffectError | Absent | Unread = UNREAD
+    privileges: Privileges | EffectError | Unread = UNREAD
     inherited: frozenset[Membership] | EffectError = frozenset()
-    revision: str | None = None
+    revision: str = ""
     others: int | EffectError = 0
 
     @property
@@ -72,12 +73,13 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     if isinstance(tenant, EffectError):
         return LoginFacts(spec, tenant)
     name = tenant["spec"]["instanceRef"] if tenant else (parent.get("status") or {}).get("instance")
-    instance = account.read_instance(name, session) if name else None
+    instance = account.read_instance(name, session) if name else ABSENT
     if not account.is_reachable(instance):
         return LoginFacts(spec, tenant, instance=instance)
-    row = read_or_error(lambda: _tenant_row(spec.identity, tenant, session))
+    row = read_or_absent(lambda: _tenant_row(spec.identity, tenant, session))
     if not isinstance(row, Row):
-        return LoginFacts(spec, tenant, row, instance=instance, observation=row)
+        failure = UNREAD if row is ABSENT else row
+        return LoginFacts(spec, tenant, row, instance=instance, observation=failure)
     previous = Previous.of(parent)
     found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
     facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
@@ -122,7 +124,7 @@ def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
         found = read_or_error(read_as_owner)
     if not access.is_authoritative and isinstance(found, Privileges) and any(drift.missing(found)):
         revision = read_or_error(lambda: session.admin().logins.rows.revision(row.uid))
-        facts = replace(facts, revision=revision if isinstance(revision, str) else None)
+        facts = replace(facts, revision=revision if isinstance(revision, str) else "")
     inherited = read_or_error(lambda: session.admin().memberships.inherited_by_owner(row.role))
     return replace(facts, privileges=found, inherited=inherited)
 
@@ -139,7 +141,7 @@ class LoginDeletion:
     """
 
     account: DeletionFacts
-    tenant_row: Row | EffectError | None = None
+    tenant_row: Row | EffectError | Absent | Unread = UNREAD
     granted_in: frozenset[int] | EffectError = frozenset()
     tenant_uid: str = ""
     is_left_behind: bool = False
@@ -165,11 +167,11 @@ def gather_deletion(
     left = deletion.observe(left, session, lambda row: login_child_name(row.name))
     row, role = left.row, left.role
     if row is None and tenant is not None:
-        owner = read_or_error(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
+        owner = read_or_absent(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
         return LoginDeletion(_with_unregistered_role(left, session), owner)
     if row is None or role is None:
         return LoginDeletion(left)
-    owner = read_or_error(lambda: session.admin().tenants.rows.of_database(row.database))
+    owner = read_or_absent(lambda: session.admin().tenants.rows.of_database(row.database))
     databases, roles = session.accounts().roles.dependent_databases, left.members or (role,)
     granted_in = read_or_error(lambda: frozenset[int]().union(*(databases(r.oid) for r in roles)))
     is_moved = tenant is not None and tenant["spec"]["instanceRef"] != row.instance_name

@@ -15,10 +15,12 @@ from hooks.account.reasons import (
     TENANT_NOT_READY,
 )
 from hooks.account.spec import identifier_problems
+from hooks.clients import Row
 from hooks.core import manifests, report
 from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.instance_options import MAX_LOGINS
+from hooks.core.reads import ABSENT
 from hooks.login.facts import LoginFacts
 from hooks.login.ownership import predecessor_removed, registered, with_adoption_advice
 from hooks.login.privileges import owner_isolated, privileges_granted, privileges_usable
@@ -48,12 +50,12 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     """The Tenant has its database, and the owner can log in to it."""
     tenant = f"PostgreSQLTenant {facts.spec.tenant}"
     row = facts.row_if_read
-    if row and facts.tenant_row and row.database != facts.owner.database:
+    if row and isinstance(facts.tenant_row, Row) and row.database != facts.owner.database:
         return RECREATE.conflict(
             f"the role was created for database {row.database!r}, but {tenant} now has"
             f" database {facts.owner.database!r}:"
         )
-    if facts.tenant_row is None or not facts.owner.was_enabled or facts.owner.state != "managed":
+    if facts.tenant_row is ABSENT or not facts.owner.was_enabled or facts.owner.state != "managed":
         failed = isinstance(facts.tenant, dict) and report.has_failed(facts.tenant)
         grace = 0 if failed else gates.PROGRESS_SECONDS
         return _not_ready(f"{tenant} has no database yet: see its status", grace=grace)
@@ -97,7 +99,7 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
 def within_quota(facts: LoginFacts) -> Verdict[Provision]:
     """The Instance allows the Tenant another PostgreSQLLogin, or this one is not new."""
     account, instance = facts.account, facts.account.instance
-    if facts.row_if_read is not None or facts.spec.identity.owns(account.credential):
+    if account.server.row is not None or facts.spec.identity.owns(account.credential):
         return Met()
     if isinstance(facts.others, EffectError):
         return Wait.on(facts.others, reason=INSTANCE_NOT_READY)

@@ -15,6 +15,7 @@ from hooks.clients.postgres.privileges.model import quote
 from hooks.core.conditions import Condition
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Unavailable
+from hooks.core.reads import UNREAD, Unread
 from hooks.login import drift
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import REAPPLY
@@ -163,7 +164,7 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
         fix = lockout_fix(probe, account.row.database, account.row.role, account.username)
         return Wait.on(with_fix(probe, fix), reason=PROVISIONING_FAILED)
     # The database is closed to the login and to its owner, whose error has the fix.
-    if isinstance(found, EffectError) and account.secret and isinstance(probe, Denied | None):
+    if isinstance(found, EffectError) and account.secret and isinstance(probe, Denied | Unread):
         return Wait.on(found, reason=PROVISIONING_FAILED)
     match = conditions(facts).get(PRIVILEGES_MATCH)
     note = match.message if match and match.status != "True" else ""
@@ -179,7 +180,7 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
 def conditions(facts: LoginFacts) -> dict[str, Condition | None]:
     """Return the conditions on the privileges, unless this sync did not get to read them."""
     found = facts.privileges
-    if found is None:
+    if found is UNREAD:
         return {}
     if isinstance(found, EffectError):
         return _not_verified(found)

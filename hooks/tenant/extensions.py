@@ -14,6 +14,7 @@ from hooks.clients.postgres.errors import LimitReached, lockout_fix, with_fix
 from hooks.clients.postgres.extensions import manual_install
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.core.reads import UNREAD
 from hooks.tenant.facts import TenantFacts
 
 
@@ -44,13 +45,13 @@ def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
     """Every extension in the spec is installed and recorded."""
     wanted, row = facts.spec.extensions, facts.account.row
     # The application may be using all connections of its limit.
-    probe = None if isinstance(facts.account.probe, LimitReached) else facts.account.probe
-    if probe is None and wanted <= row.extensions:
+    probe = UNREAD if isinstance(facts.account.probe, LimitReached) else facts.account.probe
+    if probe is UNREAD and wanted <= row.extensions:
         return Met()
     if isinstance(probe, EffectError):
         error = with_fix(probe, lockout_fix(probe, row.database, row.role, facts.account.username))
         return Wait.on(error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
-    missing = sorted(wanted - (probe.extensions if probe else row.extensions))
+    missing = sorted(wanted - (row.extensions if probe is UNREAD else probe.extensions))
     if missing:
         return _install(facts, row, missing)
     if wanted != row.extensions:

@@ -11,6 +11,7 @@ from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.errors import EffectError, read_or_error
+from hooks.core.reads import UNREAD, Found, Unread
 from hooks.tenant.spec import TenantSpec
 
 
@@ -20,13 +21,13 @@ class TenantFacts(Observed):
 
     Attributes:
         available: the requested extensions that are available but not installed.
-        schemas: whether the role owns each declared schema that exists; None if they were not read.
+        schemas: whether the role owns each declared schema that exists.
     """
 
     spec: TenantSpec
     previous: Previous
     available: tuple[Available, ...] | EffectError = ()
-    schemas: dict[str, bool] | EffectError | None = None
+    schemas: Found[dict[str, bool]] | EffectError | Unread = UNREAD
 
     @property
     def installable(self) -> tuple[Available, ...]:
@@ -39,7 +40,7 @@ class TenantFacts(Observed):
         """The recorded extensions, limited to those found in the database if it was probed."""
         row, probe = self.row_if_read, self.account.probe
         recorded = row.extensions if row else frozenset()
-        if probe is None or isinstance(probe, LimitReached):
+        if probe is UNREAD or isinstance(probe, LimitReached):
             return recorded
         return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
 
@@ -82,14 +83,15 @@ def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
 
 def _read_schemas(
     facts: TenantFacts, session: AccountSession
-) -> dict[str, bool] | EffectError | None:
+) -> Found[dict[str, bool]] | EffectError | Unread:
     """Read the declared schemas as the owner, if its test login succeeded."""
     names, found = facts.spec.options.schemas, facts.account
-    if not names or found.probe is None:
-        return None
+    if not names or found.probe is UNREAD:
+        return UNREAD
     if isinstance(found.probe, EffectError):
         return found.probe
     endpoint = replace(found.instance.endpoint, database=found.row.database)
     owner = current_credentials(found)
     assert owner is not None  # noqa: S101  the test login used them
-    return read_or_error(lambda: session.services.postgres.read_schemas(endpoint, owner, names))
+    postgres = session.services.postgres
+    return read_or_error(lambda: Found(postgres.read_schemas(endpoint, owner, names)))

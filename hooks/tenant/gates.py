@@ -26,7 +26,7 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
     """The Instance accepts Tenants from this namespace, or the Tenant is already registered."""
     instance, namespace = facts.account.instance, facts.spec.account.identity.namespace
     allowed = instance.options.allowed_namespaces
-    if facts.row_if_read is not None or facts.previous.has_data:
+    if facts.account.server.row is not None or facts.previous.has_data:
         return Met()
     if allowed is None:
         return limits.invalid_policy(facts.account, "allowed_namespaces") or Met()

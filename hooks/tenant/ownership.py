@@ -24,7 +24,7 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
     if before is not None:
         problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
         return Stuck(IMMUTABLE_FIELD, f"{problem}: set it back")
-    if facts.row_if_read is None:
+    if account.server.row is None:
         return registration.register(
             account, conflict=conflict, unmanaged=_unregistered_conflict(account)
         )

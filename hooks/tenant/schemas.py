@@ -13,6 +13,7 @@ from hooks.core import messages
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.core.reads import UNREAD, Found
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.options import SCHEMAS
 
@@ -20,9 +21,9 @@ from hooks.tenant.options import SCHEMAS
 def missing_schemas(facts: TenantFacts) -> Act[Provision] | None:
     """Request the creation of the declared schemas that were found missing."""
     found = facts.schemas
-    if not isinstance(found, dict):
+    if not isinstance(found, Found):
         return None
-    missing = tuple(name for name in facts.spec.options.schemas or () if name not in found)
+    missing = tuple(name for name in facts.spec.options.schemas or () if name not in found.value)
     message = f"creating schema {messages.few(map(repr, missing))}"
     return Act(CreateSchemas(missing), PROVISIONING_FAILED, message) if missing else None
 
@@ -32,11 +33,12 @@ def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
     account, found = facts.account, facts.schemas
     if not facts.spec.options.schemas:
         return Met()
-    if isinstance(found, dict):
-        return Met(_other_owner(account, [name for name, is_own in found.items() if not is_own]))
+    if isinstance(found, Found):
+        foreign = [name for name, is_own in found.value.items() if not is_own]
+        return Met(_other_owner(account, foreign))
     # The application may be using all connections of its limit.
     is_published = account.previous.was_published or account.projected_stamp
-    if is_published and (found is None or isinstance(found, LimitReached)):
+    if is_published and (found is UNREAD or isinstance(found, LimitReached)):
         return Met()
     if isinstance(found, EffectError):
         subject = f"the schemas of database {account.row.database!r}"

@@ -10,6 +10,7 @@ from hooks.account.facts import AccountFacts, Previous
 from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable
+from hooks.core.reads import ABSENT, UNREAD, Found
 from hooks.login.facts import LoginFacts
 from hooks.login.gates import PROVISIONING_GATES
 from hooks.login.spec import LoginSpec, parse
@@ -63,7 +64,7 @@ EARLIER = replace(OWN, uid="login-0", state="deleting")
 evaluate = partial(gates.evaluate, PROVISIONING_GATES)
 
 
-def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFacts:
+def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> LoginFacts:
     """Return a login that has its privileges, and no ExternalSecret yet."""
     facts = replace(LoginFacts(spec(), tenant(), ROW, instance=OBSERVED_INSTANCE), **changes)
     account = AccountFacts(
@@ -73,6 +74,8 @@ def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFa
         instance=OBSERVED_INSTANCE,
         server=server or replace(SERVER, row=row),
         credential=STORED,
+        external_secret=None,
+        secret=None,
         live=live,
     )
     return replace(facts, observation=account)
@@ -87,8 +90,8 @@ def seen(row: Row | None = OWN, *, server=None, live=None, **changes) -> LoginFa
             "TenantFound",
             "DependencyUnavailable",
         ),
-        "no Instance": (seen(instance=None), "InstanceReady", "InstanceNotReady"),
-        "a Tenant without a row": (seen(tenant_row=None), "TenantReady", "TenantNotReady"),
+        "no Instance": (seen(instance=ABSENT), "InstanceReady", "InstanceNotReady"),
+        "a Tenant without a row": (seen(tenant_row=ABSENT), "TenantReady", "TenantNotReady"),
         "a Tenant without a database": (
             seen(tenant_row=replace(ROW, was_enabled=False)),
             "TenantReady",
@@ -149,8 +152,10 @@ def test_missing_or_outdated_privileges_are_granted(row: Row, wanted: str) -> No
 
 def test_previous_login_leftovers_are_removed_only_for_live_login() -> None:
     server = replace(SERVER, row=None, conflicts=(EARLIER,))
-    assert evaluate(seen(server=server, live=True)).action == RemoveEarlier(EARLIER, ROW)
-    assert not isinstance(evaluate(seen(server=server, live=False)).verdict, Act)
+    assert evaluate(seen(server=server, live=Found(value=True))).action == RemoveEarlier(
+        EARLIER, ROW
+    )
+    assert not isinstance(evaluate(seen(server=server, live=Found(value=False))).verdict, Act)
 
 
 def test_crd_phases_match_gate_phases() -> None:

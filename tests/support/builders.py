@@ -23,6 +23,7 @@ from hooks.clients import (
     StoredCredential,
 )
 from hooks.core.manifests import Manifest
+from hooks.core.reads import UNREAD
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import PROVISIONING_GATES
 from hooks.tenant.spec import TenantSpec, parse
@@ -291,7 +292,7 @@ FRESH = facts(
     credential=None,
     external_secret=None,
     secret=None,
-    probe=None,
+    probe=UNREAD,
 )
 """A Tenant for which nothing has been created yet."""
 

@@ -16,6 +16,7 @@ from hooks.account.deletion import (
 from hooks.account.facts import Previous
 from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
+from hooks.core.reads import ABSENT, UNREAD, Found
 from hooks.tenant.deletion import DELETION_GATES, KEEPS_CHILD, DropDatabase, evaluate_removal
 from tests.support.builders import (
     CREDENTIAL,
@@ -40,7 +41,7 @@ EVERYTHING = DeletionFacts(
     credential=CREDENTIAL,
     instance=OBSERVED_INSTANCE,
     server=Snapshot(DELETING, role=ROLE, database=DATABASE),
-    external_secret=None,
+    external_secret=ABSENT,
 )
 """The deletion is recorded and the ExternalSecret is deleted; everything else exists."""
 
@@ -85,16 +86,16 @@ NOLOGIN = replace(ROLE, can_login=False)
     {
         "first-call": (deleting(phase="Planned", server=Snapshot(ROW)), "Reconciling"),
         "recorded-in-status-only": (on_server(row=ROW), MarkDeleting("tenant-1")),
-        "es-there": (deleting(external_secret=external_secret()), "Reconciling"),
+        "es-there": (deleting(external_secret=Found(external_secret())), "Reconciling"),
         "es-gone": (EVERYTHING, ForbidLogin("orders")),
         "logins-forbidden": (on_server(role=NOLOGIN), DropDatabase("orders", 20001)),
         "database-gone": (on_server(role=NOLOGIN, database=None), DropRole("orders", 20000)),
         "role-gone": (on_server(role=None, database=None), DestroyCredential(ROW.kv_path)),
         "credential-gone": (
-            deleting(server=Snapshot(DELETING), credential=None),
+            deleting(server=Snapshot(DELETING), credential=ABSENT),
             DeleteRow("tenant-1"),
         ),
-        "row-gone": (deleting(server=Snapshot(None), credential=None), "Ready"),
+        "row-gone": (deleting(server=Snapshot(None), credential=ABSENT), "Ready"),
     },
 )
 def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> None:
@@ -106,18 +107,22 @@ def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> N
     {
         "server-down": (deleting(server=DOWN), "RemainsKnown", "InstanceNotReady"),
         "api-down": (
-            deleting(instance=Unavailable("Kubernetes", "timed out"), server=None),
+            deleting(instance=Unavailable("Kubernetes", "timed out"), server=UNREAD),
             "RemainsKnown",
             "DependencyUnavailable",
         ),
         "kv-down-and-no-instance": (
-            deleting(instance=None, server=None, credential=DOWN),
+            deleting(instance=ABSENT, server=UNREAD, credential=DOWN),
             "RemainsKnown",
             "DependencyUnavailable",
         ),
-        "no-instance": (deleting(instance=None, server=None), "RemainsKnown", "InstanceNotReady"),
+        "no-instance": (
+            deleting(instance=ABSENT, server=UNREAD),
+            "RemainsKnown",
+            "InstanceNotReady",
+        ),
         "no-instance-but-status-claims-a-database": (
-            deleting(instance=None, server=None, credential=None),
+            deleting(instance=ABSENT, server=UNREAD, credential=ABSENT),
             "RemainsKnown",
             "InstanceNotReady",
         ),
@@ -127,7 +132,7 @@ def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> N
             "InstanceNotReady",
         ),
         "server-down-and-a-row-may-be-left": (
-            deleting(has_data=False, server=DOWN, credential=None),
+            deleting(has_data=False, server=DOWN, credential=ABSENT),
             "RemainsKnown",
             "InstanceNotReady",
         ),
@@ -180,16 +185,16 @@ def test_deletion_blocks_on_unverified_state(seen: DeletionFacts, gate: str, exp
     assert removal(seen) == (gate, expected)
 
 
-NEVER_MADE = deleting(phase="Pending", has_data=False, server=None, credential=None)
+NEVER_MADE = deleting(phase="Pending", has_data=False, server=UNREAD, credential=ABSENT)
 
 
 @rows(
     "seen",
     {
-        "no-instance": deleting(has_data=False, instance=None, server=None, credential=None),
-        "no-instance-and-kv-down": replace(NEVER_MADE, instance=None, credential=DOWN),
+        "no-instance": deleting(has_data=False, instance=ABSENT, server=UNREAD, credential=ABSENT),
+        "no-instance-and-kv-down": replace(NEVER_MADE, instance=ABSENT, credential=DOWN),
         "server-never-reached": replace(NEVER_MADE, server=DOWN),
-        "nothing-recorded": deleting(server=Snapshot(None), credential=None),
+        "nothing-recorded": deleting(server=Snapshot(None), credential=ABSENT),
         "lost-a-name-conflict": deleting(server=Snapshot(None), credential=FOREIGN),
         "retain-was-observed-first": on_server(row=replace(ROW, state="unmanaged")),
     },

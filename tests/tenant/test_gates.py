@@ -23,6 +23,7 @@ from hooks.clients import (
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks.core.instance_options import ALLOWED_NAMESPACES
+from hooks.core.reads import ABSENT, Found
 from hooks.tenant.database import CreateDatabase, OpenDatabase, RecordOpened, SecureDatabase
 from hooks.tenant.extensions import CreateExtension, RecordExtensions
 from hooks.tenant.facts import TenantFacts
@@ -93,7 +94,7 @@ def test_gate_order_matches_contract() -> None:
     ("seen", "expected"),
     {
         "api-down": (facts(instance=API_DOWN), "DependencyUnavailable"),
-        "absent": (facts(instance=None), "InstanceNotReady"),
+        "absent": (facts(instance=ABSENT), "InstanceNotReady"),
         "not-ready": (facts(instance=replace(OBSERVED_INSTANCE, usable=False)), "InstanceNotReady"),
         "edited": (
             facts(instance=Instance.of(instance(metadata={"generation": 2}))),
@@ -243,7 +244,7 @@ def test_new_tenant_is_registered_first() -> None:
         ),
         "foreign-secret": ({"secret": SECRET}, "Conflict"),
         "secret-unreadable": ({"secret": API_DOWN}, "DependencyUnavailable"),
-        "tenant-is-gone": ({"live": False}, "Reconciling"),
+        "tenant-is-gone": ({"live": Found(value=False)}, "Reconciling"),
         "liveness-unknown": ({"live": API_DOWN}, "DependencyUnavailable"),
     },
 )
@@ -286,7 +287,7 @@ def test_names_are_mutable_before_provisioning() -> None:
 
 
 def test_unmanaged_row_of_deleted_tenant_is_not_revived() -> None:
-    seen = facts(server=server(row=row(state="unmanaged")), live=False)
+    seen = facts(server=server(row=row(state="unmanaged")), live=Found(value=False))
     assert outcome(evaluate(seen)) == ("Registered", "Pending", "Reconciling")
 
 

@@ -12,6 +12,7 @@ from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret, 
 from hooks.clients.postgres.privileges.model import quote
 from hooks.core import manifests
 from hooks.core.errors import EffectError, read_or_error
+from hooks.core.reads import ABSENT
 from hooks.tenant.adopt.model import Choices, LoginPlan, Step
 
 
@@ -53,7 +54,7 @@ def for_login(
         stamp, server = external_secret.stamp_of(child or {}), (session.services.postgres, endpoint)
         candidate = refill.candidate(row, plan.stored, held, stamp, server)
     stored = plan.stored if candidate else _checked(plan, row, session)
-    names = adoption.password_steps(row, stored, candidate)
+    names = adoption.password_steps(row, stored, candidate or ABSENT)
     is_presumed_lost = "revert" in names or ("credential" in names and not choices.new_password)
     if held and is_presumed_lost and (cause := obstacle(row, held.username, endpoint, session)):
         return plan.failed(unverified(cause))
