@@ -32,6 +32,7 @@ from hooks.core.manifests import Manifest
 from hooks.core.reads import ABSENT, UNREAD, Absent, Found, Unread, read_or_absent
 
 _POSTPONED = "the test login is postponed while the server has few free connections"
+_SKIPPED = "not read, because an earlier check has failed"
 
 
 def read_instance(name: str, session: AccountSession) -> Instance | EffectError | Absent:
@@ -59,6 +60,20 @@ def observe(
         spec, previous, now, instance, server, credential, child, secret, live=live
     )
     return _completed(facts, session)
+
+
+def observe_unregistered(
+    spec: AccountSpec, previous: Previous, instance: Instance, session: AccountSession
+) -> AccountFacts | None:
+    """Read only the server, for an account that is refused anyway; None if it has a row.
+
+    The other reads count as failed, so no gate can act on them.
+    """
+    server = session.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
+    if server.row is not None:
+        return None
+    now, skipped = session.services.now.timestamp(), EffectError("database-hooks", _SKIPPED)
+    return AccountFacts(spec, previous, now, instance, server, skipped, skipped, skipped)
 
 
 def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from hooks.account import observation as account
 from hooks.account import role_settings
-from hooks.account.facts import Observed, Previous, current_credentials
+from hooks.account.facts import Instance, Observed, Previous, current_credentials
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
@@ -45,15 +45,42 @@ class TenantFacts(Observed):
         return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
 
 
-def gather(spec: TenantSpec, previous: Previous, session: AccountSession) -> TenantFacts:
-    """Observe everything that a sync needs."""
+def gather(
+    spec: TenantSpec, previous: Previous, session: AccountSession, *, may_stop_early: bool = False
+) -> TenantFacts:
+    """Observe everything that a sync needs.
+
+    With `may_stop_early`, only the server is read for a new Tenant that needs an extension which
+    the server lacks. A team can apply hundreds of these at once, and other teams wait behind them.
+    """
     instance = account.read_instance(spec.account.instance, session)
     facts = TenantFacts(spec, previous, instance=instance)
     if not account.is_reachable(instance):
         return facts
+    if may_stop_early:
+        refused = read_or_error(lambda: _without_extension(facts, instance, session))
+        if refused is not None:
+            return (
+                refused if isinstance(refused, TenantFacts) else replace(facts, observation=refused)
+            )
     observation = read_or_error(lambda: account.observe(spec.account, previous, instance, session))
     facts = role_settings.observe(replace(facts, observation=observation), session)
     return _with_contents(facts, session)
+
+
+def _without_extension(
+    facts: TenantFacts, instance: Instance, session: AccountSession
+) -> TenantFacts | None:
+    """Return the facts of an unregistered Tenant if it will stop at ExtensionsAvailable."""
+    spec, options = facts.spec, facts.spec.account.options
+    if not spec.extensions or options.invalid or options.role_settings:  # these are checked first
+        return None
+    databases = session.admin().databases
+    available = read_or_error(lambda: tuple(databases.available(spec.extensions)))
+    if isinstance(available, EffectError) or spec.extensions <= {each.name for each in available}:
+        return None
+    found = account.observe_unregistered(spec.account, facts.previous, instance, session)
+    return replace(facts, observation=found, available=available) if found else None
 
 
 def refresh(facts: TenantFacts, session: AccountSession) -> TenantFacts:

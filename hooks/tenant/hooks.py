@@ -57,8 +57,10 @@ class TenantHooks:
         if isinstance(spec, list):
             return self._provisioner.reject(request, spec, services)
         with connect(TENANT, self._config, services) as session:
-            gather = partial(facts.gather, spec, previous, session)
             new, uid = _is_provisioning(spec, previous, session), spec.account.identity.uid
+            # An ExternalSecret needs the credential to be read, whichever gate is unmet.
+            is_bare = new and not contract.unchanged_children(request)
+            gather = partial(facts.gather, spec, previous, session, may_stop_early=is_bare)
             return self._provisioner.sync(request, session, gather, lock=uid, writes_expected=new)
 
     def finalize(self, request: Request, services: Services) -> Response:
