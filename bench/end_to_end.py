@@ -147,7 +147,7 @@ def _metacontroller(
     program = path_from_env("METACONTROLLER_BIN")
     if program is None:
         return third_party.metacontroller(cluster, directory)
-    command = [program, *third_party.METACONTROLLER_FLAGS, *flags]  # the last value counts
+    command = [str(program), *third_party.METACONTROLLER_FLAGS, *flags]  # the last value counts
     kubeconfig = cluster.control_plane.kubeconfig
     return third_party.process(command, kubeconfig, directory / "metacontroller.log")
 
