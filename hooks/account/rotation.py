@@ -142,8 +142,8 @@ def settings_copied(facts: AccountFacts) -> Verdict[Provision]:
 def _settings(facts: AccountFacts) -> Verdict[Provision]:
     for name, member in facts.members.recorded.items():
         if member.settings is None:
-            too_long = f"the settings of role {name!r} exceed {MAX_SETTINGS} characters"
-            return Stuck(BLOCKED, f"{too_long}: reset some of them")
+            problem = f"the settings of role {name!r} exceed {MAX_SETTINGS} bytes or are not UTF-8"
+            return Stuck(BLOCKED, f"{problem}: reset some of them")
     role, wanted = facts.row.role, facts.members.original.settings
     if any(slot.settings != wanted for slot in facts.members.slots.values()):
         return _act(CopySettings(role), f"copying the settings of {role!r} to its slots")
