@@ -51,7 +51,7 @@ postgresql:
 
 # One store through which every namespace reads its own passwords, instead of a SecretStore for each.
 # Requires External Secrets 0.17.0 or later: earlier versions share a token between namespaces.
-# Authorize it once with hooks onboard --all-namespaces. See docs/start/openbao.md#secret-stores.
+# Authorize it once with kubectl hooks onboard --all-namespaces. See docs/start/openbao.md#secret-stores.
 clusterSecretStore:
   enabled: false
 

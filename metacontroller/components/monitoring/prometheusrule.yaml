@@ -68,7 +68,7 @@ spec:
           annotations:
             summary: A credential rotation of a {{ $labels.resource }} is overdue
             description: >-
-              Applications keep their current credentials. hooks list shows the objects and the
+              Applications keep their current credentials. kubectl hooks list shows the objects and the
               cause. See docs/guides/rotation.md#if-a-rotation-is-delayed.
         - alert: DatabaseHooksNotCalled
           expr: >-
