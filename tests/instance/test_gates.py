@@ -83,6 +83,7 @@ def test_trailing_newline_in_rejected_admin_password_is_reported(
         f"spec.adminCredentialRef: {refused}{expected}",
         inconclusive=True,
         remedy=Remedy.REPLACE_CREDENTIALS,
+        definite=True,
     )
 
 

@@ -36,7 +36,7 @@ LOCKED = Refused(
 )
 REJECTED = (
     "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
-    " hooks onboard again"
+    " kubectl hooks onboard again"
 )
 HOUR = 3600
 
