@@ -14,6 +14,7 @@ from hooks.plugin.check import cluster, crds, pod, prerequisites
 from hooks.plugin.check.prerequisites import EXTERNAL_SECRETS, METACONTROLLER
 from hooks.plugin.controller import Controller
 from hooks.plugin.kubectl import Kubectl
+from hooks_demo.servers.openbao import OpenBaoServer
 from metalocal.processes import free_port
 from tests.support.cluster import kubelet
 from tests.support.cluster import pod as local_pod
@@ -62,6 +63,13 @@ def check(admin, *options):
 
 def named(checks, state):
     return [name for name, each in checks.items() if each["state"] == state]
+
+
+@pytest.fixture(scope="module")
+def openbao(authority, tmp_path_factory):
+    """A server of its own, because its Kubernetes auth is configured for this module's cluster."""
+    with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as server:
+        yield server
 
 
 @pytest.fixture(scope="module")
