@@ -95,7 +95,11 @@ def test_team_gets_a_result_for_missing_dependencies(shared, team):
         ["pglogin/lost-reader", "TenantNotReady"],
         ["0 of 2 objects are Ready."],
     ]
-    assert (result.returncode, result.stderr) == (1, "")
+    # Other modules install the PostgresCluster CRD, whose objects a team may not list.
+    installed = admin.kubectl("get", "crd", "-o", "name")
+    left_out = ["hooks: PostgresCluster"] if "/postgresclusters." in installed else []
+    notes = [line.partition(" is left out: ")[0] for line in result.stderr.splitlines()]
+    assert (result.returncode, notes) == (1, left_out)
 
 
 def test_impersonation_applies_to_every_request(shared, team, orders):
