@@ -119,7 +119,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     except SettingsError as error:
         return print_errors(*error.problems, *_pod_command_hint(given))
     except ModuleNotFoundError as error:
-        return print_errors(f"{error}: install database-hooks[demo]")
+        fix = "run pip install '.[demo]' or pipx install --force '.[demo]'"
+        return print_errors(f"{error}: in a checkout of database-hooks, {fix}")
 
 
 def _run(arguments: argparse.Namespace) -> int:

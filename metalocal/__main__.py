@@ -11,7 +11,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         from metalocal import cli  # noqa: PLC0415  to report a missing dependency
     except ModuleNotFoundError as error:
-        sys.stderr.write(f"metalocal: {error}: install database-hooks[demo]\n")
+        fix = "run pip install '.[demo]' or pipx install --force '.[demo]'"
+        sys.stderr.write(f"metalocal: {error}: in a checkout of database-hooks, {fix}\n")
         return 2
     return cli.main(argv)
 

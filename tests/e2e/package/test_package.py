@@ -86,9 +86,10 @@ def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
         shipped = {path.name for path in (ROOT / folder).rglob("*.yaml")}
         assert {path.name for path in (tmp_path / "here" / folder).rglob("*.yaml")} == shipped
     assert venv.run("kubectl-hooks", "--version") == venv.run("hooks", "--version")
-    assert venv.run("metalocal", "--help", code=2).endswith("install database-hooks[demo]\n")
+    fix = "run pip install '.[demo]' or pipx install --force '.[demo]'\n"  # it is not on PyPI
+    assert venv.run("metalocal", "--help", code=2).endswith(fix)
     for arguments in (["demo"], ["test", CALL], ["sync", "tenant", "--local", CALL]):
-        assert venv.run("hooks", *arguments, code=2).endswith("install database-hooks[demo]\n")
+        assert venv.run("hooks", *arguments, code=2).endswith(fix)
 
 
 @pytest.mark.parametrize(
