@@ -94,8 +94,10 @@ class InstanceSession:
         credentials: Credentials | VerifiedCredentials
         if self.verified_before:
             # Only a connection that was opened for this version of the Instance is reused.
-            version = manifests.uid(instance), manifests.metadata(instance).get("resourceVersion")
-            credentials = VerifiedCredentials(key=version, read=self.admin_credentials)
+            version = manifests.metadata(instance).get("resourceVersion")
+            credentials = VerifiedCredentials(
+                manifests.uid(instance), version, self.admin_credentials
+            )
         else:
             credentials = self.admin_credentials()
         session = self.services.postgres.administer(endpoint, credentials)

@@ -1,8 +1,9 @@
 """A small pool of admin sessions, reset after use and checked before reuse.
 
-Connecting takes longer than all queries of an idle sync. Sessions are keyed by endpoint and
-by the version of their Instance, so a change of either opens a new one. Only sessions to
-`endpoint.database` are pooled, and one whose statement was interrupted is closed.
+Connecting takes longer than all queries of an idle sync. A session serves one version of one
+Instance. After a change of the Instance, its earlier sessions are closed, because they would take
+connections from applications. Only sessions to `endpoint.database` are pooled, and one whose
+statement was interrupted is closed.
 """
 
 from __future__ import annotations
@@ -12,12 +13,13 @@ import time
 import weakref
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import psycopg
 from psycopg.pq import TransactionStatus
 
 from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.values import Credentials
+from hooks.clients.postgres.values import Credentials, Endpoint
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import EffectError
 
@@ -41,12 +43,21 @@ class VerifiedCredentials:
     """Admin credentials that their Instance has verified, so that an idle session suffices.
 
     Attributes:
-        key: identifies the version of the Instance.
+        instance, version: identify the Instance, and the version of it that was read.
         read: returns them; it is called only to open a new session.
     """
 
-    key: Hashable
+    instance: Hashable
+    version: Hashable
     read: Callable[[], Credentials]
+
+
+class Key(NamedTuple):
+    """What a session was opened for. Only a request with the same key reuses it."""
+
+    instance: Hashable
+    version: Hashable
+    endpoint: Endpoint
 
 
 class IdleSessions:
@@ -54,11 +65,11 @@ class IdleSessions:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._idle: list[tuple[Hashable, float, Connection]] = []
+        self._idle: list[tuple[Key, float, Connection]] = []
         # psycopg warns about connections that are left open.
         weakref.finalize(self, _close_all, self._idle)
 
-    def take(self, key: Hashable, deadline: Deadline) -> tuple[Connection, float] | None:
+    def take(self, key: Key, deadline: Deadline) -> tuple[Connection, float] | None:
         """Return a live session and its start time, or None."""
         while (found := self._pop(key)) is not None:
             connection, began = found
@@ -72,7 +83,7 @@ class IdleSessions:
             return connection, began
         return None
 
-    def release(self, key: Hashable, connection: Connection, began: float) -> None:
+    def release(self, key: Key, connection: Connection, began: float) -> None:
         """Reset a session and return it to the pool."""
         try:
             connection.rows(RESET)
@@ -89,15 +100,19 @@ class IdleSessions:
         for each in spare:
             each.close()
 
-    def _pop(self, key: Hashable) -> tuple[Connection, float] | None:
-        """Remove and return the newest session for this key, and close expired ones."""
+    def _pop(self, key: Key) -> tuple[Connection, float] | None:
+        """Remove and return the newest session for this key, and close the obsolete ones."""
         oldest = time.monotonic() - MAX_AGE_SECONDS
+
+        def is_obsolete(own: Key, began: float) -> bool:
+            return began < oldest or (own.instance == key.instance and own != key)
+
         with self._lock:
-            old = [entry for entry in self._idle if entry[1] < oldest]
-            young = [entry for entry in self._idle if entry[1] >= oldest]
-            found = next((entry for entry in reversed(young) if entry[0] == key), None)
-            self._idle[:] = [entry for entry in young if entry is not found]
-        for _, _, connection in old:
+            obsolete = [entry for entry in self._idle if is_obsolete(*entry[:2])]
+            usable = [entry for entry in self._idle if entry not in obsolete]
+            found = next((entry for entry in reversed(usable) if entry[0] == key), None)
+            self._idle[:] = [entry for entry in usable if entry is not found]
+        for _, _, connection in obsolete:
             connection.close()
         return None if found is None else (found[2], found[1])
 
@@ -107,6 +122,6 @@ class IdleSessions:
             _close_all(self._idle)
 
 
-def _close_all(idle: list[tuple[Hashable, float, Connection]]) -> None:
+def _close_all(idle: list[tuple[Key, float, Connection]]) -> None:
     while idle:
         idle.pop()[2].close()

@@ -18,7 +18,7 @@ from hooks.clients.postgres.attempts import ConnectionAttempts
 from hooks.clients.postgres.challenge import Challenge
 from hooks.clients.postgres.connection import Connection, closing_on_error
 from hooks.clients.postgres.errors import NOT_AUTHORIZED, SYSTEM, UNKNOWN_SETTING, translating
-from hooks.clients.postgres.idle import IdleSessions, VerifiedCredentials
+from hooks.clients.postgres.idle import IdleSessions, Key, VerifiedCredentials
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.privileges import catalog
 from hooks.clients.postgres.privileges.access import Access
@@ -101,7 +101,7 @@ class Postgres:
             with closing(connect(credentials)) as connection:
                 yield Admin(connection, servers.schema, servers.keep_connect)
             return
-        key = endpoint, credentials.key
+        key = Key(credentials.instance, credentials.version, endpoint)
         with servers.attempts.admit(endpoint):
             idle = servers.idle.take(key, self._deadline)
             connection, began = idle or (connect(credentials.read()), time.monotonic())

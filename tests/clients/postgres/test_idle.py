@@ -15,7 +15,7 @@ from hooks.clients import Admin, Available, Credentials, Endpoint, Postgres, Row
 from hooks.clients.postgres import PostgresServers
 from hooks.clients.postgres.attempts import ConnectionAttempts
 from hooks.clients.postgres.connection import Connection
-from hooks.clients.postgres.idle import VerifiedCredentials
+from hooks.clients.postgres.idle import Key, VerifiedCredentials
 from hooks.core.deadline import Deadline
 from hooks.core.errors import OutOfTime, Unavailable
 from tests.support.builders import Clock
@@ -47,8 +47,8 @@ def connection(env: ServerEnvironment) -> Iterator[Connection]:
         yield opened
 
 
-def verified(login):
-    return VerifiedCredentials(login, lambda: login)
+def verified(login, instance="shared"):
+    return VerifiedCredentials(instance, login, lambda: login)
 
 
 def use_session(
@@ -88,6 +88,13 @@ def test_changed_endpoint_gets_new_session(
         assert use_session(servers, env) != use_session(servers, env, endpoint=moved)
 
 
+def test_two_instances_of_one_server_keep_their_sessions(servers, env):
+    first = use_session(servers, env)
+    with servers.bind(Deadline()).administer(env.endpoint, verified(env.login, "other")) as admin:
+        admin.server()
+    assert use_session(servers, env) == first
+
+
 def test_idle_session_holds_no_lock(servers: PostgresServers, env: ServerEnvironment) -> None:
     use_session(servers, env)
     with env.bind().administer(env.endpoint, env.login) as another:
@@ -98,7 +105,7 @@ def reuse(
     servers: PostgresServers, env: ServerEnvironment, connection: Connection
 ) -> Connection | None:
     """Return a session to the pool, and return the one that the next request gets."""
-    key = (env.endpoint, env.login)
+    key = Key("shared", env.login, env.endpoint)
     servers.idle.release(key, connection, time.monotonic())
     found = servers.idle.take(key, Deadline())
     return found[0] if found else None

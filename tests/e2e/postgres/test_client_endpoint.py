@@ -387,7 +387,7 @@ def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, auth
         Pooler(env.postgres, authority) as pooler,
     ):
         endpoint, admin = endpoint_of(env.get(INSTANCES, "shared")), env.postgres.admin
-        verified = VerifiedCredentials("key", lambda: Credentials(admin.name, admin.password))
+        verified = VerifiedCredentials("uid", "1", lambda: Credentials(admin.name, admin.password))
         replicas = [PostgresServers(ca_file=authority.ca_file) for _ in range(2)]
         with ExitStack() as stack:
             for replica in replicas * MAX_SESSIONS:
