@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import shutil
 from pathlib import Path
 
 from hooks import shipped
@@ -19,13 +18,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def main(arguments: argparse.Namespace) -> int:
     """Copy the shipped folders to a new directory; never overwrite an existing one."""
-    directory, source = arguments.directory, shipped.root()
-    if not (source / shipped.FOLDERS[0]).is_dir():
+    directory = arguments.directory
+    if not (shipped.root() / shipped.FOLDERS[0]).is_dir():
         return print_errors("this installation has no manifests: install the Python package")
     try:
         directory.mkdir(parents=True)
         for folder in shipped.FOLDERS:
-            shutil.copytree(source / folder, directory / folder)
+            shipped.copy(folder, directory)
     except OSError as error:
         return print_errors(f"{directory}: {error.strerror}")
     for folder in shipped.FOLDERS:

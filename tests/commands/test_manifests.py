@@ -1,5 +1,7 @@
 """`hooks manifests` writes all manifests and never overwrites existing files."""
 
+import shutil
+import stat
 from pathlib import Path
 
 import pytest
@@ -19,6 +21,23 @@ def test_all_shipped_manifests_are_written(
         files = [path.relative_to(source) for path in source.rglob("*.yaml")]
         assert files
         assert [path for path in files if not (place / folder / path).is_file()] == []
+
+
+def test_copy_of_a_read_only_installation_is_writable(tmp_path, monkeypatch):
+    installed, place = tmp_path / "installed", tmp_path / "place"
+    for folder in shipped.FOLDERS:
+        shutil.copytree(shipped.root() / folder, installed / folder)
+    for path in installed.rglob("*"):
+        path.chmod(0o555 if path.is_dir() else 0o444)
+    monkeypatch.setattr(shipped, "root", lambda: installed)
+
+    def contents(root):
+        return {p.relative_to(root): p.is_file() and p.read_bytes() for p in root.rglob("*")}
+
+    assert main(["manifests", str(place)]) == 0
+    assert contents(place) == contents(installed)
+    # Compare the modes, because root can write regardless of them.
+    assert [path for path in place.rglob("*") if not path.stat().st_mode & stat.S_IWUSR] == []
 
 
 def test_existing_path_is_not_overwritten(

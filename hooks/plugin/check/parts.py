@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import shlex
-import shutil
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -79,7 +78,7 @@ def _build(kubectl: Kubectl, settings: Settings) -> list[Manifest]:
         components.append("cluster-secret-store")
     overlay = {"resources": ["base"], "components": [f"components/{each}" for each in components]}
     with TemporaryDirectory() as directory:
-        root = shutil.copytree(shipped.root() / "metacontroller", Path(directory, "overlay"))
+        root = shipped.copy("metacontroller", Path(directory))
         (root / "kustomization.yaml").write_text(json.dumps(overlay))
         built = kubectl.run("kustomize", str(root))
     options = "--filename=-", "--dry-run=client", "--validate=false"
