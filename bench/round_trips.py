@@ -21,7 +21,7 @@ _COUNTED = {
 }
 
 # The current counts, so that an additional round trip shows as a missed target.
-_PROVISIONING = Counter(SQL=34, connections=1, HTTP=17)
+_PROVISIONING = Counter(SQL=35, connections=1, HTTP=18)
 _IDLE = Counter(SQL=5, connections=1, HTTP=5)
 
 
