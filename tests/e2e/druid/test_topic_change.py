@@ -113,7 +113,9 @@ def test_conflict_outlasts_edit_and_task_without_rows_until_return(env, server, 
     assert env.condition() == ("False", "OffsetsConflict")
 
     del schema["transformSpec"]
-    kafka.produce(stream.old, ROWS[:1])
+    # On the same day, the row would get the segment ID of the failed task, for which an Indexer
+    # can return that task's rows until the segment is handed off.
+    kafka.produce(stream.old, [ROWS[0] | {"at": "2026-03-02T06:15:00Z"}])
     stream.edit(topic=stream.old)
     stream.publish(4, "SUCCESS")
     assert (stream.warning(), env.condition()) == (NO_WARNING, ("True", "SupervisorRunning"))
