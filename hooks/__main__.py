@@ -44,7 +44,9 @@ COMMANDS = {
         "explain why an object is not Ready and how to fix it",
         "hooks why pgtenant/orders -n team-a",
     ),
-    "serve": Command("serve", "serve the Metacontroller webhooks until SIGTERM", "hooks serve"),
+    "serve": Command(
+        "serve", "serve the Metacontroller webhooks until SIGTERM", "hooks serve --local"
+    ),
     **{
         hook: Command(
             "run_hook",
@@ -131,9 +133,9 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _run(arguments: argparse.Namespace) -> int:
     if getattr(arguments, "local", False):
-        from hooks_demo.local import command
+        from hooks_demo.local import command, server
 
-        return command.main(arguments)
+        return server.main(arguments) if arguments.command == "serve" else command.main(arguments)
     code: int = arguments.run(arguments)
     return code
 

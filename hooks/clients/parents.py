@@ -37,8 +37,8 @@ def live(request: Request, resource: Resource, services: Services) -> Request:
     except EffectError as error:
         raise ParentUnreadable(str(error)) from error
     if found is None or manifests.uid(found) != manifests.uid(sent):
-        raise ParentDeleted
+        raise ParentDeleted("the parent is not in the cluster with this UID")
     if manifests.deleting(found) and not request.finalizing:
-        raise ParentDeleted
+        raise ParentDeleted("the parent is being deleted")
     services.events.subject = found
     return replace(request, parent=found)

@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 STDIN = "-"
 MAX_BYTES = 10 * 2**20
@@ -39,12 +39,17 @@ def read(path: str) -> bytes:
         raise InvalidInput("no input: name a file, or redirect one to standard input")
     try:
         with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
-            data = file.read(MAX_BYTES + 1)
-            if len(data) <= MAX_BYTES:
-                return data
-            return _requests_of(chain([data], iter(partial(file.read, 2**20), b"")), data)
+            return read_stream(file)
     except OSError as error:
         raise InvalidInput(error.strerror) from error
+
+
+def read_stream(file: IO[bytes]) -> bytes:
+    """Return the content of a buffered stream; of a large log, its requests."""
+    data = file.read(MAX_BYTES + 1)
+    if len(data) <= MAX_BYTES:
+        return data
+    return _requests_of(chain([data], iter(partial(file.read, 2**20), b"")), data)
 
 
 def _requests_of(chunks: Iterable[bytes], head: bytes) -> bytes:

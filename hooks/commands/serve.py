@@ -1,4 +1,7 @@
-"""`hooks serve`: serve the Metacontroller webhooks until SIGTERM."""
+"""`hooks serve`: serve the Metacontroller webhooks until SIGTERM.
+
+`--local` is implemented in hooks_demo.local.
+"""
 
 from __future__ import annotations
 
@@ -10,13 +13,25 @@ from hooks.core.errors import EffectError
 from hooks.serving import server
 from hooks.settings import Settings
 
+LOCAL_PORT = 8080
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare no arguments: the settings are environment variables."""
+    """Declare the arguments. The settings of the production server are environment variables."""
+    parser.add_argument(
+        "--local",
+        action="store_true",
+        help="serve on loopback with temporary servers; needs no settings, token or cluster",
+    )
+    parser.add_argument(
+        "--port", type=int, help=f"with --local: the port, or 0 for any (default: {LOCAL_PORT})"
+    )
 
 
-def main(_arguments: argparse.Namespace) -> int:
+def main(arguments: argparse.Namespace) -> int:
     """Run the server and return the exit code."""
+    if arguments.port is not None:
+        return print_errors("--port requires --local; otherwise, set LISTEN_ADDRESS")
     settings = Settings.from_process()
     wiring.start_logging(settings)
     try:

@@ -117,6 +117,8 @@ def parse(body: bytes) -> Request:
         raise BadRequest("the body is not a JSON object")
     decorates = "object" in document
     parent = document.get("object" if decorates else "parent")
+    if parent is None and "request" in document:
+        raise BadRequest("the body is a recorded call: send it to `hooks serve --local` instead")
     if not isinstance(parent, dict) or not isinstance(parent.get("metadata"), dict):
         raise BadRequest("parent is missing or not an object with metadata")
     if not manifests.name(parent):

@@ -151,11 +151,12 @@ def call_hook(
     call = controller.finalize if request.finalizing else controller.sync
     try:
         response = call(request, services)
-    except ParentDeleted:
+    except ParentDeleted as error:
         unchanged, status = contract.unchanged_children(request), request.parent.get("status") or {}
         if controller.decorates:
             return Decoration(unchanged, finalized=request.finalizing)
-        return Response(status, unchanged, finalized=request.finalizing)
+        logged = {"problem": f"{error}, so nothing was done"}
+        return Response(status, unchanged, finalized=request.finalizing, logged=logged)
     if not request.finalizing:
         services.events.add_ready(response.ready)
     return response

@@ -26,6 +26,7 @@ from hooks_demo.local.fixture import (
 from hooks_demo.local.provision import provision, was_provisioned
 from hooks_demo.local.servers import Servers
 from hooks_demo.local.supply import Dependencies, Report
+from hooks_demo.local.validation import status_problems
 from metalocal.cluster.kinds import SECRET, ApiError
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.metacontroller.labels import matches
@@ -40,6 +41,7 @@ class Call:
         state: of the servers that the hook can reach; None if there are none.
         inputs: the given and the supplied objects, other than the parent and its children.
         used: the UIDs of the objects that the hook read, or that were provisioned for it.
+        problems: where the returned status violates the CRD, and that of the request did not.
     """
 
     request: Manifest
@@ -48,6 +50,7 @@ class Call:
     state: dict[str, list[str]] | None
     inputs: list[Manifest]
     used: set[str]
+    problems: list[str]
 
 
 def run(
@@ -67,7 +70,8 @@ def run(
             response = environment.call(resource, hook, request)
             result = None if hook == "customize" else _state(fixture.parent["kind"], environment)
             effects, inputs = environment.effects.lines, environment.inputs
-            return Call(request, response, effects, result, inputs, environment.used)
+            problems = status_problems(request.get("parent") or request["object"], response)
+            return Call(request, response, effects, result, inputs, environment.used, problems)
     except ApiError as error:
         raise InvalidInput(f"the API server would reject this object: {error}") from error
 

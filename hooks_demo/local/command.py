@@ -43,22 +43,30 @@ def _run_hook(arguments: argparse.Namespace) -> bytes:
             entries += fixture.parse(request_files.read(file))
     with _naming(*arguments.files), temporary_servers() as servers:
         selected = fixture.select(entries, resource, hook, arguments.name or "")
-        setup = partial(_report, "setup")
+        setup = partial(report, "setup")
         if arguments.record:
             recording, result = record(servers, resource, hook, selected, setup)
             path = Path(arguments.record)
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(recording.text(), encoding="utf-8")
             for line in recording.review():
-                _report("recording", line)
+                report("recording", line)
         else:
             result = call.run(servers, resource, hook, selected, setup)
-        for line in result.effects or ["none"]:
-            _report("effect", line)
+        report_result(result)
     return json.dumps(result.response, indent=2).encode()
 
 
-def _report(label: str, line: str) -> None:
+def report_result(result: call.Call) -> None:
+    """List the side effects of a call, and the problems of its status."""
+    for line in result.effects or ["none"]:
+        report("effect", line)
+    for line in result.problems:
+        report("invalid", line)
+
+
+def report(label: str, line: str) -> None:
+    """Print a line to stderr, apart from the response."""
     print(f"{label}: {line}", file=sys.stderr)  # noqa: T201  command output
 
 

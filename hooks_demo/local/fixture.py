@@ -13,7 +13,7 @@ from pydantic.alias_generators import to_camel
 from hooks.commands import request_files
 from hooks.commands.request_files import InvalidInput
 from hooks.commands.run_hook import RECORDED_AT
-from hooks.serving.app import Hook
+from hooks.serving.app import HOOKS, Hook
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from metalocal import kubernetes_yaml
@@ -32,6 +32,7 @@ KINDS = {
     "initsql-pgo": POSTGRES_CLUSTER,
 }
 """The parent kind of each resource."""
+ROUTES = {f"/{resource}/{hook}": (resource, hook) for resource in KINDS for hook in HOOKS}
 USED_KINDS = frozenset(KINDS.values()) | {
     *("ConfigMap", "ExternalSecret", "Job", "Pod", "Role", "RoleBinding"),
     *("Secret", "SecretStore", "Service", "ServiceAccount"),

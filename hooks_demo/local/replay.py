@@ -13,7 +13,7 @@ from hooks.commands import print_errors
 from hooks.commands.request_files import InvalidInput
 from hooks.commands.run_hook import RECORDED_AT, NoResponse
 from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC, previous_fields
-from hooks.serving.app import HOOKS
+from hooks.shared.manifests import Manifest
 from hooks_demo.local import call, fixture
 from hooks_demo.local.record import update_spec_hashes
 from hooks_demo.local.servers import Servers, temporary_servers
@@ -21,7 +21,6 @@ from metalocal.files import CALL, Files
 from metalocal.recording import BadRecording, Recording
 from metalocal.replay import compare
 
-_ROUTES = {f"/{resource}/{hook}": (resource, hook) for resource in fixture.KINDS for hook in HOOKS}
 _VOLATILE = (
     (r"(-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----(\\+n)?)+", "<certificate>"),
     (r',\s*"serverStartTime": "[^"]*"', ""),  # removed, because earlier releases recorded none
@@ -76,20 +75,27 @@ def mask(text: str) -> str:
 
 def rerun(servers: Servers, recording: Recording) -> Recording:
     """Return a recording with the current response and server state, or raise BadRecording."""
-    if recording.path not in _ROUTES:
+    if recording.path not in fixture.ROUTES:
         raise BadRecording(f"path: {recording.path} is not a hook of database-hooks")
-    resource, hook = _ROUTES[recording.path]
+    resource, hook = fixture.ROUTES[recording.path]
     try:
         given = fixture.from_request(recording.request, time=RECORDED_AT)
         result = call.run(servers, resource, hook, fixture.select([given], resource, hook))
     except (InvalidInput, NoResponse) as error:
         raise BadRecording(str(error)) from error
+    if result.problems:
+        raise BadRecording(f"the returned status violates the CRD: {'; '.join(result.problems)}")
+    return replace(with_response(recording, result.response), state=result.state)
+
+
+def with_response(recording: Recording, response: Manifest) -> Recording:
+    """Return a recording with a new response, or unchanged if its own is equivalent."""
     # `metalocal --record` redacts the password template of an ExternalSecret too.
-    body = json.dumps(result.response).encode()
+    body = json.dumps(response).encode()
     redacted = Recording.of(recording.path, recording.request, 200, body, now=RECORDED_AT)
-    actual = replace(recording, answer=result.response, status=200, state=result.state)
+    actual = replace(recording, answer=response, status=200)
     if not recording.diff(redacted, mask) or _differs_only_in_masking(recording, actual):
-        return replace(recording, state=result.state)
+        return recording
     return actual
 
 

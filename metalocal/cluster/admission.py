@@ -95,10 +95,10 @@ def unknown_fields(schema: ObjectSchema, written: Manifest) -> list[str]:
     """Return the paths of the fields that are not in a schema, which kubectl would reject."""
     stored = canonical(written)
     schema.prepare(stored)
-    return list(_pruned(written, stored))
+    return list(pruned_fields(written, stored))
 
 
-def _pruned(written: object, stored: object, path: str = "") -> Iterator[str]:
+def pruned_fields(written: object, stored: object, path: str = "") -> Iterator[str]:
     """Yield the paths of the written fields that were pruned."""
     if isinstance(written, dict) and isinstance(stored, dict):
         for key, value in written.items():
@@ -106,12 +106,12 @@ def _pruned(written: object, stored: object, path: str = "") -> Iterator[str]:
             if here in _SERVER_FIELDS or value is None:
                 continue
             if key in stored:
-                yield from _pruned(value, stored[key], here)
+                yield from pruned_fields(value, stored[key], here)
             else:
                 yield here
     elif isinstance(written, list) and isinstance(stored, list):
         for index, (before, after) in enumerate(zip(written, stored, strict=True)):
-            yield from _pruned(before, after, f"{path}[{index}]")
+            yield from pruned_fields(before, after, f"{path}[{index}]")
 
 
 def _number(text: str) -> int | float:

@@ -293,3 +293,18 @@ def test_log_context_is_cleared_after_request(client: FlaskClient) -> None:
     with capture_logs(LOG_CONTEXT) as logs:
         structlog.get_logger().info("later")
     assert logs == [{"event": "later", "log_level": "info"}]
+
+
+def test_log_points_to_the_local_server_for_a_recorded_call(client):
+    with capture_logs() as logs:
+        response = client.post("/stub/sync", json={"request": json.loads(call())}, headers=bearer())
+    assert response.status_code == 400
+    assert response.json.keys() == {"code", "requestId"}
+    assert "hooks serve --local" in logs[0]["problem"]
+
+
+def test_log_says_why_nothing_was_done_for_a_parent(client):
+    with capture_logs() as logs:
+        response = client.post("/stub/sync", data=call("deleted"), headers=bearer())
+    assert response.json == {"status": {}, "children": []}
+    assert logs[0]["problem"] == "the parent is being deleted, so nothing was done"

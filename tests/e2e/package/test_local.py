@@ -9,18 +9,25 @@ import sys
 import pytest
 
 from tests.e2e.package.virtualenv import VirtualEnv
+from tests.support.local_server import local_server, shell
 from tests.support.server.process import ROOT
 
 CALLS = ROOT / "tests" / "fixtures" / "calls"
 
 
 @pytest.fixture(scope="module")
-def sync(tmp_path_factory):
-    """Install the wheel, and return a function that runs its `hooks sync --local`."""
+def home(tmp_path_factory):
+    """A directory with the installed wheel."""
     home = tmp_path_factory.mktemp("installed")
     build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", home]
     subprocess.run(build, cwd=ROOT, check=True)
     VirtualEnv(home / "venv").pip("install", "--no-deps", *home.glob("*.whl"))
+    return home
+
+
+@pytest.fixture
+def sync(home):
+    """A function that runs `hooks sync --local`."""
 
     def run(resource, request):
         command = [home / "venv/bin/hooks", "sync", resource, "--local"]
@@ -43,3 +50,9 @@ def test_postgres_cluster_fixture_yields_job(sync):
     response = sync("initsql", (CALLS / "initsql-first-sync.call.json").read_text())
     (job,) = (each for each in response["attachments"] if each["kind"] == "Job")
     assert job["metadata"]["name"].startswith("hippo-init-sql-")
+
+
+def test_curl_command_that_the_server_prints_works(home):
+    with local_server([home / "venv/bin/hooks"], home) as server:
+        response = json.loads(shell(server.example, cwd="/"))
+    assert [each["kind"] for each in response["children"]] == ["ExternalSecret"]

@@ -10,6 +10,7 @@ from typing import cast
 import flask
 
 from hooks.clients import CredentialStore, Druid, Kubernetes, Postgres, Services
+from hooks.clients.parents import ParentDeleted
 from hooks.core.contract import Request, Response
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
@@ -54,6 +55,8 @@ class Stub:
             raise KeyError(SECRET)
         if do == "effect-error":
             raise Unavailable("PostgreSQL", SECRET)
+        if do == "deleted":
+            raise ParentDeleted("the parent is being deleted")
         if do == "fifo":
             return Response(status={"read": Path(request.parent["spec"]["path"]).read_text()})
         if do == "conflict":

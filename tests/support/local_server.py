@@ -1,0 +1,58 @@
+"""`hooks serve --local` as a process, and curl."""
+
+import os
+import re
+import signal
+import subprocess
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.support.server.process import ROOT
+
+
+@dataclass
+class LocalServer:
+    process: subprocess.Popen
+    example: str
+    log: Path
+
+    @property
+    def port(self):
+        return int(re.search(r":(\d+)/", self.example)[1])
+
+    def curl(self, path, *options, stdin=None):
+        """Return the status and the body of a response."""
+        url = f"http://127.0.0.1:{self.port}{path}"
+        command = ["curl", "-sS", "-w", "%{http_code}", url, *options]
+        output = subprocess.check_output(command, input=stdin, cwd=ROOT, env={}).decode()
+        return int(output[-3:]), output[:-3]
+
+
+def shell(command, cwd=ROOT):
+    return subprocess.check_output(["/bin/sh", "-c", command], cwd=cwd, env={"PATH": os.defpath})
+
+
+@contextmanager
+def local_server(hooks, directory, **environment):
+    """Run the command `hooks` in a directory, until it has printed its example."""
+    log = directory / "server.log"
+    # A background job ignores SIGINT, and a child would inherit that.
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    with log.open("w") as errors:
+        process = subprocess.Popen(
+            [*hooks, "serve", "--local", "--port=0"],
+            cwd=directory,
+            env=environment,
+            stdout=subprocess.PIPE,
+            stderr=errors,
+            text=True,
+        )
+    signal.signal(signal.SIGINT, previous)
+    with process:
+        try:
+            example = next((line.strip() for line in process.stdout if "curl" in line), "")
+            assert example, log.read_text()
+            yield LocalServer(process, example, log)
+        finally:
+            process.terminate()
