@@ -320,6 +320,7 @@ def test_cluster_store_must_trust_the_server(controller, tmp_path):
         other = source | {"type": "ConfigMap"}
         assert connection(config_map, caBundle="", caProvider=other).state == state
     assert connection(caBundle="", caProvider=source).state == "failed"
+    assert "caProvider names" in connection(caBundle="", caProvider=source).fix[0]
 
 
 @pytest.mark.parametrize(

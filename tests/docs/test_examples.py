@@ -4,15 +4,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from hooks.settings import SETTINGS
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import (
-    KUSTOMIZE,
     PREREQUISITES,
     TRY,
-    blocks,
     commands,
     label,
     pages,
@@ -29,16 +26,15 @@ from tests.support.manifests.files import (
     unknown_fields,
 )
 
-KUSTOMIZE_GROUP = "kustomize.config.k8s.io/"
 EXAMPLES = ROOT / "examples"
 OURS = {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin"}
 OURS |= {"DruidIngestion", "PostgresCluster"}
 
 
 def example(kind: str) -> Manifest:
-    """Return the first object of a kind in the Kustomize guide."""
-    overlay = blocks(KUSTOMIZE, "yaml")
-    return next(one for block in overlay if (one := yaml.safe_load(block.text))["kind"] == kind)
+    """Return the object of a kind in the overlay of the Kustomize guide."""
+    overlay = load(*(EXAMPLES / "kustomize" / "postgresql").glob("*.yaml"))
+    return next(each for each in overlay if each["kind"] == kind)
 
 
 def container(deployment: Manifest) -> Any:
@@ -69,12 +65,12 @@ def test_trial_uses_prerequisites_and_admin_role_of_installation() -> None:
     assert role in (EXAMPLES / "try" / "servers" / "admin-role.sql").read_text()
 
 
-@pytest.mark.parametrize("page", pages(), ids=label)
-def test_overlay_directories_exist(page: Path) -> None:
-    overlays = [each for each in examples(page) if each["apiVersion"].startswith(KUSTOMIZE_GROUP)]
-    named = [path for each in overlays for path in each["resources"] + each.get("components", [])]
-    inside = [path.removeprefix("../database-hooks/") for path in named]
-    assert [path for path in inside if not (ROOT / path / "kustomization.yaml").is_file()] == []
+@pytest.mark.parametrize("name", ["postgresql", "druid", "init-sql"])
+def test_overlay_directories_exist(name: str) -> None:
+    directory = EXAMPLES / "kustomize" / name
+    (overlay,) = load(directory / "kustomization.yaml")
+    named = overlay["resources"] + overlay["components"]
+    assert [path for path in named if not (directory / path / "kustomization.yaml").is_file()] == []
 
 
 def test_overlay_targets_base_deployment_and_image() -> None:

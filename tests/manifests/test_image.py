@@ -74,7 +74,7 @@ def test_version_is_consistent_across_files() -> None:
 
 
 def test_version_script_updates_every_reference(tmp_path: Path) -> None:
-    copied = (".ci", "charts", "crds", "docs", "metacontroller")
+    copied = (".ci", "charts", "crds", "docs", "examples", "metacontroller")
     for name in copied:
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
     names = ("hooks/__init__.py", "metalocal/pyproject.toml", "pyproject.toml", "README.md")

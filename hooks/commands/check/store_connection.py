@@ -18,6 +18,10 @@ _BEGIN = b"-----BEGIN"
 _SET_CA = (
     "set the store's caBundle to the server's CA in base64 (Helm value ca.openbao), and apply it"
 )
+_SET_PROVIDED_CA = (
+    "put the server's CA into the object that the store's caProvider names (openbao.crt in the"
+    " overlay), and apply it"
+)
 
 
 def check(
@@ -52,7 +56,8 @@ def _trust(kubernetes: Kubernetes, server: Diagnostics, address: str, provider: 
     if bundle is None:
         problem = f"the store has no CA, so External Secrets must trust {address} by itself"
         return Result(STORE_CONNECTION, "warning", problem, (f"unless it does, {_SET_CA}",))
-    return failed(STORE_CONNECTION, f"the store's CA does not verify {address}", _SET_CA)
+    fix = _SET_CA if provider.get("caBundle") else _SET_PROVIDED_CA
+    return failed(STORE_CONNECTION, f"the store's CA does not verify {address}", fix)
 
 
 def _bundle(kubernetes: Kubernetes, provider: Manifest) -> str | None:

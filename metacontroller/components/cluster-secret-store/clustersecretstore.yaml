@@ -1,4 +1,4 @@
-# In your overlay, add caBundle and patch each field whose setting you have changed.
+# In your overlay, add the CA and patch each field whose setting you have changed.
 apiVersion: external-secrets.io/v1
 kind: ClusterSecretStore
 metadata:

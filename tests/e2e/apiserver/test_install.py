@@ -8,7 +8,7 @@ import pytest
 import yaml
 from hvac.exceptions import Forbidden
 
-from tests.support.cluster.installation import NAMESPACE, Installation
+from tests.support.cluster.installation import NAMESPACE, OVERLAY, Installation
 from tests.support.cluster.operation import Operation
 from tests.support.docs.pages import DOCS, section
 from tests.support.server.process import until
@@ -24,7 +24,7 @@ def test_pods_are_admitted_to_restricted_namespace(installation: Installation) -
     until(lambda: pods() == [NAMESPACE, NAMESPACE])
 
 
-@pytest.mark.parametrize("directory", ["crds", "../overlay"])
+@pytest.mark.parametrize("directory", ["crds", OVERLAY])
 def test_applying_again_changes_nothing(operation: Operation, directory: str) -> None:
     """The first Pod has filled in the token and the certificate."""
     assert set(operation.secret(NAMESPACE, "database-hooks-tls")) == {
@@ -85,8 +85,8 @@ def test_component_passes_server_dry_run(installation: Installation, component: 
     directory = installation.directory / component
     directory.mkdir()
     kustomization = {
-        "resources": ["../database-hooks/metacontroller/base"],
-        "components": [f"../database-hooks/metacontroller/components/{component}"],
+        "resources": ["../checkout/metacontroller/base"],
+        "components": [f"../checkout/metacontroller/components/{component}"],
     }
     (directory / "kustomization.yaml").write_text(yaml.safe_dump(kustomization))
     output = admin.kubectl("apply", "--dry-run=server", "-k", f"../{component}")

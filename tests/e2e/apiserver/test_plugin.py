@@ -21,7 +21,7 @@ from hooks.plugin.objects import Reference
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.drill import as_velero_restores
-from tests.support.cluster.installation import NAMESPACE, set_up_team
+from tests.support.cluster.installation import NAMESPACE, OVERLAY, set_up_team
 from tests.support.cluster.plugin import POD_ENVIRONMENT
 from tests.support.cluster.tenants import create_ready_tenant, log_in, login, tenant
 from tests.support.docs.pages import ROOT
@@ -306,7 +306,7 @@ def test_pause_holds_objects_until_resume(shared, team, orders):
         try:
             assert 'PAUSED: "true"' in admin.kubectl("hooks", "pause")
             assert paused_values(admin) == ["true", "true"]
-            admin.kubectl("apply", "-k", "../overlay")
+            admin.kubectl("apply", "-k", OVERLAY)
             assert paused_values(admin) == ["true", "true"]
             code, printed = outcome(
                 admin.hooks("sync", f"tenant/{name}", "-nteam-a", "--timeout=1s")

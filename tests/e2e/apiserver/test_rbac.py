@@ -21,7 +21,7 @@ from tests.e2e.apiserver.permissions import (
     refused,
     revoked,
 )
-from tests.support.cluster.installation import NAMESPACE
+from tests.support.cluster.installation import NAMESPACE, OVERLAY
 from tests.support.cluster.operation import Operation
 from tests.support.cluster.tenants import API, create_ready_tenant, login, run_adopt, tenant
 from tests.support.server.process import run_why, until
@@ -75,7 +75,7 @@ def narrow(shared: Operation) -> Iterator[Operation]:
     bind(shared, TARGET_SECRETS, "team-a")
     yield shared
     admin.kubectl("delete", "rolebinding", TARGET_SECRETS, "-n", "team-a")
-    admin.kubectl("apply", "-k", "../overlay")
+    admin.kubectl("apply", "-k", OVERLAY)
 
 
 def bind(operation: Operation, role: str, namespace: str) -> None:

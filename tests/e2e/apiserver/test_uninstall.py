@@ -15,7 +15,7 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import ApiError
 from metalocal.remote.cluster import KubeCluster
 from tests.support.cluster import control_plane as control_planes
-from tests.support.cluster.installation import Installation, install, prepared
+from tests.support.cluster.installation import OVERLAY, Installation, install, prepared
 from tests.support.cluster.operation import Operation, run_installation
 from tests.support.cluster.tenants import cluster_objects, create_ready_tenant, external_resources
 from tests.support.cluster.third_party import external_secrets, now
@@ -95,7 +95,7 @@ def test_documented_uninstall_leaves_no_objects(cleared: Installation) -> None:
         admin.kubectl("delete", "pginstance", "--all")
         assert [external_resources(operation, one) for one in (kept, dropped)] == [RETAINED, set()]
         collected(operation, kept, dropped)
-    admin.kubectl("delete", "-k", "../overlay")
+    admin.kubectl("delete", "-k", OVERLAY)
     admin.kubectl("delete", "-k", "crds")
     until(lambda: is_cleared(cleared, before), seconds=90)
 
@@ -106,7 +106,7 @@ def test_finalizer_removal_completes_out_of_order_uninstall(cleared: Installatio
     with run_installation(cleared) as operation:
         with_an_instance(operation)
         found = create_ready_tenant(operation, deletionPolicy="Delete")
-        admin.kubectl("delete", "-k", "../overlay")
+        admin.kubectl("delete", "-k", OVERLAY)
     name = manifests.name(found)
     admin.kubectl("delete", "pgtenant", name, "-n", "team-a", "--wait=false")
     admin.kubectl("delete", "pginstance", "shared", "--wait=false")

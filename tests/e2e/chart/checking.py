@@ -70,12 +70,12 @@ def findings(checks):
     return [each for each in checks.values() if each["state"] in ("failed", "warning")]
 
 
-def supply_platform(installation):
+def supply_platform(installation, namespace="platform"):
     """Set up the prerequisites' CRDs, and a namespace whose default account may do anything."""
     supply(installation)
     admin = installation.administrator
-    admin.kubectl("create", "namespace", "platform")
-    binding = ("--clusterrole=cluster-admin", "--serviceaccount=platform:default")
+    admin.kubectl("create", "namespace", namespace)
+    binding = ("--clusterrole=cluster-admin", f"--serviceaccount={namespace}:default")
     admin.kubectl("create", "clusterrolebinding", "platform", *binding)
 
 

@@ -47,6 +47,11 @@ def kustomized(directory: Path, *components: str, **more: object) -> list[Manife
     return objects(run("kubectl", "kustomize", directory))
 
 
+def shipped_overlay(name: str) -> list[Manifest]:
+    """Build an overlay of examples/kustomize as it is."""
+    return objects(run("kubectl", "kustomize", ROOT / "examples" / "kustomize" / name))
+
+
 def templated(chart: Path, *values: str) -> list[Manifest]:
     """Render a chart; values are those of --set."""
     sets = [argument for value in values for argument in ("--set", value)]

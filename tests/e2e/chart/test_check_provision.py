@@ -10,20 +10,16 @@ import os
 import re
 import signal
 import subprocess
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
-from tempfile import mkdtemp
 
 import pytest
-import yaml
 from psycopg import sql
 
 from hooks.plugin.check.provision import Trial
 from hooks.plugin.kubectl import Kubectl
 from hooks_demo.servers.certificates import Authority
-from hooks_demo.servers.openbao import OpenBaoServer
-from hooks_demo.servers.postgres import HBA, PostgresServer
+from hooks_demo.servers.postgres import HBA
 from metalocal.cluster.kinds import warning_event
 from metalocal.processes import free_port
 from tests.e2e.chart.checking import (
@@ -41,8 +37,8 @@ from tests.e2e.chart.checking import (
     named,
     supply_platform,
 )
-from tests.support.cluster import kubelet, pod, third_party
-from tests.support.cluster.administrator import administrator
+from tests.e2e.chart.operating import operating, own_servers
+from tests.support.cluster import third_party
 from tests.support.cluster.installation import ADMIN_SECRET, NAMESPACE, Installation
 from tests.support.cluster.third_party import Stoppable
 from tests.support.docs.pages import INSTALL, commands
@@ -113,49 +109,19 @@ class Running:
 
 @pytest.fixture(scope="module")
 def installation(control_plane, authority, tmp_path_factory):
-    """It has its own servers, because the tests configure them."""
-    directory = tmp_path_factory.mktemp("provision")
-    with (
-        OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as openbao,
-        PostgresServer.start(tmp_path_factory.mktemp("postgres"), authority) as postgres,
-    ):
-        admin, address = administrator(directory, control_plane, openbao, "helm"), free_port()
-        yield Installation(
-            directory, control_plane, admin, postgres, openbao, f"127.0.0.1:{address}"
-        )
+    with own_servers(control_plane, authority, tmp_path_factory) as result:
+        yield result
 
 
 @pytest.fixture(scope="module")
 def running(installation):
-    admin, directory = installation.administrator, installation.directory
     supply_platform(installation)
-    value = "networkPolicy.metacontrollerNamespace=platform"
-    deployment = install(installation, value, release="another-name")
-    for each in third_party.patches(admin.checkout, installation.address):
-        name = yaml.safe_load(each["patch"])["metadata"]["name"]
-        if name.startswith("postgresql"):
-            admin.kubectl("patch", "compositecontroller", name, "--type=merge", "-p", each["patch"])
-    starters = {
-        NAMESPACE: lambda: pod.running(deployment, Path(mkdtemp(dir=directory)), installation),
-        "metacontroller": lambda: third_party.metacontroller(installation, directory),
-        "external-secrets": lambda: third_party.external_secrets(
-            installation, directory, follows_store=True
-        ),
-    }
-    with ExitStack() as stack:
-        for namespace in (NAMESPACE, "platform"):
-            stack.enter_context(kubelet.running(installation, None, namespace))
-        processes = {name: stack.enter_context(Stoppable(run)) for name, run in starters.items()}
-        for name in DEPENDENCIES:
-            deploy(admin, name)
-        admin.run_shell(
-            "kubectl hooks onboard --all-namespaces | sh",
-            "kubectl create namespace team-a",
-            f"kubectl -n {NAMESPACE} create secret generic {ADMIN_SECRET}"
-            " --from-file=username --from-file=password",
-        )
-        admin.apply(*installation.sample("postgresqlinstance-minimal"))
-        admin.kubectl("wait", "pginstance/shared", "--for=condition=Ready", "--timeout=120s")
+    install(installation, "networkPolicy.metacontrollerNamespace=platform", release="another-name")
+    installation.administrator.run_shell(
+        f"kubectl -n {NAMESPACE} create secret generic {ADMIN_SECRET}"
+        " --from-file=username --from-file=password"
+    )
+    with operating(installation, "platform") as processes:
         yield Running(installation, processes)
 
 

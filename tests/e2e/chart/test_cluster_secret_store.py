@@ -2,13 +2,13 @@
 
 import base64
 import shutil
+from pathlib import Path
 
 import pytest
 
 from hooks.commands import onboard
 from hooks.settings import Settings
 from tests.e2e.chart.rendering import CHART, environment, objects, run, templated
-from tests.support.cluster.installation import document
 from tests.support.docs.pages import ROOT
 from tests.support.server.process import environ
 
@@ -73,12 +73,14 @@ def test_mounted_ca_must_also_be_given_as_a_value():
 
 
 def test_overlay_of_the_guide_has_the_same_store_as_the_chart(tmp_path):
+    """Until 0.7.0, the guide had its readers type these files."""
+    typed = Path(__file__).with_name("typed-overlay")
     shutil.copytree(ROOT / "metacontroller", tmp_path / "database-hooks" / "metacontroller")
     overlay = tmp_path / "overlay"
     overlay.mkdir()
     bundle = base64.b64encode(CA.encode()).decode()
     for name in ("kustomization.yaml", "settings.yaml", "store.yaml"):
-        (overlay / name).write_text(document(name).replace("BASE64", bundle))
+        (overlay / name).write_text((typed / name).read_text().replace("BASE64", bundle))
     for name in ("postgresql.crt", "openbao.crt"):
         (overlay / name).write_text(CA)
     built = objects(run("kubectl", "kustomize", overlay))

@@ -7,15 +7,14 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 from pathlib import Path
 
 import yaml
 
 from tests.e2e.chart.admin import Admin
-from tests.e2e.chart.rendering import kustomized, objects, run
-from tests.support.cluster.installation import document
+from tests.e2e.chart.rendering import kustomized, shipped_overlay
+from tests.support.cluster.installation import OVERLAY
 from tests.support.docs.pages import (
     INSTALL,
     KUSTOMIZE,
@@ -88,14 +87,8 @@ def test_documented_command_recreates_deleted_controller(admin: Admin) -> None:
     assert after == before
 
 
-def test_druid_only_overlay_builds_without_extra_files(tmp_path: Path) -> None:
-    (tmp_path / "database-hooks").mkdir()
-    shutil.copytree(ROOT / "metacontroller", tmp_path / "database-hooks" / "metacontroller")
-    (tmp_path / "overlay").mkdir()
-    (tmp_path / "overlay" / "kustomization.yaml").write_text(
-        document("kustomization.yaml for Druid only")
-    )
-    rendered = objects(run("kubectl", "kustomize", tmp_path / "overlay"))
+def test_druid_only_overlay_builds_without_extra_files() -> None:
+    rendered = shipped_overlay("druid")
     (deployment,) = (one for one in rendered if one["kind"] == "Deployment")
     (container,) = deployment["spec"]["template"]["spec"]["containers"]
     settings = {each["name"]: each.get("value") for each in container["env"]}
@@ -157,7 +150,8 @@ def test_pull_secret_of_the_guide_reaches_the_pods(admin: Admin) -> None:
 
 def test_pull_secret_of_the_overlay_reaches_the_pods(tmp_path: Path) -> None:
     (line,) = re.findall(r"`(imagePullSecrets: [^`]+)`", KUSTOMIZE.read_text())
-    patch = document("settings.yaml").replace("containers:", f"{line}\n      containers:")
+    settings = (ROOT / OVERLAY / "settings.yaml").read_text()
+    patch = settings.replace("containers:", f"{line}\n      containers:")
     (deployment,) = (
         each
         for each in kustomized(tmp_path, patches=[{"patch": patch}])

@@ -50,7 +50,16 @@ def test_weekly_trial_runs_the_commands_of_the_page_and_checks_the_result(tmp_pa
 
 
 def test_release_contains_charts_checksums_and_changelog(tmp_path: Path) -> None:
-    for name in (".ci", "charts", "crds", "docs", "hooks", "metacontroller", "metalocal"):
+    for name in (
+        ".ci",
+        "charts",
+        "crds",
+        "docs",
+        "examples",
+        "hooks",
+        "metacontroller",
+        "metalocal",
+    ):
         shutil.copytree(ROOT / name, tmp_path / name, symlinks=True)
     for name in ("pyproject.toml", "README.md"):
         shutil.copy(ROOT / name, tmp_path / name)

@@ -6,18 +6,16 @@ import subprocess
 from pathlib import Path
 
 import pytest
-import yaml
 
 from tests.e2e.chart.rendering import (
     CHART,
     CRD_CHART,
     environment,
-    kustomized,
     objects,
     run,
+    shipped_overlay,
     templated,
 )
-from tests.support.docs.pages import INIT_SQL, blocks
 from tests.support.tools.programs import program
 
 IMAGE = "registry.example.internal/database-hooks:0.2.0"
@@ -72,18 +70,11 @@ def test_init_sql_jobs_use_chart_image() -> None:
     assert (found["image"], found["INIT_SQL_IMAGE"]) == (IMAGE, IMAGE)
 
 
-def test_init_sql_jobs_use_documented_overlay_image(tmp_path: Path) -> None:
-    (overlay,) = (
-        document
-        for block in blocks(INIT_SQL, "yaml")
-        for document in yaml.safe_load_all(block.text)
-        if document["kind"] == "Kustomization"
-    )
-    (component,) = (Path(path).name for path in overlay["components"])
-    repeated = {name: overlay[name] for name in ("images", "replacements")}
-    found = environment(kustomized(tmp_path, component, **repeated))
-    (image,) = overlay["images"]
-    assert found["image"] == found["INIT_SQL_IMAGE"] == f"{image['newName']}:{image['newTag']}"
+def test_init_sql_jobs_use_documented_overlay_image() -> None:
+    found = environment(shipped_overlay("init-sql"))
+    assert found["image"].startswith("registry.example.internal/")
+    assert found["INIT_SQL_IMAGE"] == found["image"]
+    assert found["SERVE_POSTGRESQL"] == "false"
 
 
 @pytest.mark.parametrize("mode", ["composite", "decorator"])

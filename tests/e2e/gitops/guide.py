@@ -17,7 +17,7 @@ from tests.support.cluster.installation import NAMESPACE, OPENBAO, Installation
 from tests.support.docs.pages import GITOPS, ROOT, blocks
 from tests.support.server.process import until
 
-_RELEASED = (".ci", "charts", "docs", "hooks", "metacontroller", "metalocal")
+_RELEASED = (".ci", "charts", "docs", "examples", "hooks", "metacontroller", "metalocal")
 _RELEASED_FILES = ("CHANGELOG.md", "README.md", "pyproject.toml")
 _READY = '{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}'
 

@@ -5,7 +5,7 @@ import json
 import pytest
 from hvac.exceptions import Forbidden
 
-from tests.support.cluster.installation import install, write_overlay
+from tests.support.cluster.installation import OVERLAY, install, write_overlay
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import API, log_in
 from tests.support.docs.pages import commands
@@ -55,7 +55,7 @@ def switch(installed, kind):
     """Apply the overlay for a kind of store, and wait until the namespace `switch` uses that."""
     admin = installed.administrator
     write_overlay(installed, cluster_store=kind == "ClusterSecretStore")
-    admin.kubectl("apply", "-k", "../overlay")
+    admin.kubectl("apply", "-k", OVERLAY)
     with run_installation(installed) as operation:
         uses = f"--for=jsonpath={{.spec.secretStoreRef.kind}}={kind}"
         admin.kubectl("wait", "-n", "switch", f"externalsecret/{SECRET}", uses, WAIT)
@@ -148,7 +148,7 @@ def test_why_reports_a_deleted_store(operation):
     admin.apply(*namespace_with_tenant("storeless"))
     admin.kubectl("wait", "-n", "storeless", f"externalsecret/{SECRET}", "--for=create", WAIT)
     printed = operation.follow("kubectl hooks why pgtenant/orders -n storeless -o json || true")
-    admin.kubectl("apply", "-k", "../overlay")
+    admin.kubectl("apply", "-k", OVERLAY)
     operation.await_ready("pgtenant", "orders", "storeless")
     missing = "ClusterSecretStore database-hooks does not exist"
     assert json.loads(printed)["secretStore"].startswith(missing)

@@ -105,7 +105,7 @@ def administrator(
 
     With `openbao`, the administrator also has `bao`, logged in to that server.
     """
-    checkout = directory / "database-hooks"
+    checkout = directory / "checkout"
     for name in _COPIED:
         shutil.copytree(ROOT / name, checkout / name)
     found = [program(name).parent for name in ("kubectl", *programs)]

@@ -6,7 +6,6 @@ tests/e2e/node runs docs/start/install.md verbatim.
 
 from __future__ import annotations
 
-import base64
 import shutil
 import subprocess
 import sys
@@ -30,6 +29,7 @@ ADMIN_SECRET = "shared-postgresql-admin"
 TEAMS = ("team-a", "team-b")
 OPENBAO = "https://openbao.openbao:8200"
 """The OpenBao address in the guide."""
+OVERLAY = "examples/kustomize/postgresql"
 SWEEP_SECONDS = "2"
 
 
@@ -112,7 +112,7 @@ def install(installation: Installation) -> None:
     admin = installation.administrator
     admin.run_shell(_command("kubectl apply -k crds"))
     admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
-    admin.run_shell(_command("kubectl apply -k ../overlay"))
+    admin.run_shell(_command(f"kubectl apply -k {OVERLAY}"))
     create = _command(f"create secret generic {ADMIN_SECRET}")
     name = installation.postgres.admin.name
     admin.run_shell("password=$(cat password)", create.replace("hooks_admin", name))
@@ -141,51 +141,48 @@ def _enable_kubernetes_auth(installation: Installation) -> None:
     )
 
 
-def document(name: str) -> str:
-    """Return a YAML block of the guide, by the file name in its first line."""
-    (found,) = (b.text for b in blocks(KUSTOMIZE, "yaml") if b.text.startswith(f"# {name}\n"))
-    return found
-
-
 def _command(text: str) -> str:
     script = "".join(block.text for page in (INSTALL, KUSTOMIZE) for block in blocks(page, "sh"))
     (found,) = (command for command in split_commands(script) if text in command)
     return found
 
 
+def edit_overlay(installation: Installation) -> Path:
+    """Make the guide's edits to the shipped overlay, and return its directory."""
+    overlay = installation.administrator.checkout / OVERLAY
+    shutil.copytree(ROOT / OVERLAY, overlay, dirs_exist_ok=True)
+    settings = overlay / "settings.yaml"
+    settings.write_text(settings.read_text().replace(OPENBAO, installation.openbao.address))
+    installation.administrator.run_shell(_command("cp postgresql.crt"))
+    return overlay
+
+
 def write_overlay(installation: Installation, *, cluster_store: bool) -> None:
     """Write the guide's overlay with Druid added, and with or without its ClusterSecretStore."""
-    overlay = installation.directory / "overlay"
-    overlay.mkdir(exist_ok=True)
-    kustomization = yaml.safe_load(document("kustomization.yaml"))
+    overlay = edit_overlay(installation)
+    kustomization = yaml.safe_load((overlay / "kustomization.yaml").read_text())
     if not cluster_store:
-        kustomization["components"].clear()
+        for key in ("components", "secretGenerator", "replacements"):
+            kustomization[key].clear()
         kustomization["patches"].remove({"path": "store.yaml"})
-    kustomization["components"].append("../database-hooks/metacontroller/components/druid")
+    kustomization["components"].append("../../../metacontroller/components/druid")
     kustomization["patches"] += third_party.patches(
         installation.administrator.checkout, installation.address
     )
     (overlay / "kustomization.yaml").write_text(yaml.safe_dump(kustomization))
-    settings = yaml.safe_load(
-        document("settings.yaml").replace(OPENBAO, installation.openbao.address)
-    )
+    settings = yaml.safe_load((overlay / "settings.yaml").read_text())
     (container,) = settings["spec"]["template"]["spec"]["containers"]
     container["env"].append({"name": "SWEEP_SECONDS", "value": SWEEP_SECONDS})
     (overlay / "settings.yaml").write_text(yaml.safe_dump(settings))
-    bundle = base64.b64encode(installation.openbao.ca_file.read_bytes()).decode()
-    store = document("store.yaml").replace(OPENBAO, installation.openbao.address)
-    (overlay / "store.yaml").write_text(store.replace("BASE64", bundle))
-    for name in ("postgresql.crt", "openbao.crt"):
-        shutil.copy(installation.administrator.checkout / name, overlay)
 
 
 def _onboard(installation: Installation, *team: str) -> None:
     """Run the script that `hooks onboard` prints with the settings of the overlay."""
     admin = installation.administrator
-    built = yaml.safe_load_all(admin.kubectl("kustomize", "../overlay"))
+    built = yaml.safe_load_all(admin.kubectl("kustomize", OVERLAY))
     (deployment,) = (each for each in built if each["kind"] == "Deployment")
     (container,) = deployment["spec"]["template"]["spec"]["containers"]
-    ca_file = str(installation.directory / "overlay" / "openbao.crt")
+    ca_file = str(admin.checkout / "openbao.crt")
     environment = {
         each["name"]: ca_file if each["name"].endswith("_FILE") else each.get("value", NAMESPACE)
         for each in container["env"]
