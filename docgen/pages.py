@@ -20,7 +20,7 @@ from hooks.settings import SETTINGS
 from metalocal import cli as metalocal_cli
 
 _CRDS = ("postgresqlinstances", "postgresqltenants", "postgresqllogins", "druidingestions")
-_CONDITIONS = ("core/report", "account/facts", "account/rotation/status", "login/conditions")
+_CONDITIONS = ("core/report", "account/server", "account/rotation/status", "login/conditions")
 
 
 def api() -> Iterator[str]:

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import Instance, Previous
-from hooks.account.observation import read_instance
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,
@@ -19,6 +17,7 @@ from hooks.account.reasons import (
     PROVISIONING_FAILED,
 )
 from hooks.account.role.gates import not_administered
+from hooks.account.server import Instance, Previous, read_instance
 from hooks.account.session import AccountSession
 from hooks.account.spec import PENDING, Fix, Identity, Recovery
 from hooks.clients import EXTERNAL_SECRETS, Role, Row, RowState, Snapshot, StoredCredential

@@ -7,29 +7,23 @@ nothing, and UNREAD that there was no read; see `hooks.core.reads`.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
-from datetime import datetime
+from dataclasses import dataclass, field
 from typing import TypeVar
 
 from hooks.account.credential.history import NotReusable
+from hooks.account.server import Instance, ServerFacts
 from hooks.account.session import AccountSession
-from hooks.account.spec import AccountSpec
 from hooks.clients import (
     AccountRoles,
     Credentials,
-    Endpoint,
     Row,
     Secret,
     SessionInfo,
-    Snapshot,
     StoredCredential,
 )
-from hooks.clients.instances import condition_is_current, endpoint_of
 from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.clients.postgres.roles.settings import FoundSettings
-from hooks.core import report
 from hooks.core.errors import Denied, EffectError
-from hooks.core.instance_options import InstanceOptions
 from hooks.core.reads import UNREAD, Absent, Found, Unread
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -37,118 +31,8 @@ from hooks.shared.manifests import Manifest
 FORCE_SYNC = "force-sync"
 """Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
 
-PROJECTED = "CredentialProjected"
-"""The state of a published Secret while Ready reports another problem. The Secret is maintained
-despite problems that do not concern ownership, the credential or the endpoint.
-
-- `Ready` (`True`): the Secret has the current credential and endpoint.
-- `Reconciling` (`Unknown`): it is being restored or updated.
-- `NotVerified` (`Unknown`): it is left as it is, because the Instance is not Ready, or the names,
-  ownership or credential cannot be verified.
-- `VersionPinned` (`False`): the role has not accepted the newest version in OpenBao, so the Secret
-  keeps the previous one.
-- `CredentialProjectionFailed`, `DependencyUnavailable` (`False`): as for Ready.
-"""
-CLIENT_ENDPOINT_VERIFIED = "ClientEndpointVerified"
-"""The state of the login through the pooler, while its result is not known. See
-docs/guides/pooler.md#on-a-busy-server.
-
-- `NotVerified` (`Unknown`): the first Secret has the pooler's address, and no login there has
-  succeeded yet. The object is not Ready until one does.
-- `Postponed` (`Unknown`): the login is postponed, and Ready keeps its last result.
-"""
-NOT_VERIFIED = "NotVerified"
-
-_PUBLISHED_PHASES = ("ExternalSecretCreated", "CredentialProjected", "Ready")
 AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
 """The results of a login that PostgreSQL gives only after it has accepted the password."""
-
-
-@dataclass(frozen=True, slots=True)
-class Instance:
-    """The PostgreSQLInstance of an account.
-
-    Attributes:
-        usable: Ready for its current generation, and not being deleted.
-        edited: Ready for a previous generation, and not reconciled since.
-        failed: its Ready condition is False for its current generation.
-        server_start_time: from its status; empty if that has none.
-    """
-
-    uid: str
-    name: str
-    endpoint: Endpoint
-    deleting: bool
-    usable: bool
-    edited: bool = False
-    failed: bool = False
-    server_start_time: str = ""
-    options: InstanceOptions = field(default_factory=InstanceOptions)
-
-    @classmethod
-    def of(cls, manifest: Manifest) -> Instance:
-        """Read a manifest from the API server."""
-        deleting = manifests.deleting(manifest)
-        ready = not deleting and manifests.condition(manifest, "Ready").get("status") == "True"
-        current = condition_is_current(manifest)
-        return cls(
-            uid=manifests.uid(manifest),
-            name=manifests.name(manifest),
-            endpoint=endpoint_of(manifest),
-            deleting=deleting,
-            usable=ready and current,
-            edited=ready and not current,
-            failed=report.has_failed(manifest),
-            server_start_time=(manifest.get("status") or {}).get("serverStartTime", ""),
-            options=InstanceOptions.of(manifest),
-        )
-
-    @property
-    def client_endpoint(self) -> Endpoint | None:
-        """The endpoint for applications, if a valid annotation specifies one."""
-        if self.options.client_endpoint is None:
-            return None
-        host, port = self.options.client_endpoint
-        return replace(self.endpoint, host=host, hostaddr="::", port=port)
-
-
-@dataclass(frozen=True, slots=True)
-class Previous:
-    """What the previous status reported. It can prevent a write, but never authorizes one."""
-
-    phase: str
-    has_data: bool
-    ready: Manifest
-    was_published: bool = False
-    postponed_since: datetime | None = None
-    awaits_client_login: bool = False
-
-    @classmethod
-    def of(cls, parent: Manifest, *, has_data: bool = False) -> Previous:
-        """Read the status of the parent."""
-        phase = str((parent.get("status") or {}).get("phase") or "")
-        was_published = phase in _PUBLISHED_PHASES or bool(manifests.condition(parent, PROJECTED))
-        postponed = manifests.condition(parent, CLIENT_ENDPOINT_VERIFIED)
-        since = manifests.timestamp(postponed.get("lastTransitionTime"))
-        ready = manifests.condition(parent, "Ready")
-        awaits_login = postponed.get("reason") == NOT_VERIFIED and ready.get("status") != "True"
-        return cls(phase, has_data, ready, was_published, since, awaits_login)
-
-    @property
-    def provisioned(self) -> bool:
-        """Whether the status reports that something was created."""
-        return self.has_data or self.phase not in {"", "Pending", "Planned", "Deleting"}
-
-
-@dataclass(frozen=True, slots=True)
-class ServerFacts:
-    """What its server shows of an account; `now` is the time of the read, for grace periods."""
-
-    spec: AccountSpec
-    previous: Previous
-    now: float
-    instance: Instance
-    server: Snapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,30 +67,6 @@ class AccountFacts(ServerFacts):
     refill: Credentials | EffectError | Absent | Unread = UNREAD
 
     @property
-    def row_of_name(self) -> Row | None:
-        """The object's row, or else that of another object with its namespace and name."""
-        same_name = filter(self.spec.identity.has_name_of, self.server.conflicts)
-        return self.server.row or next(same_name, None)
-
-    @property
-    def row(self) -> Row:
-        """The registry row, for gates after Registered."""
-        assert self.server.row is not None  # noqa: S101  guaranteed by the order of the gates
-        return self.server.row
-
-    @property
-    def has_verified_role(self) -> bool:
-        """Whether the role is the recorded one, in a managed row of this Instance."""
-        row, role = self.server.row, self.server.role
-        if row is None or role is None:
-            return False
-        return (row.state, row.instance_uid, row.role_oid) == (
-            "managed",
-            self.instance.uid,
-            role.oid,
-        )
-
-    @property
     def verified_credential(self) -> StoredCredential | None:
         """The credential, if both it and the role that it names are verified as this object's."""
         found = self.credential
@@ -238,11 +98,6 @@ class AccountFacts(ServerFacts):
     def projected_stamp(self) -> str:
         """The stamp on this object's ExternalSecret; empty if there is none."""
         return manifests.annotations(self.own_child or {}).get(FORCE_SYNC, "")
-
-    @property
-    def recorded_stamp(self) -> str:
-        """The stamp of the version that the role last accepted; empty if none is recorded."""
-        return self.server.row.rotation.accepted if self.server.row else ""
 
     @property
     def published_stamp(self) -> str:
@@ -327,21 +182,6 @@ failed or its outcome is unknown.
 def account_of(facts: Observed) -> AccountFacts:
     """Select the facts that a shared gate sees."""
     return facts.account
-
-
-def intent(spec: AccountSpec, instance: Instance) -> Row:
-    """Return the registry row for a spec."""
-    return Row(
-        uid=spec.identity.uid,
-        instance_uid=instance.uid,
-        instance_name=instance.name,
-        namespace=spec.identity.namespace,
-        name=spec.identity.name,
-        database=spec.database,
-        role=spec.role,
-        kv_path=spec.kv_path,
-        secret_name=spec.secret_name,
-    )
 
 
 def current_credentials(facts: AccountFacts) -> Credentials | None:

@@ -3,23 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TypeGuard
 
 from hooks.account.credential import history, refill
 from hooks.account.facts import (
     AUTHENTICATED,
     FORCE_SYNC,
     AccountFacts,
-    Instance,
-    Previous,
-    ServerFacts,
     current_credentials,
-    intent,
     secret_credentials,
 )
 from hooks.account.secret import client_endpoint, stores
+from hooks.account.server import Instance, Previous, intent, read_is_live, read_server
 from hooks.account.session import AccountSession
-from hooks.account.spec import AccountSpec, Identity
+from hooks.account.spec import AccountSpec
 from hooks.clients import (
     EXTERNAL_SECRETS,
     Credentials,
@@ -36,33 +32,13 @@ from hooks.shared.manifests import Manifest
 _POSTPONED = "the test login is postponed while the server has few free connections"
 
 
-def read_instance(name: str, session: AccountSession) -> Instance | EffectError | Absent:
-    """Read an Instance."""
-    manifest = read_or_absent(lambda: session.instance(name))
-    return Instance.of(manifest) if isinstance(manifest, dict) else manifest
-
-
-def is_reachable(instance: object) -> TypeGuard[Instance]:
-    """Return whether this is an Instance whose server may be read."""
-    return isinstance(instance, Instance) and (instance.usable or instance.deleting)
-
-
-def observe_server(
-    spec: AccountSpec, previous: Previous, instance: Instance, session: AccountSession
-) -> ServerFacts:
-    """Observe only the server of an account. Raises EffectError if it cannot be read."""
-    server = session.accounts().snapshot(spec.identity.uid, intent=intent(spec, instance))
-    return ServerFacts(spec, previous, session.services.now.timestamp(), instance, server)
-
-
 def observe(
     spec: AccountSpec, previous: Previous, instance: Instance, session: AccountSession
 ) -> AccountFacts:
     """Observe all of an account. Raises EffectError if the server cannot be read."""
-    found = observe_server(spec, previous, instance, session)
-    managed = found.server.row is not None and found.server.row.state != "unmanaged"
+    found = read_server(spec, previous, instance, session)
     credential = read_or_error(lambda: session.services.credentials.read(spec.kv_path))
-    live = UNREAD if managed else read_or_error(lambda: Found(_is_live(spec.identity, session)))
+    live = read_is_live(found, session)
     child, secret = _read_secrets(spec, session)
     facts = AccountFacts(
         spec, previous, found.now, instance, found.server, credential, child, secret, live=live
@@ -201,11 +177,6 @@ def _refill(
     stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
     held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
     return read_or_absent(lambda: refill.candidate(row, found, held, stamp, server))
-
-
-def _is_live(who: Identity, session: AccountSession) -> bool:
-    found = session.services.kubernetes.get(who.kind.resource, who.name, who.namespace)
-    return found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
 
 
 def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | Unread:

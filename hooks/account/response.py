@@ -10,21 +10,14 @@ from datetime import datetime
 from functools import partial
 
 from hooks.account import status
-from hooks.account.facts import (
-    CLIENT_ENDPOINT_VERIFIED,
-    PROJECTED,
-    AccountFacts,
-    F,
-    Observed,
-    Previous,
-    Provision,
-)
+from hooks.account.facts import AccountFacts, F, Observed, Provision
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.rotation import status as rotation_status
 from hooks.account.rotation.status import ROTATED
 from hooks.account.secret import client_endpoint, projection
 from hooks.account.secret import gates as secret
 from hooks.account.secret.projection import Projection
+from hooks.account.server import CLIENT_ENDPOINT_VERIFIED, PROJECTED, Previous
 from hooks.account.spec import PENDING
 from hooks.clients import Services
 from hooks.core import contract, report

@@ -10,8 +10,8 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.account.deletion import DELETING, KNOWN
-from hooks.account.facts import Previous
 from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
+from hooks.account.server import Previous
 from hooks.account.spec import AccountSpec, Config
 from hooks.clients import Row
 from hooks.core import report

@@ -7,8 +7,8 @@ from operator import attrgetter
 
 from hooks.account import deletion
 from hooks.account.deletion import DISABLE, KNOWN, REASONS, REMOVE, DeletionFacts, Removal
-from hooks.account.facts import Instance
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
+from hooks.account.server import Instance
 from hooks.account.spec import Fix
 from hooks.clients import Row, Snapshot, StoredCredential
 from hooks.core.decision import Act, Gate, Met, Verdict, Wait

@@ -7,8 +7,9 @@ from dataclasses import dataclass, replace
 from hooks.account import deletion
 from hooks.account import observation as account
 from hooks.account.deletion import DeletionFacts
-from hooks.account.facts import Observed, Previous
+from hooks.account.facts import Observed
 from hooks.account.role import settings as role_settings
+from hooks.account.server import Previous, is_reachable, read_instance
 from hooks.account.session import AccountSession
 from hooks.account.spec import Config, Identity, login_child_name
 from hooks.clients import (
@@ -82,8 +83,8 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     if isinstance(tenant, EffectError):
         return LoginFacts(spec, tenant)
     name = tenant["spec"]["instanceRef"] if tenant else (parent.get("status") or {}).get("instance")
-    instance = account.read_instance(name, session) if name else ABSENT
-    if not account.is_reachable(instance):
+    instance = read_instance(name, session) if name else ABSENT
+    if not is_reachable(instance):
         return LoginFacts(spec, tenant, instance=instance)
     row = read_or_absent(lambda: _tenant_row(spec.identity, tenant, session))
     if not isinstance(row, Row):

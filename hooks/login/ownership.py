@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from dataclasses import fields
 
-from hooks.account.facts import AccountFacts, Provision, intent
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.ownership import adoption, registration
 from hooks.account.ownership.adoption import StepName
 from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING_FAILED
 from hooks.account.secret import gates as secret
+from hooks.account.server import intent
 from hooks.account.spec import Fix, Recovery
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy

@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from hooks.account import observation as account
-from hooks.account.facts import Instance, Observed, Previous, current_credentials
+from hooks.account.facts import Observed, current_credentials
 from hooks.account.role import settings as role_settings
+from hooks.account.server import Instance, Previous, is_reachable, read_instance, read_server
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
 from hooks.clients.postgres.errors import LimitReached
@@ -48,9 +49,9 @@ class TenantFacts(Observed):
 
 def gather(spec: TenantSpec, previous: Previous, session: AccountSession) -> TenantFacts:
     """Observe everything that a sync needs."""
-    instance = account.read_instance(spec.account.instance, session)
+    instance = read_instance(spec.account.instance, session)
     facts = TenantFacts(spec, previous, instance=instance)
-    if not account.is_reachable(instance):
+    if not is_reachable(instance):
         return facts
     observation = read_or_error(lambda: account.observe(spec.account, previous, instance, session))
     return _with_contents(replace(facts, observation=observation), session)
@@ -60,10 +61,10 @@ def gather_server(
     spec: TenantSpec, previous: Previous, session: AccountSession
 ) -> TenantFacts | None:
     """Observe only the Instance and its server; None unless both are usable."""
-    instance = account.read_instance(spec.account.instance, session)
+    instance = read_instance(spec.account.instance, session)
     if not (isinstance(instance, Instance) and instance.usable):
         return None
-    found = read_or_error(lambda: account.observe_server(spec.account, previous, instance, session))
+    found = read_or_error(lambda: read_server(spec.account, previous, instance, session))
     if isinstance(found, EffectError):
         return None
     available = _available(spec.extensions, session)

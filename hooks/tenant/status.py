@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hooks.account.facts import Previous, ServerFacts
 from hooks.account.response import KindStatus
+from hooks.account.server import Previous, ServerFacts
 from hooks.account.status import names
 from hooks.shared.manifests import Manifest
 from hooks.tenant.facts import TenantFacts

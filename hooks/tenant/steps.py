@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import fields
 
 from hooks.account.credential import refill
-from hooks.account.facts import AccountFacts, intent
+from hooks.account.facts import AccountFacts
 from hooks.account.ownership import adoption
 from hooks.account.ownership.adoption import StepName
 from hooks.account.secret import gates as secret
+from hooks.account.server import intent
 from hooks.account.spec import Fix, Recovery
 from hooks.clients import Row
 from hooks.core.errors import Remedy

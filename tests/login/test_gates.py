@@ -6,7 +6,8 @@ from dataclasses import replace
 from functools import partial
 
 from hooks.account import sync
-from hooks.account.facts import AccountFacts, Previous
+from hooks.account.facts import AccountFacts
+from hooks.account.server import Previous
 from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
 from hooks.core.errors import Unavailable

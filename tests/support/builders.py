@@ -8,7 +8,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from hooks.account import sync
-from hooks.account.facts import AccountFacts, Instance, Previous
+from hooks.account.facts import AccountFacts
+from hooks.account.server import Instance, Previous
 from hooks.account.spec import Config
 from hooks.clients import (
     Available,

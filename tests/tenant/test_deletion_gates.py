@@ -13,7 +13,7 @@ from hooks.account.deletion import (
     ForbidLogin,
     MarkDeleting,
 )
-from hooks.account.facts import Previous
+from hooks.account.server import Previous
 from hooks.clients import Snapshot
 from hooks.core.errors import Unavailable
 from hooks.core.reads import ABSENT, UNREAD, Found

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from hooks.account.credential.gates import ReserveCredential, StoreCredential
-from hooks.account.facts import Instance, Previous, intent
 from hooks.account.ownership.registration import InsertRow, ReviveRow, RewriteRow
 from hooks.account.role.gates import AdministerRole, CreateRole, SetPassword
+from hooks.account.server import Instance, Previous, intent
 from hooks.clients import (
     Available,
     Credentials,

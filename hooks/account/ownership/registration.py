@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from hooks.account.credential.gates import foreign_credential, is_unused
-from hooks.account.facts import AccountFacts, Provision, intent
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,
@@ -19,6 +19,7 @@ from hooks.account.reasons import (
     PROVISIONING_FAILED,
 )
 from hooks.account.secret.gates import has_left_over_secret, name_conflict
+from hooks.account.server import intent
 from hooks.account.session import AccountSession
 from hooks.clients import Row
 from hooks.core.conditions import RECONCILING

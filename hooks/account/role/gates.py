@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from hooks.account.credential.gates import stored_credentials
-from hooks.account.facts import AccountFacts, Observed, Provision, ServerFacts
+from hooks.account.facts import AccountFacts, Observed, Provision
 from hooks.account.reasons import CONFLICT, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.role import limits
 from hooks.account.secret import external_secret
+from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
 from hooks.clients.postgres.privileges.model import quote

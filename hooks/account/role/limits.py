@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from hooks.account.facts import AccountFacts, Provision, ServerFacts
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, PROVISIONING_FAILED
+from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Row
 from hooks.core.decision import Act, Wait

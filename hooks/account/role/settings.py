@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from hooks.account.facts import AccountFacts, F, Observed, Provision, ServerFacts
+from hooks.account.facts import AccountFacts, F, Observed, Provision
 from hooks.account.options.setting_warnings import setting_warnings
 from hooks.account.reasons import PROVISIONING_FAILED
+from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients.postgres.roles.settings import FoundSettings
 from hooks.clients.postgres.values import Settings, SettingValue

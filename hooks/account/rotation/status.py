@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from hooks.account.facts import AccountFacts, Previous, Provision
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.options.model import AccountOptions
 from hooks.account.rotation import gates as rotation
 from hooks.account.rotation import revocation
+from hooks.account.server import Previous
 from hooks.clients import Rotation
 from hooks.core import durations
 from hooks.core.conditions import (

@@ -13,14 +13,9 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from hooks.account.facts import (
-    CLIENT_ENDPOINT_VERIFIED,
-    NOT_VERIFIED,
-    AccountFacts,
-    Previous,
-    Provision,
-)
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE
+from hooks.account.server import CLIENT_ENDPOINT_VERIFIED, NOT_VERIFIED, Previous
 from hooks.clients import Endpoint, Secret, SessionInfo
 from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition

@@ -10,7 +10,7 @@ import hmac
 from dataclasses import replace
 from typing import TypeGuard
 
-from hooks.account.facts import AccountFacts, Provision, intent, secret_credentials
+from hooks.account.facts import AccountFacts, Provision, secret_credentials
 from hooks.account.options.secret_options import MANAGED_BY
 from hooks.account.reasons import (
     CONFLICT,
@@ -20,6 +20,7 @@ from hooks.account.reasons import (
 )
 from hooks.account.secret import client_endpoint
 from hooks.account.secret.external_secret import expected_values
+from hooks.account.server import intent
 from hooks.clients import Credentials, Row, Secret, SessionInfo, StoredCredential
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.conditions import RECONCILING

@@ -12,10 +12,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.account.credential.refill import Outdated
-from hooks.account.facts import NOT_VERIFIED, PROJECTED, AccountFacts, Previous
+from hooks.account.facts import AccountFacts
 from hooks.account.ownership.registration import changed_names
 from hooks.account.secret import client_endpoint, external_secret
 from hooks.account.secret import gates as secret
+from hooks.account.server import NOT_VERIFIED, PROJECTED, Previous
 from hooks.clients import StoredCredential
 from hooks.core import report
 from hooks.core.conditions import RECONCILING, Condition

@@ -6,7 +6,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from hooks.account.credential import refill
-from hooks.account.facts import AccountFacts, intent
+from hooks.account.facts import AccountFacts
+from hooks.account.server import intent
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Row
 from hooks.clients.postgres.connecting.scram import ITERATIONS

@@ -6,9 +6,10 @@ import base64
 from dataclasses import replace
 
 from hooks.account.credential import refill
-from hooks.account.facts import AccountFacts, intent
+from hooks.account.facts import AccountFacts
 from hooks.account.ownership.adoption import StepName
 from hooks.account.secret import gates as secret
+from hooks.account.server import intent
 from hooks.account.sync import evaluate
 from hooks.clients import Credentials, Row, Snapshot
 from hooks.core.decision import Stuck

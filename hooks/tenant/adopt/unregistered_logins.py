@@ -10,8 +10,9 @@ from dataclasses import replace
 from typing import get_args
 
 from hooks.account.credential import refill
-from hooks.account.facts import AccountFacts, Previous, intent
+from hooks.account.facts import AccountFacts
 from hooks.account.secret import gates as secret
+from hooks.account.server import Previous, intent
 from hooks.account.session import AccountSession
 from hooks.account.spec import (
     default_login_role,
