@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import TypeVar
 
 from hooks.account.credential.history import NotReusable
+from hooks.account.secret.facts import SecretFacts, secret_credentials
 from hooks.account.server import Instance, ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients import (
@@ -25,11 +26,6 @@ from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.clients.postgres.roles.settings import FoundSettings
 from hooks.core.errors import Denied, EffectError
 from hooks.core.reads import UNREAD, Absent, Found, Unread
-from hooks.shared import manifests
-from hooks.shared.manifests import Manifest
-
-FORCE_SYNC = "force-sync"
-"""Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
 
 AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
 """The results of a login that PostgreSQL gives only after it has accepted the password."""
@@ -42,9 +38,6 @@ class AccountFacts(ServerFacts):
     Attributes:
         probe: the result of logging in with the credential.
         client_probe: the same through the client endpoint, once the server accepts the password.
-        is_secret_stale: the Secret has no ExternalSecret, and the server rejects its password. Only
-            read if its address matters.
-        store: the store for the ExternalSecret, read once the role can log in.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
         is_revoked: a restore or a rollback has brought back a password that rotate-now revokes.
@@ -54,14 +47,11 @@ class AccountFacts(ServerFacts):
     """
 
     credential: StoredCredential | EffectError | None
-    external_secret: Manifest | EffectError | None
-    secret: Secret | EffectError | None
+    secrets: SecretFacts
     probe: SessionInfo | EffectError | Unread = UNREAD
     live: Found[bool] | EffectError | Unread = UNREAD
-    store: Found[str] | EffectError | Unread = UNREAD
     members: AccountRoles = field(default_factory=AccountRoles)
     client_probe: SessionInfo | EffectError | Unread = UNREAD
-    is_secret_stale: bool = False
     is_revoked: bool = False
     original_password: Credentials | NotReusable | Unread = UNREAD
     refill: Credentials | EffectError | Absent | Unread = UNREAD
@@ -89,20 +79,9 @@ class AccountFacts(ServerFacts):
         )
 
     @property
-    def own_child(self) -> Manifest | None:
-        """The ExternalSecret, if this object controls it."""
-        child, uid = self.external_secret, self.spec.identity.uid
-        return child if isinstance(child, dict) and manifests.controller_uid(child) == uid else None
-
-    @property
-    def projected_stamp(self) -> str:
-        """The stamp on this object's ExternalSecret; empty if there is none."""
-        return manifests.annotations(self.own_child or {}).get(FORCE_SYNC, "")
-
-    @property
     def published_stamp(self) -> str:
         """The stamp of the version in the Secret, as far as that is known."""
-        return self.projected_stamp or self.recorded_stamp
+        return self.secrets.stamp or self.recorded_stamp
 
     @property
     def has_unverified_version(self) -> bool:
@@ -189,15 +168,6 @@ def current_credentials(facts: AccountFacts) -> Credentials | None:
     found = None
     if isinstance(facts.credential, StoredCredential):
         found = facts.credential.credentials
-    elif isinstance(facts.credential, EffectError) and isinstance(facts.secret, Secret):
-        found = secret_credentials(facts.secret)
+    elif isinstance(facts.credential, EffectError) and isinstance(facts.secrets.target, Secret):
+        found = secret_credentials(facts.secrets.target)
     return found and facts.row.credentials(found)
-
-
-def secret_credentials(secret: Secret) -> Credentials | None:
-    """Return the username and password of a projected Secret, if both are valid text."""
-    try:
-        found = Credentials(secret.data["username"].decode(), secret.data["password"].decode())
-    except (KeyError, UnicodeDecodeError):
-        return None
-    return found if found.username and found.password else None

@@ -5,29 +5,20 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks.account.credential import history, refill
-from hooks.account.facts import (
-    AUTHENTICATED,
-    FORCE_SYNC,
-    AccountFacts,
-    current_credentials,
-    secret_credentials,
-)
-from hooks.account.secret import client_endpoint, stores
+from hooks.account.facts import AUTHENTICATED, AccountFacts, current_credentials
+from hooks.account.secret.facts import FORCE_SYNC, read_secrets, secret_credentials
 from hooks.account.server import Instance, Previous, intent, read_is_live, read_server
 from hooks.account.session import AccountSession
 from hooks.account.spec import AccountSpec
 from hooks.clients import (
-    EXTERNAL_SECRETS,
     Credentials,
-    Secret,
     SessionInfo,
     StoredCredential,
 )
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed
 from hooks.core.errors import EffectError, Refused, read_or_error
-from hooks.core.reads import ABSENT, UNREAD, Absent, Found, Unread, read_or_absent
+from hooks.core.reads import ABSENT, UNREAD, Absent, Unread, read_or_absent
 from hooks.shared import manifests
-from hooks.shared.manifests import Manifest
 
 _POSTPONED = "the test login is postponed while the server has few free connections"
 
@@ -39,9 +30,9 @@ def observe(
     found = read_server(spec, previous, instance, session)
     credential = read_or_error(lambda: session.services.credentials.read(spec.kv_path))
     live = read_is_live(found, session)
-    child, secret = _read_secrets(spec, session)
+    secrets = read_secrets(found, session)
     facts = AccountFacts(
-        spec, previous, found.now, instance, found.server, credential, child, secret, live=live
+        spec, previous, found.now, instance, found.server, credential, secrets, live=live
     )
     return _completed(facts, session)
 
@@ -50,8 +41,8 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Observe, after the last action, what was created and which names were taken meanwhile."""
     wanted = intent(facts.spec, facts.instance)
     server = session.accounts().snapshot(wanted.uid, intent=wanted)
-    child, secret = _read_secrets(facts.spec, session)
-    facts = replace(facts, server=server, external_secret=child, secret=secret)
+    facts = replace(facts, server=server)
+    facts = replace(facts, secrets=read_secrets(facts, session))
     return _completed(replace(facts, probe=UNREAD, client_probe=UNREAD), session)
 
 
@@ -61,47 +52,15 @@ def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     facts = replace(
         facts,
         refill=_refill(facts, session),
-        store=_store(facts, session),
-        is_secret_stale=_is_secret_stale(facts, session),
     )
     if facts.has_verified_role and _uses_rotation(facts):
         facts = replace(facts, members=session.accounts().slots.members(facts.row))
     # A new account is tested once it has its Secret, which saves a login. A client endpoint is
     # tested before it is published.
     is_known = facts.previous.was_published or facts.has_unverified_version
-    if facts.secret is None and not is_known and not facts.instance.client_endpoint:
+    if facts.secrets.target is None and not is_known and not facts.instance.client_endpoint:
         return facts
     return with_probe(facts, session)
-
-
-def _read_secrets(
-    spec: AccountSpec, session: AccountSession
-) -> tuple[Manifest | EffectError | None, Secret | EffectError | None]:
-    """Read the ExternalSecret, which Metacontroller's cache can lack, and then the Secret."""
-    api, namespace = session.services.kubernetes, spec.identity.namespace
-    child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
-    secret = read_or_error(lambda: api.secret(namespace, spec.secret_name))
-    return child, secret
-
-
-def _store(facts: AccountFacts, session: AccountSession) -> Found[str] | EffectError | Unread:
-    child, row = facts.external_secret, facts.server.row
-    if isinstance(child, dict) or (child is None and row is not None and row.was_enabled):
-        return read_or_error(lambda: Found(stores.choose(facts.spec, child, session.services)))
-    return UNREAD
-
-
-def _is_secret_stale(facts: AccountFacts, session: AccountSession) -> bool:
-    secret, row = facts.secret, facts.server.row
-    if facts.external_secret is not None or not client_endpoint.is_requested(facts):
-        return False
-    if not (isinstance(secret, Secret) and row and facts.has_verified_role):
-        return False
-    held = secret_credentials(secret)
-    if held is None or held.username not in (row.role, *row.rotation.slots):
-        return True
-    postgres, endpoint = session.services.postgres, facts.instance.endpoint
-    return read_or_error(lambda: refill.logs_in(row, held, postgres, endpoint)) is False
 
 
 def _uses_rotation(facts: AccountFacts) -> bool:
@@ -148,8 +107,8 @@ def _with_checked_version(facts: AccountFacts, session: AccountSession) -> Accou
     """Replace the credential with an error if it is older than the one that the role accepted."""
     spec, found = facts.spec, facts.credential
     # Teams can edit the ExternalSecret, so it counts only while the registry has no record.
-    stamp = facts.recorded_stamp or facts.projected_stamp
-    is_approved = facts.own_child is not None and not facts.projected_stamp
+    stamp = facts.recorded_stamp or facts.secrets.stamp
+    is_approved = facts.secrets.own_child is not None and not facts.secrets.stamp
     if is_approved or not (spec.identity.owns(found) and found.precedes(stamp)):
         return facts
     checked = read_or_error(
@@ -163,7 +122,7 @@ def _with_checked_version(facts: AccountFacts, session: AccountSession) -> Accou
 def _refill(
     facts: AccountFacts, session: AccountSession
 ) -> Credentials | EffectError | Absent | Unread:
-    row, secret, child = facts.row_of_name, facts.secret, facts.external_secret
+    row, secret, child = facts.row_of_name, facts.secrets.target, facts.secrets.external
     found = refill.stored(facts.credential)
     if facts.credential is not None and found is None:
         return UNREAD
@@ -208,7 +167,7 @@ def _client_probe(
 
     def log_in() -> SessionInfo:
         # The pooler keeps its server connection after the login, so many logins fill the server.
-        can_wait = not client_endpoint.is_address_lost(facts)
+        can_wait = not facts.secrets.is_address_lost(facts.previous)
         if can_wait and not session.admin().limits.has_spare_connections():
             raise Postponed(SYSTEM, _POSTPONED)
         return session.services.postgres.log_in_as_client(endpoint, credentials)

@@ -86,6 +86,11 @@ class Instance:
         )
 
     @property
+    def requests_client_endpoint(self) -> bool:
+        """Whether an annotation specifies a client endpoint, even an invalid one."""
+        return self.options.client_endpoint is not None or "client_endpoint" in self.options.invalid
+
+    @property
     def client_endpoint(self) -> Endpoint | None:
         """The endpoint for applications, if a valid annotation specifies one."""
         if self.options.client_endpoint is None:

@@ -135,11 +135,15 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
         fix = lockout_fix(probe, account.row.database, account.row.role, account.username)
         return Wait.on(with_fix(probe, fix), reason=PROVISIONING_FAILED)
     # The database is closed to the login and to its owner, whose error has the fix.
-    if isinstance(found, EffectError) and account.secret and isinstance(probe, Denied | Unread):
+    if (
+        isinstance(found, EffectError)
+        and account.secrets.target
+        and isinstance(probe, Denied | Unread)
+    ):
         return Wait.on(found, reason=PROVISIONING_FAILED)
     match = privilege_conditions(facts).get(PRIVILEGES_MATCH)
     note = match.message if match and match.status != "True" else ""
-    if isinstance(found, Privileges) and account.secret is not None:
+    if isinstance(found, Privileges) and account.secrets.target is not None:
         if problem := drift.open_schema(found):
             return Stuck(PROVISIONING_FAILED, problem)
         if drift.has_no_access(found):

@@ -86,7 +86,7 @@ def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
     # The test login is skipped until the Secret exists. Run it now if the contents depend on it.
     row, spec = facts.row_if_read, facts.spec
     is_needed = row and (row.extensions != spec.extensions or spec.options.schemas)
-    if facts.account.secret is None and is_needed:
+    if facts.account.secrets.target is None and is_needed:
         facts = replace(facts, observation=account.with_probe(facts.account, session))
     available = _available(spec.extensions - facts.installed, session)
     return replace(facts, available=available, schemas=_read_schemas(facts, session))

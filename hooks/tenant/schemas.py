@@ -37,7 +37,7 @@ def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
         foreign = [name for name, is_own in found.value.items() if not is_own]
         return Met(_other_owner(account, foreign))
     # The application may be using all connections of its limit.
-    is_published = account.previous.was_published or account.projected_stamp
+    is_published = account.previous.was_published or account.secrets.stamp
     if is_published and (found is UNREAD or isinstance(found, LimitReached)):
         return Met()
     if isinstance(found, EffectError):

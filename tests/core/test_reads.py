@@ -8,11 +8,13 @@ import pytest
 
 from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import AccountFacts
+from hooks.account.secret.facts import SecretFacts
 from hooks.core.reads import ABSENT, UNREAD, Absent, Unread
 from hooks.login.facts import LoginDeletion, LoginFacts
 from hooks.tenant.facts import TenantFacts
 
 FACTS = [AccountFacts, TenantFacts, LoginFacts, DeletionFacts, LoginDeletion]
+FACTS += [SecretFacts]
 
 
 @pytest.mark.parametrize("marker", [UNREAD, ABSENT])

@@ -7,6 +7,7 @@ from functools import partial
 
 from hooks.account import sync
 from hooks.account.facts import AccountFacts
+from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Previous
 from hooks.clients import Row, Snapshot
 from hooks.core.decision import Act
@@ -75,8 +76,7 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
         instance=OBSERVED_INSTANCE,
         server=server or replace(SERVER, row=row),
         credential=STORED,
-        external_secret=None,
-        secret=None,
+        secrets=SecretFacts(OWN.uid, None, None),
         live=live,
     )
     return replace(facts, observation=account)

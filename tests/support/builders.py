@@ -9,6 +9,7 @@ from typing import Any
 
 from hooks.account import sync
 from hooks.account.facts import AccountFacts
+from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Instance, Previous
 from hooks.account.spec import Config
 from hooks.clients import (
@@ -266,18 +267,26 @@ ACCOUNT = AccountFacts(
     instance=OBSERVED_INSTANCE,
     server=OBSERVED_SERVER,
     credential=CREDENTIAL,
-    external_secret=external_secret(),
-    secret=SECRET,
+    secrets=SecretFacts(ROW.uid, external_secret(), SECRET),
     probe=SessionInfo(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
 )
 READY = TenantFacts(spec(), ACCOUNT.previous, instance=OBSERVED_INSTANCE, observation=ACCOUNT)
 """A Ready Tenant."""
+
+_OF_SUBJECTS = {
+    "external_secret": ("secrets", "external"),
+    "secret": ("secrets", "target"),
+}
 
 
 def facts(base: TenantFacts = READY, **changes: Any) -> TenantFacts:
     """Return the facts of a Tenant, with changes to its own fields or to those of its account."""
     tenant = replace(base, **{key: changes[key] for key in changes if hasattr(base, key)})
     shared = {key: changes[key] for key in changes if key != "available"}
+    for key in changes.keys() & _OF_SUBJECTS:
+        subject, field = _OF_SUBJECTS[key]
+        before = shared.get(subject, getattr(base.account, subject))
+        shared[subject] = replace(before, **{field: shared.pop(key)})
     account = replace(base.account, **shared | {"spec": tenant.spec.account})
     readable = isinstance(account.server, Snapshot)
     return replace(tenant, observation=account if readable else account.server)

@@ -79,7 +79,7 @@ def _outdated(facts: AccountFacts) -> Stuck:
     path = facts.spec.kv_path
     problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
     # A locked role rejects the current password too.
-    if facts.refill is ABSENT and isinstance(facts.secret, Secret):
+    if facts.refill is ABSENT and isinstance(facts.secrets.target, Secret):
         problem += (
             " to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
             " not lock the role out; otherwise,"

@@ -42,7 +42,9 @@ def is_new(facts: AccountFacts) -> bool:
     any one of them is enough.
     """
     server, previous, stored = facts.server, facts.previous, facts.credential
-    has_secret = isinstance(facts.secret, Secret) or isinstance(facts.external_secret, dict)
+    has_secret = isinstance(facts.secrets.target, Secret) or isinstance(
+        facts.secrets.external, dict
+    )
     if previous.was_published or has_secret:
         return False
     if (row := server.row) is not None:

@@ -142,7 +142,7 @@ def changed_names(facts: AccountFacts, *, database_field: str) -> list[str]:
 def _edited(
     facts: AccountFacts, conflict: Stuck | None, changes: Sequence[str]
 ) -> Verdict[Provision]:
-    created = (facts.row.role_oid, facts.credential, facts.server.role, facts.external_secret)
+    created = (facts.row.role_oid, facts.credential, facts.server.role, facts.secrets.external)
     if facts.row.state == "planned" and all(each is None for each in created):
         action = RewriteRow(intent(facts.spec, facts.instance))
         obstacle = conflict or name_conflict(facts)

@@ -236,7 +236,7 @@ def published(facts: AccountFacts) -> Verdict[Provision]:
 
 def _separate_reads(facts: AccountFacts) -> Wait | Stuck | None:
     """Report an ExternalSecret that could combine the username and password of two versions."""
-    child = facts.external_secret
+    child = facts.secrets.external
     source = child["spec"] if isinstance(child, dict) else {}
     if not source.get("dataFrom"):
         message = "waiting for the ExternalSecret to read username and password together"

@@ -10,27 +10,23 @@ change of address, a new account's Ready, and a scheduled rotation.
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE
 from hooks.account.server import CLIENT_ENDPOINT_VERIFIED, NOT_VERIFIED, Previous
-from hooks.clients import Endpoint, Secret, SessionInfo
+from hooks.clients import Endpoint, SessionInfo
 from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import Met, Verdict, Wait
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.options import PREFIX
-from hooks.shared.manifests import Manifest
 
 POSTPONED_RECHECK = 30.0
 """The seconds until a postponed login is retried, if something waits for it."""
 _WARNING_SECONDS = 1800
 """How long a login may stay postponed without a warning: a few resyncs of a Ready object."""
 
-_ADDRESS = re.compile(r"([-\w.:]{1,253}) ([0-9]{1,5})", re.ASCII)
-_MAX_PORT = 65535
 _NOT_VERIFIED = Condition(
     CLIENT_ENDPOINT_VERIFIED,
     "Unknown",
@@ -43,21 +39,15 @@ def for_secret(facts: AccountFacts) -> Endpoint:
     """Return the endpoint that the Secret should have."""
     instance = facts.instance
     wanted = instance.client_endpoint or instance.endpoint
-    if not is_requested(facts) or isinstance(facts.client_probe, SessionInfo):
+    if not instance.requests_client_endpoint or isinstance(facts.client_probe, SessionInfo):
         return wanted
-    if is_address_lost(facts):
+    if facts.secrets.is_address_lost(facts.previous):
         return wanted if isinstance(facts.client_probe, LimitReached) else instance.endpoint
-    address = _published_address(facts)
+    address = facts.secrets.address
     if address is None:
         return wanted
     known = {(each.host, each.port): each for each in (instance.endpoint, wanted)}
     return known.get(address) or replace(wanted, host=address[0], port=address[1])
-
-
-def is_address_lost(facts: AccountFacts) -> bool:
-    """Return whether a published Secret must be restored, and only a login can find its address."""
-    is_read = not isinstance(facts.external_secret, EffectError)
-    return is_read and facts.previous.was_published and _published_address(facts) is None
 
 
 def check(facts: AccountFacts) -> Verdict[Provision]:
@@ -66,7 +56,9 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     is_in_use = endpoint == instance.client_endpoint
     # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
     is_busy = isinstance(probe, LimitReached) or isinstance(facts.probe, LimitReached)
-    if not is_requested(facts) or (is_in_use and (is_busy or isinstance(probe, SessionInfo))):
+    if not instance.requests_client_endpoint or (
+        is_in_use and (is_busy or isinstance(probe, SessionInfo))
+    ):
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     if isinstance(probe, Postponed):
@@ -105,7 +97,7 @@ def _is_overdue(facts: AccountFacts) -> bool:
 def _awaits_first_login(facts: AccountFacts) -> bool:
     """Return whether the Secret has the client endpoint, where it is not known to have worked."""
     previous = facts.previous
-    is_unrecorded = facts.external_secret is None or not previous.provisioned
+    is_unrecorded = facts.secrets.external is None or not previous.provisioned
     is_new = is_unrecorded and not previous.was_published
     return (
         (is_new or previous.awaits_client_login)
@@ -139,23 +131,3 @@ def condition(observation: object, previous: Previous) -> Condition | None:
     if isinstance(probe, Postponed):
         return Condition(CLIENT_ENDPOINT_VERIFIED, "Unknown", "Postponed", probe.detail)
     return None
-
-
-def is_requested(facts: AccountFacts) -> bool:
-    """Return whether the Instance has a client endpoint, even an invalid one."""
-    options = facts.instance.options
-    return options.client_endpoint is not None or "client_endpoint" in options.invalid
-
-
-def _published_address(facts: AccountFacts) -> tuple[str, int] | None:
-    """Return the address in the ExternalSecret, or else that in a Secret that still logs in."""
-    found: Manifest = {}
-    if isinstance(facts.external_secret, dict):
-        found = facts.external_secret
-        for key in ("spec", "target", "template", "data"):
-            found = found.get(key) or {}
-    elif isinstance(facts.secret, Secret) and not facts.is_secret_stale:
-        data = facts.secret.data
-        found = {key: data.get(key, b"").decode(errors="replace") for key in ("host", "port")}
-    address = _ADDRESS.fullmatch(f"{found.get('host', '')} {found.get('port', '')}")
-    return (address[1], int(address[2])) if address and 0 < int(address[2]) <= _MAX_PORT else None

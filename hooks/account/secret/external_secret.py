@@ -5,10 +5,10 @@ from __future__ import annotations
 from copy import deepcopy
 from urllib.parse import quote
 
-from hooks.account.facts import FORCE_SYNC
 from hooks.account.options.model import AccountOptions
 from hooks.account.options.secret_options import MANAGED_BY, Entries
 from hooks.account.options.secret_template import DIRECT, PASSWORD, expand, literal, placeholders_in
+from hooks.account.secret.facts import FORCE_SYNC
 from hooks.account.spec import AccountSpec
 from hooks.clients import Credentials, Endpoint, StoredCredential
 from hooks.clients.openbao.store import version_of

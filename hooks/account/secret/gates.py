@@ -10,7 +10,7 @@ import hmac
 from dataclasses import replace
 from typing import TypeGuard
 
-from hooks.account.facts import AccountFacts, Provision, secret_credentials
+from hooks.account.facts import AccountFacts, Provision
 from hooks.account.options.secret_options import MANAGED_BY
 from hooks.account.reasons import (
     CONFLICT,
@@ -20,6 +20,7 @@ from hooks.account.reasons import (
 )
 from hooks.account.secret import client_endpoint
 from hooks.account.secret.external_secret import expected_values
+from hooks.account.secret.facts import secret_credentials
 from hooks.account.server import intent
 from hooks.clients import Credentials, Row, Secret, SessionInfo, StoredCredential
 from hooks.clients.postgres.errors import LimitReached
@@ -42,9 +43,9 @@ def observed(facts: AccountFacts) -> Verdict[Provision]:
     conflict = name_conflict(facts)
     if conflict is not None:
         return conflict
-    if isinstance(facts.store, EffectError):
-        return Wait.on(facts.store, reason=DEPENDENCY_UNAVAILABLE)
-    if facts.external_secret is not None:
+    if isinstance(facts.secrets.store, EffectError):
+        return Wait.on(facts.secrets.store, reason=DEPENDENCY_UNAVAILABLE)
+    if facts.secrets.external is not None:
         return Met()
     creating = _in_progress(f"creating ExternalSecret {facts.spec.external_secret_name}")
     return replace(creating, overdue=CREDENTIAL_PROJECTION_FAILED)
@@ -56,8 +57,8 @@ def _in_progress(message: str) -> Wait:
 
 def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
     """Report an unmanaged ExternalSecret or, until there is one, an unmanaged Secret."""
-    spec, external, noun = facts.spec, facts.external_secret, facts.spec.identity.kind.noun
-    found = facts.secret if external is None else external
+    spec, external, noun = facts.spec, facts.secrets.external, facts.spec.identity.kind.noun
+    found = facts.secrets.target if external is None else external
     if isinstance(found, EffectError):
         return Wait.on(found, reason=DEPENDENCY_UNAVAILABLE)
     if isinstance(found, Secret):
@@ -111,12 +112,14 @@ def may_be_projected(secret: Secret, external: Manifest | None) -> bool:
 def has_left_over_secret(facts: AccountFacts) -> bool:
     """Return whether an account without a row has the Secret of a predecessor, as from a backup."""
     wanted = intent(facts.spec, facts.instance)
-    return facts.server.row is None and is_left_over(wanted, facts.secret, facts.external_secret)
+    return facts.server.row is None and is_left_over(
+        wanted, facts.secrets.target, facts.secrets.external
+    )
 
 
 def projected(facts: AccountFacts) -> Verdict[Provision]:
     """External Secrets has written the Secret from the current credential."""
-    external, secret = facts.external_secret, facts.secret
+    external, secret = facts.secrets.external, facts.secrets.target
     assert isinstance(external, dict)  # noqa: S101  guaranteed by the order of the gates
     if isinstance(secret, EffectError):
         return Wait.on(secret, reason=DEPENDENCY_UNAVAILABLE)
@@ -133,7 +136,11 @@ def projected(facts: AccountFacts) -> Verdict[Provision]:
 def _sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
     ready = manifests.condition(external, "Ready")
     name = f"ExternalSecret {facts.spec.external_secret_name}"
-    store_name = facts.store.value if isinstance(facts.store, Found) else "of the ExternalSecret"
+    store_name = (
+        facts.secrets.store.value
+        if isinstance(facts.secrets.store, Found)
+        else "of the ExternalSecret"
+    )
     store = f"{facts.spec.config.store_kind} {store_name} exists and is Ready"
     if not ready:
         return f"{name} has no status: check that External Secrets runs and that {store}"
@@ -208,12 +215,14 @@ def login_works(facts: AccountFacts) -> Verdict[Provision]:
 
 def is_serving(facts: AccountFacts) -> bool:
     """Return whether the Secret is current and its values can log in."""
-    external = facts.external_secret
+    external = facts.secrets.external
     return (
         isinstance(external, dict)
-        and isinstance(facts.secret, Secret)
+        and isinstance(facts.secrets.target, Secret)
         and manifests.controller_uid(external) == facts.spec.identity.uid
-        and not (_sync_fault(facts, external) or _secret_fault(facts, external, facts.secret))
+        and not (
+            _sync_fault(facts, external) or _secret_fault(facts, external, facts.secrets.target)
+        )
         and isinstance(facts.probe, SessionInfo | LimitReached)
     )
 

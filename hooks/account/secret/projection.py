@@ -36,7 +36,7 @@ class Projection:
 
 def desired(facts: AccountFacts) -> Manifest | None:
     """Return the ExternalSecret of a verified account; None if it cannot be published now."""
-    credential, store, before = facts.credential, facts.store, facts.external_secret
+    credential, store, before = facts.credential, facts.secrets.store, facts.secrets.external
     if (
         secret.name_conflict(facts)
         or not isinstance(credential, StoredCredential)
@@ -52,12 +52,14 @@ def desired(facts: AccountFacts) -> Manifest | None:
     if not facts.is_accepted:
         return child
     interval = facts.spec.config.refresh_seconds
-    return external_secret.with_periodic_refresh(child, facts.own_child or {}, interval, facts.now)
+    return external_secret.with_periodic_refresh(
+        child, facts.secrets.own_child or {}, interval, facts.now
+    )
 
 
 def restoring(facts: AccountFacts) -> Condition | None:
     """Return the condition that keeps a deleted ExternalSecret from looking like a first one."""
-    return _RESTORING if facts.external_secret is None and facts.previous.was_published else None
+    return _RESTORING if facts.secrets.external is None and facts.previous.was_published else None
 
 
 def maintain(facts: AccountFacts, parent: Manifest, now: datetime) -> Projection | None:
@@ -65,8 +67,8 @@ def maintain(facts: AccountFacts, parent: Manifest, now: datetime) -> Projection
 
     Returns None if the Secret was never published, or its credential cannot be verified.
     """
-    exists = facts.external_secret is not None
-    if not (facts.previous.was_published or facts.projected_stamp):
+    exists = facts.secrets.external is not None
+    if not (facts.previous.was_published or facts.secrets.stamp):
         return None
     if not (facts.verified_credential if exists else facts.is_accepted):
         return None

@@ -48,7 +48,7 @@ def inspect(
     if choices.password:
         credentials = Credentials(spec.role, choices.password)
     elif "credential" in required and "imported" not in required and not choices.new_password:
-        credentials = passwords.in_secret(facts.secret, row)
+        credentials = passwords.in_secret(facts.secrets.target, row)
         findings = replace(findings, is_from_secret=True, obstacle=_obstacle(facts, row, session))
     elif "revert" in required:
         findings = replace(findings, obstacle=_obstacle(facts, row, session))
@@ -56,9 +56,9 @@ def inspect(
 
 
 def _obstacle(facts: AccountFacts, row: Row, session: AccountSession) -> str | None:
-    if isinstance(facts.secret, EffectError):
-        return str(facts.secret)
-    held = passwords.in_secret(facts.secret, row)
+    if isinstance(facts.secrets.target, EffectError):
+        return str(facts.secrets.target)
+    held = passwords.in_secret(facts.secrets.target, row)
     if held is None:
         return None
     return passwords.obstacle(row, held.username, facts.instance.endpoint, session)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks.account.credential import refill
-from hooks.account.facts import AccountFacts, secret_credentials
+from hooks.account.facts import AccountFacts
 from hooks.account.ownership import adoption
 from hooks.account.secret import external_secret
+from hooks.account.secret.facts import secret_credentials
 from hooks.account.session import AccountSession
 from hooks.account.spec import login_child_name
 from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret, StoredCredential

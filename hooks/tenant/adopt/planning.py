@@ -57,7 +57,7 @@ def _other_problems(tenant: TenantFacts) -> tuple[str, ...]:
     if any(each.is_restored_slot for each in facts.members.values()):
         return ()
     verdict = evaluate(PROVISIONING_GATES, tenant).verdict
-    if secret.is_restored(facts.external_secret) and verdict == secret.name_conflict(facts):
+    if secret.is_restored(facts.secrets.external) and verdict == secret.name_conflict(facts):
         return ()
     return (verdict.message,) if isinstance(verdict, Stuck) else ()
 

@@ -17,9 +17,9 @@ from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import TypeVar
 
-from hooks.account.facts import secret_credentials
 from hooks.account.ownership.adoption import StepName
 from hooks.account.secret import gates as secret
+from hooks.account.secret.facts import secret_credentials
 from hooks.account.server import Previous
 from hooks.account.session import connect
 from hooks.account.spec import Config, login_child_name, reference_problems

@@ -133,7 +133,7 @@ def _with_restored_external_secrets(plan: Plan, tenant: facts.TenantFacts, api: 
 
     if plan.problems:
         return plan
-    own = if_restored(tenant.account.external_secret)
+    own = if_restored(tenant.account.secrets.external)
     return replace(plan, restored_external_secret=own, logins=tuple(map(of_login, plan.logins)))
 
 
