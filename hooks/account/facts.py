@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import TypeVar
 
 from hooks.account.credential.history import NotReusable
+from hooks.account.rotation import facts as rotation
 from hooks.account.secret.facts import SecretFacts, secret_credentials
 from hooks.account.server import Instance, ServerFacts
 from hooks.account.session import AccountSession
@@ -91,30 +92,14 @@ class AccountFacts(ServerFacts):
         return is_other and not self.is_accepted
 
     @property
-    def has_new_token(self) -> bool:
-        """Whether rotate-now has a value that was not handled yet."""
-        token, row = self.spec.options.rotate_now, self.server.row
-        return token is not None and row is not None and token not in row.rotation.tokens
-
-    @property
     def username(self) -> str:
-        """The role that applications log in with: the original one, unless rotation is in use."""
-        found = current_credentials(self)
-        return found.username if found and found.username in self.row.usernames else self.row.role
-
-    @property
-    def schedule(self) -> int | None:
-        """The interval in seconds. A mistake in the annotation does not turn rotation off."""
-        options = self.spec.options
-        is_invalid = "rotate_every" in options.invalid
-        return self.row.rotation.interval if is_invalid else options.rotate_every
+        """The role that applications log in with."""
+        return rotation.username(self, current_credentials(self))
 
     @property
     def is_rotating(self) -> bool:
         """Whether there is a schedule, or the return to the original role is not complete."""
-        state = self.row.rotation
-        traces = state.since or state.slots or self.username != self.row.role
-        return bool(self.spec.options.rotate_every or traces)
+        return rotation.is_rotating(self, self.username)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -170,4 +155,4 @@ def current_credentials(facts: AccountFacts) -> Credentials | None:
         found = facts.credential.credentials
     elif isinstance(facts.credential, EffectError) and isinstance(facts.secrets.target, Secret):
         found = secret_credentials(facts.secrets.target)
-    return found and facts.row.credentials(found)
+    return facts.row.credentials(found) if found and facts.server.row else None

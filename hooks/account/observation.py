@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from hooks.account.credential import history, refill
 from hooks.account.facts import AUTHENTICATED, AccountFacts, current_credentials
+from hooks.account.rotation.facts import has_new_token, read_members, schedule
 from hooks.account.secret.facts import FORCE_SYNC, read_secrets, secret_credentials
 from hooks.account.server import Instance, Previous, intent, read_is_live, read_server
 from hooks.account.session import AccountSession
@@ -53,21 +54,13 @@ def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
         facts,
         refill=_refill(facts, session),
     )
-    if facts.has_verified_role and _uses_rotation(facts):
-        facts = replace(facts, members=session.accounts().slots.members(facts.row))
+    facts = replace(facts, members=read_members(facts, current_credentials(facts), session))
     # A new account is tested once it has its Secret, which saves a login. A client endpoint is
     # tested before it is published.
     is_known = facts.previous.was_published or facts.has_unverified_version
     if facts.secrets.target is None and not is_known and not facts.instance.client_endpoint:
         return facts
     return with_probe(facts, session)
-
-
-def _uses_rotation(facts: AccountFacts) -> bool:
-    # A server that was restored without its registry shows a rotation only in the catalog.
-    is_retired = facts.server.role and facts.server.role.has_retired_password
-    revocation = facts.spec.options.rotate_now or facts.row.rotation.revoked_before
-    return bool(facts.is_rotating or revocation or is_retired)
 
 
 def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
@@ -96,7 +89,7 @@ def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
         if isinstance(revoked, EffectError):
             return replace(facts, credential=revoked, probe=UNREAD)
         facts = replace(facts, is_revoked=facts.is_revoked or revoked)
-    if facts.schedule is None and row.role in facts.members.previous(facts.username):
+    if schedule(facts) is None and row.role in facts.members.previous(facts.username):
         endpoint = replace(facts.instance.endpoint, database=row.database)
         original = history.original_password(found, row, endpoint, services)
         facts = replace(facts, original_password=original)
@@ -114,7 +107,7 @@ def _with_checked_version(facts: AccountFacts, session: AccountSession) -> Accou
     checked = read_or_error(
         lambda: refill.check_version(found, stamp, spec.kv_path, session.services.credentials)
     )
-    if isinstance(checked, refill.Outdated) and facts.has_new_token:
+    if isinstance(checked, refill.Outdated) and has_new_token(facts):
         return replace(facts, is_revoked=True)  # it is replaced, so it needs no approval
     return replace(facts, credential=checked)
 

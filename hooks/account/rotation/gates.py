@@ -27,6 +27,7 @@ from hooks.account.rotation.actions import (
     StageCredential,
     stored,
 )
+from hooks.account.rotation.facts import schedule
 from hooks.account.secret import client_endpoint
 from hooks.clients import Credentials, Member
 from hooks.clients.postgres.roles.slots import MAX_SETTINGS
@@ -43,7 +44,7 @@ BLOCKED = "RotationBlocked"
 def seconds_left(facts: AccountFacts) -> float | None:
     """Return the time until the current interval ends, if one has begun."""
     state = facts.row.rotation
-    interval = facts.schedule or state.interval
+    interval = schedule(facts) or state.interval
     return None if state.since is None or interval is None else state.since + interval - facts.now
 
 
@@ -55,7 +56,7 @@ def is_due(facts: AccountFacts) -> bool:
 
 def is_late(facts: AccountFacts) -> bool:
     """Return whether a password should have been replaced or retired by now."""
-    if facts.schedule is not None:
+    if schedule(facts) is not None:
         return is_due(facts)
     has_previous = bool(facts.members.previous(facts.username))
     return facts.username != facts.row.role or (has_previous and is_due(facts))
@@ -87,7 +88,7 @@ def _act(action: Provision, message: str) -> Act[Provision]:
 def _next_username(facts: AccountFacts) -> str | None:
     """Return the role to rotate to now, if any."""
     original, first, second = facts.row.usernames
-    if facts.schedule is None:
+    if schedule(facts) is None:
         return None if facts.username == original else original
     if not is_due(facts):
         return None
@@ -107,7 +108,7 @@ def interval_recorded(facts: AccountFacts) -> Verdict[Provision]:
     if facts.instance.deleting:
         return Wait(BLOCKED, f"PostgreSQLInstance {facts.instance.name} is being deleted")
     version, state = stored(facts), facts.row.rotation
-    since, stamp, interval = state.since, state.stamp, facts.schedule or state.interval
+    since, stamp, interval = state.since, state.stamp, schedule(facts) or state.interval
     if since is None:
         created = manifests.timestamp(version.created)
         since, stamp = min(facts.now, created.timestamp() if created else facts.now), version.stamp
@@ -120,7 +121,7 @@ def interval_recorded(facts: AccountFacts) -> Verdict[Provision]:
 
 def slots_usable(facts: AccountFacts) -> Verdict[Provision]:
     """Both slot names are available, and sessions of a slot would have the same current_user."""
-    if facts.schedule is None:
+    if schedule(facts) is None:
         return Met()
     for name, member in sorted(facts.members.items()):
         problem = f"role {name!r} exists and was not created for rotation"
@@ -140,7 +141,7 @@ def slots_usable(facts: AccountFacts) -> Verdict[Provision]:
 
 def settings_copied(facts: AccountFacts) -> Verdict[Provision]:
     """The slots have the settings of the original role before one of them is published."""
-    return Met() if facts.schedule is None else _settings(facts)
+    return Met() if schedule(facts) is None else _settings(facts)
 
 
 def _settings(facts: AccountFacts) -> Verdict[Provision]:
@@ -157,7 +158,7 @@ def _settings(facts: AccountFacts) -> Verdict[Provision]:
 def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
     """The previous password is retired after one interval, once no client uses it."""
     for name, member in _previous(facts).items() if is_due(facts) else ():
-        if name == facts.row.role and facts.schedule is None:
+        if name == facts.row.role and schedule(facts) is None:
             continue  # it is about to be published again, and its clients can stay connected
         if member.has_sessions:
             return Wait(
@@ -172,7 +173,7 @@ def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
 def slots_empty(facts: AccountFacts) -> Verdict[Provision]:
     """Nothing belongs or is granted to a slot, so clients lose nothing when they switch."""
     role, database = facts.row.role, facts.row.database
-    if facts.schedule is None and facts.username != role:
+    if schedule(facts) is None and facts.username != role:
         return Met()  # the original role returns first
     for name, slot in facts.members.slots.items():
         if slot.owns_objects:
@@ -210,7 +211,7 @@ def next_role_ready(facts: AccountFacts) -> Verdict[Provision]:
 def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     """Without a schedule, a password that the original role still has is reused or outlived."""
     role = facts.row.role
-    if facts.schedule is not None or role not in _previous(facts):
+    if schedule(facts) is not None or role not in _previous(facts):
         return Met()
     password = facts.original_password
     if isinstance(password, Credentials):
@@ -229,7 +230,7 @@ def published(facts: AccountFacts) -> Verdict[Provision]:
         return _act(StageCredential(name), "staging the next credential")
     if name is None:
         return Met()
-    postponed = client_endpoint.rotation_wait(facts, BLOCKED) if facts.schedule else None
+    postponed = client_endpoint.rotation_wait(facts, BLOCKED) if schedule(facts) else None
     publish = _act(PublishCredential(name), f"rotating to role {name!r}")
     return _separate_reads(facts) or postponed or publish
 
@@ -253,7 +254,7 @@ def _separate_reads(facts: AccountFacts) -> Wait | Stuck | None:
 
 def slots_dropped(facts: AccountFacts) -> Verdict[Provision]:
     """Without a schedule, the slots are dropped once they are retired."""
-    if facts.schedule is not None:
+    if schedule(facts) is not None:
         return Met()
     if _previous(facts):
         return Wait(RECONCILING, "retiring the previous role when the current interval ends")

@@ -9,6 +9,7 @@ from hooks.account.credential.gates import generate
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.rotation.actions import confirmed, stored
+from hooks.account.rotation.facts import has_new_token
 from hooks.account.session import AccountSession
 from hooks.core import events
 from hooks.core.decision import Act
@@ -19,7 +20,7 @@ _REMEMBERED_TOKENS = 100
 
 def is_pending(facts: AccountFacts) -> bool:
     """Return whether rotate-now has a new token, or a revoked password is back in OpenBao."""
-    return facts.is_revoked or facts.has_new_token
+    return facts.is_revoked or has_new_token(facts)
 
 
 def pending(facts: AccountFacts) -> Act[Provision] | None:

@@ -8,6 +8,7 @@ from hooks.account.facts import AccountFacts, Provision
 from hooks.account.options.model import AccountOptions
 from hooks.account.rotation import gates as rotation
 from hooks.account.rotation import revocation
+from hooks.account.rotation.facts import schedule
 from hooks.account.server import Previous
 from hooks.clients import Rotation
 from hooks.core import durations
@@ -46,7 +47,7 @@ def condition(facts: AccountFacts, verdict: Verdict[Provision]) -> Condition | N
     if isinstance(verdict, Met):
         if pending:  # the account is Ready on the strength of its Secret
             return Condition(ROTATED, "False", OVERDUE, "the credential cannot be read")
-        every = durations.describe(facts.schedule or 0)
+        every = durations.describe(schedule(facts) or 0)
         return Condition(ROTATED, "True", "OnSchedule", f"the credential is rotated every {every}")
     if isinstance(verdict, Act) or verdict.reason == RECONCILING:
         return Condition(ROTATED, "Unknown", RECONCILING, verdict.message)
@@ -96,7 +97,7 @@ def recheck(facts: AccountFacts, verdict: Verdict[Provision]) -> float:
         return verdict.recheck
     left = rotation.seconds_left(facts) or 0
     # A quarter of the interval bounds the delay, and keeps the responses of idle syncs identical.
-    step = (facts.schedule or facts.row.rotation.interval or MAX_BACKOFF_MANUAL) / 4
+    step = (schedule(facts) or facts.row.rotation.interval or MAX_BACKOFF_MANUAL) / 4
     return step if left > 0 else min(step, MAX_BACKOFF_TRANSIENT)
 
 

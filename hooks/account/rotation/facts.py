@@ -1,0 +1,49 @@
+"""The rotation that is requested for an account, and the roles that take part in it."""
+
+from __future__ import annotations
+
+from hooks.account.server import ServerFacts
+from hooks.account.session import AccountSession
+from hooks.clients import (
+    AccountRoles,
+    Credentials,
+)
+
+
+def has_new_token(facts: ServerFacts) -> bool:
+    """Return whether rotate-now has a value that was not handled yet."""
+    token, row = facts.spec.options.rotate_now, facts.server.row
+    return token is not None and row is not None and token not in row.rotation.tokens
+
+
+def schedule(facts: ServerFacts) -> int | None:
+    """Return the interval in seconds. A mistake in the annotation does not turn rotation off."""
+    options = facts.spec.options
+    is_invalid = "rotate_every" in options.invalid
+    return facts.row.rotation.interval if is_invalid else options.rotate_every
+
+
+def username(facts: ServerFacts, current: Credentials | None) -> str:
+    """Return the role that applications log in with: the original one, or a slot."""
+    row = facts.row
+    return current.username if current and current.username in row.usernames else row.role
+
+
+def is_rotating(facts: ServerFacts, used_role: str) -> bool:
+    """Return whether there is a schedule, or the return to the original role is not complete."""
+    state = facts.row.rotation
+    traces = state.since or state.slots or used_role != facts.row.role
+    return bool(facts.spec.options.rotate_every or traces)
+
+
+def read_members(
+    facts: ServerFacts, current: Credentials | None, session: AccountSession
+) -> AccountRoles:
+    """Read the original role and its slots; none unless rotation is in use. Raises EffectError."""
+    if not facts.has_verified_role:
+        return AccountRoles()
+    # A server that was restored without its registry shows a rotation only in the catalog.
+    is_retired = facts.server.role and facts.server.role.has_retired_password
+    revocation = facts.spec.options.rotate_now or facts.row.rotation.revoked_before
+    is_used = is_rotating(facts, username(facts, current)) or revocation or is_retired
+    return session.accounts().slots.members(facts.row) if is_used else AccountRoles()
