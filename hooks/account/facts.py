@@ -10,22 +10,23 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TypeVar
 
+from hooks.account.credential.facts import CredentialFacts, Finding, in_use
 from hooks.account.credential.history import NotReusable
+from hooks.account.credential.refill import Outdated
 from hooks.account.rotation import facts as rotation
-from hooks.account.secret.facts import SecretFacts, secret_credentials
+from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Instance, ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients import (
     AccountRoles,
     Credentials,
     Row,
-    Secret,
     SessionInfo,
     StoredCredential,
 )
 from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.clients.postgres.roles.settings import FoundSettings
-from hooks.core.errors import Denied, EffectError
+from hooks.core.errors import Denied, EffectError, Unavailable
 from hooks.core.reads import UNREAD, Absent, Found, Unread
 
 AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
@@ -41,34 +42,39 @@ class AccountFacts(ServerFacts):
         client_probe: the same through the client endpoint, once the server accepts the password.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
-        is_revoked: a restore or a rollback has brought back a password that rotate-now revokes.
+        has_revoked_password: an earlier version, which rotate-now revoked, has the same password.
         original_password: the credentials to republish while rotation is turning off, or why not.
-        refill: the Secret's credentials, if they log in and OpenBao has none or older ones; only
-            read if OpenBao could be.
     """
 
-    credential: StoredCredential | EffectError | None
+    vault: CredentialFacts
     secrets: SecretFacts
     probe: SessionInfo | EffectError | Unread = UNREAD
     live: Found[bool] | EffectError | Unread = UNREAD
     members: AccountRoles = field(default_factory=AccountRoles)
     client_probe: SessionInfo | EffectError | Unread = UNREAD
-    is_revoked: bool = False
+    has_revoked_password: bool = False
     original_password: Credentials | NotReusable | Unread = UNREAD
-    refill: Credentials | EffectError | Absent | Unread = UNREAD
+
+    @property
+    def credential_finding(self) -> Finding:
+        """The credential, for code that must tell an outdated one from a failed read."""
+        return self.vault.finding(self)
+
+    @property
+    def credential(self) -> StoredCredential | EffectError | None:
+        """The credential. An outdated one is as unusable as one that could not be read."""
+        found = self.credential_finding
+        return Unavailable("OpenBao", str(found)) if isinstance(found, Outdated) else found
 
     @property
     def verified_credential(self) -> StoredCredential | None:
         """The credential, if both it and the role that it names are verified as this object's."""
-        found = self.credential
-        if not (self.has_verified_role and self.spec.identity.owns(found) and found.credentials):
-            return None
-        is_recorded = (self.spec.kv_path, found.credentials.username) == (
-            self.row.kv_path,
-            self.username,
-        )
-        is_foreign = self.username in self.members and not self.members[self.username].is_recorded
-        return found if is_recorded and not is_foreign else None
+        return self.vault.verified(self, self.members)
+
+    @property
+    def is_revoked(self) -> bool:
+        """Whether a restore or a rollback has brought back a password that rotate-now revokes."""
+        return self.vault.is_revoked(self) or self.has_revoked_password
 
     @property
     def is_accepted(self) -> bool:
@@ -150,9 +156,4 @@ def account_of(facts: Observed) -> AccountFacts:
 
 def current_credentials(facts: AccountFacts) -> Credentials | None:
     """Return the username and password from OpenBao, or from the Secret while that is down."""
-    found = None
-    if isinstance(facts.credential, StoredCredential):
-        found = facts.credential.credentials
-    elif isinstance(facts.credential, EffectError) and isinstance(facts.secrets.target, Secret):
-        found = secret_credentials(facts.secrets.target)
-    return facts.row.credentials(found) if found and facts.server.row else None
+    return in_use(facts, facts.credential_finding, facts.secrets)

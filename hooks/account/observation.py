@@ -4,22 +4,21 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hooks.account.credential import history, refill
+from hooks.account.credential import history
+from hooks.account.credential.facts import CredentialFacts, read_age, read_credential
 from hooks.account.facts import AUTHENTICATED, AccountFacts, current_credentials
-from hooks.account.rotation.facts import has_new_token, read_members, schedule
-from hooks.account.secret.facts import FORCE_SYNC, read_secrets, secret_credentials
+from hooks.account.rotation.facts import read_members, schedule
+from hooks.account.secret.facts import read_secrets
 from hooks.account.server import Instance, Previous, intent, read_is_live, read_server
 from hooks.account.session import AccountSession
 from hooks.account.spec import AccountSpec
 from hooks.clients import (
-    Credentials,
     SessionInfo,
     StoredCredential,
 )
 from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed
 from hooks.core.errors import EffectError, Refused, read_or_error
-from hooks.core.reads import ABSENT, UNREAD, Absent, Unread, read_or_absent
-from hooks.shared import manifests
+from hooks.core.reads import UNREAD, Unread
 
 _POSTPONED = "the test login is postponed while the server has few free connections"
 
@@ -33,7 +32,14 @@ def observe(
     live = read_is_live(found, session)
     secrets = read_secrets(found, session)
     facts = AccountFacts(
-        spec, previous, found.now, instance, found.server, credential, secrets, live=live
+        spec,
+        previous,
+        found.now,
+        instance,
+        found.server,
+        CredentialFacts(credential),
+        secrets,
+        live=live,
     )
     return _completed(facts, session)
 
@@ -49,11 +55,8 @@ def refresh(facts: AccountFacts, session: AccountSession) -> AccountFacts:
 
 def _completed(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     """Add the facts that depend on the registry row and the credential."""
-    facts = _with_checked_version(facts, session)
-    facts = replace(
-        facts,
-        refill=_refill(facts, session),
-    )
+    vault = read_credential(facts, facts.credential_finding, facts.secrets, session)
+    facts = replace(facts, vault=vault)
     facts = replace(facts, members=read_members(facts, current_credentials(facts), session))
     # A new account is tested once it has its Secret, which saves a login. A client endpoint is
     # tested before it is published.
@@ -70,7 +73,8 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
         # The stored password is set on the role next, so it must be confirmed as the current one.
         read = read_or_error(lambda: session.services.credentials.read(path, confirmed=True))
         if read != facts.credential:
-            facts = _with_checked_version(replace(facts, credential=read), session)
+            found = read_age(facts, read, facts.secrets, session)
+            facts = replace(facts, vault=replace(facts.vault, found=found))
             probe = _probe(facts, session)
     client_probe = (
         _client_probe(facts, session) if isinstance(probe, SessionInfo | LimitReached) else UNREAD
@@ -87,48 +91,13 @@ def _with_history(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     if found.stamp != facts.recorded_stamp or not isinstance(facts.probe, AUTHENTICATED):
         revoked = read_or_error(lambda: history.is_revoked(found, row, services.credentials))
         if isinstance(revoked, EffectError):
-            return replace(facts, credential=revoked, probe=UNREAD)
-        facts = replace(facts, is_revoked=facts.is_revoked or revoked)
+            return replace(facts, vault=replace(facts.vault, found=revoked), probe=UNREAD)
+        facts = replace(facts, has_revoked_password=revoked)
     if schedule(facts) is None and row.role in facts.members.previous(facts.username):
         endpoint = replace(facts.instance.endpoint, database=row.database)
         original = history.original_password(found, row, endpoint, services)
         facts = replace(facts, original_password=original)
     return facts
-
-
-def _with_checked_version(facts: AccountFacts, session: AccountSession) -> AccountFacts:
-    """Replace the credential with an error if it is older than the one that the role accepted."""
-    spec, found = facts.spec, facts.credential
-    # Teams can edit the ExternalSecret, so it counts only while the registry has no record.
-    stamp = facts.recorded_stamp or facts.secrets.stamp
-    is_approved = facts.secrets.own_child is not None and not facts.secrets.stamp
-    if is_approved or not (spec.identity.owns(found) and found.precedes(stamp)):
-        return facts
-    checked = read_or_error(
-        lambda: refill.check_version(found, stamp, spec.kv_path, session.services.credentials)
-    )
-    if isinstance(checked, refill.Outdated) and has_new_token(facts):
-        return replace(facts, is_revoked=True)  # it is replaced, so it needs no approval
-    return replace(facts, credential=checked)
-
-
-def _refill(
-    facts: AccountFacts, session: AccountSession
-) -> Credentials | EffectError | Absent | Unread:
-    row, secret, child = facts.row_of_name, facts.secrets.target, facts.secrets.external
-    found = refill.stored(facts.credential)
-    if facts.credential is not None and found is None:
-        return UNREAD
-    if not (row and row.was_enabled and facts.server.database and secret):
-        return ABSENT
-    if isinstance(secret, EffectError):
-        return secret
-    if isinstance(child, EffectError):
-        return child
-    # A restored ExternalSecret has no controller, but its stamp still dates the Secret.
-    stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
-    held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
-    return read_or_absent(lambda: refill.candidate(row, found, held, stamp, server))
 
 
 def _probe(facts: AccountFacts, session: AccountSession) -> SessionInfo | EffectError | Unread:

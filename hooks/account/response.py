@@ -151,7 +151,7 @@ class Responder:
         children = contract.unchanged_children(self.request)
         previous = Previous.of(self.request.parent)
         if isinstance(observation, AccountFacts):
-            credential, is_accepted = observation.credential, observation.is_accepted
+            credential, is_accepted = observation.credential_finding, observation.is_accepted
             return projection.keep(children, credential, previous, is_accepted=is_accepted)
         # The account was not read, so no new password can be set. A Secret can still be refreshed.
         read = partial(self.services.credentials.read, self.kv_path)

@@ -62,7 +62,10 @@ def _required_steps(account: AccountFacts) -> list[StepName]:
         return ["lost"] if secret.has_left_over_secret(account) else []
     if row is None:
         wanted = intent(account.spec, account.instance)
-        return ["restored", *adoption.password_steps(wanted, account.credential, account.refill)]
+        return [
+            "restored",
+            *adoption.password_steps(wanted, account.credential_finding, account.vault.refill),
+        ]
     if row.role_oid is None:
         return []
     differences: dict[StepName, bool] = {
@@ -71,7 +74,7 @@ def _required_steps(account: AccountFacts) -> list[StepName]:
         "instance": row.instance_uid != account.instance.uid,
     }
     steps = [step for step, differs in differences.items() if differs]
-    return steps + adoption.password_steps(row, account.credential, account.refill)
+    return steps + adoption.password_steps(row, account.credential_finding, account.vault.refill)
 
 
 def registered(facts: AccountFacts) -> Verdict[Provision]:

@@ -32,7 +32,7 @@ def required(facts: AccountFacts) -> list[StepName]:
         steps.append("restored")
     if "moved" in steps:
         return steps
-    return steps + adoption.password_steps(recorded, facts.credential, facts.refill)
+    return steps + adoption.password_steps(recorded, facts.credential_finding, facts.vault.refill)
 
 
 def _ownership_steps(facts: AccountFacts, recorded: Row) -> list[StepName]:
@@ -86,5 +86,5 @@ def base_path_fix(row: Row) -> str:
 
 def has_credential_of_another_instance(facts: AccountFacts) -> bool:
     """Return whether the metadata of the Tenant's credential names a different Instance UID."""
-    stored, identity = refill.stored(facts.credential), facts.spec.identity
+    stored, identity = refill.stored(facts.credential_finding), facts.spec.identity
     return identity.owns(stored) and stored.owner.get("instance-uid") != facts.instance.uid

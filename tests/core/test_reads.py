@@ -6,6 +6,7 @@ from typing import get_args, get_origin, get_type_hints
 
 import pytest
 
+from hooks.account.credential.facts import CredentialFacts
 from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import AccountFacts
 from hooks.account.secret.facts import SecretFacts
@@ -14,7 +15,7 @@ from hooks.login.facts import LoginDeletion, LoginFacts
 from hooks.tenant.facts import TenantFacts
 
 FACTS = [AccountFacts, TenantFacts, LoginFacts, DeletionFacts, LoginDeletion]
-FACTS += [SecretFacts]
+FACTS += [SecretFacts, CredentialFacts]
 
 
 @pytest.mark.parametrize("marker", [UNREAD, ABSENT])

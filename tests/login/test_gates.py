@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from hooks.account import sync
+from hooks.account.credential.facts import CredentialFacts
 from hooks.account.facts import AccountFacts
 from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Previous
@@ -75,7 +76,7 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
         now=NOW.timestamp(),
         instance=OBSERVED_INSTANCE,
         server=server or replace(SERVER, row=row),
-        credential=STORED,
+        vault=CredentialFacts(STORED),
         secrets=SecretFacts(OWN.uid, None, None),
         live=live,
     )

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from hooks.account import sync
+from hooks.account.credential.facts import CredentialFacts
 from hooks.account.facts import AccountFacts
 from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Instance, Previous
@@ -266,7 +267,7 @@ ACCOUNT = AccountFacts(
     now=NOW.timestamp(),
     instance=OBSERVED_INSTANCE,
     server=OBSERVED_SERVER,
-    credential=CREDENTIAL,
+    vault=CredentialFacts(CREDENTIAL),
     secrets=SecretFacts(ROW.uid, external_secret(), SECRET),
     probe=SessionInfo(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
 )
@@ -274,6 +275,8 @@ READY = TenantFacts(spec(), ACCOUNT.previous, instance=OBSERVED_INSTANCE, observ
 """A Ready Tenant."""
 
 _OF_SUBJECTS = {
+    "credential": ("vault", "found"),
+    "refill": ("vault", "refill"),
     "external_secret": ("secrets", "external"),
     "secret": ("secrets", "target"),
 }

@@ -43,7 +43,7 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
 
 
 def _unread(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
-    if isinstance(error, Outdated):
+    if isinstance(facts.credential_finding, Outdated):
         return _outdated(facts)
     serving = not isinstance(error, Misconfigured) and is_serving(facts)
     return Met() if serving else Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
@@ -79,7 +79,7 @@ def _outdated(facts: AccountFacts) -> Stuck:
     path = facts.spec.kv_path
     problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
     # A locked role rejects the current password too.
-    if facts.refill is ABSENT and isinstance(facts.secrets.target, Secret):
+    if facts.vault.refill is ABSENT and isinstance(facts.secrets.target, Secret):
         problem += (
             " to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
             " not lock the role out; otherwise,"
@@ -150,7 +150,7 @@ class TakeOverCredential:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         owner = facts.spec.identity.owner(self.instance, self.instance_uid)
         session.services.credentials.reassign(self.path, owner, was=self.old)
-        return replace(facts, credential=session.services.credentials.read(self.path))
+        return _with_stored(facts, session.services.credentials.read(self.path))
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +163,7 @@ class ReserveCredential:
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         owner = facts.spec.identity.owner(self.instance, self.instance_uid)
-        return replace(facts, credential=session.services.credentials.reserve(self.path, owner))
+        return _with_stored(facts, session.services.credentials.reserve(self.path, owner))
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,7 +178,11 @@ class StoreCredential:
         store = session.services.credentials
         written = store.store(self.path, generate(self.username), after=self.after)
         owner = facts.credential.owner if isinstance(facts.credential, StoredCredential) else {}
-        return replace(facts, credential=replace(written, owner=owner))
+        return _with_stored(facts, replace(written, owner=owner))
+
+
+def _with_stored(facts: AccountFacts, stored: StoredCredential | None) -> AccountFacts:
+    return replace(facts, vault=replace(facts.vault, found=stored))
 
 
 def generate(username: str) -> Credentials:

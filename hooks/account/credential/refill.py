@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Postgres, Row, StoredCredential
 from hooks.clients.openbao.store import version_of
@@ -10,29 +10,29 @@ from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.core.errors import Denied, Refused, Unavailable, read_or_error
 
 
-class Outdated(Unavailable):
+@dataclass(frozen=True, slots=True)
+class Outdated:
     """The active OpenBao node has an older version than the one that the role accepted."""
 
-    def __init__(self, detail: str, found: StoredCredential) -> None:
-        super().__init__("OpenBao", detail)
-        self.found = found
+    found: StoredCredential
+
+    def __str__(self) -> str:
+        return f"version {self.found.version} of the credential is older than the last one"
 
 
 def check_version(
     found: StoredCredential, accepted: str, path: str, store: CredentialStore
-) -> StoredCredential:
-    """Return a version that was created before the accepted one, if a clock explains that.
+) -> StoredCredential | Outdated:
+    """Examine a version that was created before the accepted one: a clock can explain that too.
 
     Raises:
-        Outdated: OpenBao was restored.
         EffectError: the read may have been stale.
     """
     if found.version > version_of(accepted) and store.has_version(path, accepted):
         return found
-    stale = f"version {found.version} of the credential is older than the last one"
     if read_or_error(lambda: store.read(path, confirmed=True)) == found:
-        raise Outdated(stale, found)
-    raise Unavailable("OpenBao", f"{stale}: a standby may be lagging")
+        return Outdated(found)
+    raise Unavailable("OpenBao", f"{Outdated(found)}: a standby may be lagging")
 
 
 def stored(credential: object) -> StoredCredential | None:

@@ -58,8 +58,7 @@ def password_steps(
     # A Secret that could not be tested may still work.
     if isinstance(candidate, Credentials | EffectError):
         return ["refill"]
-    is_unread = isinstance(credential, EffectError) and not refill.stored(credential)
-    if not (is_unread or refill.usable(credential, row)):
+    if not (isinstance(credential, EffectError) or refill.usable(credential, row)):
         return ["credential"]
     return ["revert"] if isinstance(credential, refill.Outdated) else []
 

@@ -18,7 +18,7 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
     assert row is not None  # noqa: S101  the plan has steps
     credentials = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
     owner = facts.spec.identity.owner(row.instance_name, row.instance_uid)
-    found = refill.stored(facts.credential)
+    found = refill.stored(facts.credential_finding)
     write_credential(store, row.kv_path, found, owner, credentials)
     if plan.has_step("revert"):
         approve_restored(store, row.kv_path, found)

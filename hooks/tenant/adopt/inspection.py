@@ -44,7 +44,7 @@ def inspect(
     if findings.owner.name != spec.role:
         return replace(findings, owner_role=admin.tenants.roles.role(findings.owner.name))
     row, required = former or intent(spec, facts.instance), steps.required(facts)
-    credentials = refill.usable(facts.credential, row)
+    credentials = refill.usable(facts.credential_finding, row)
     if choices.password:
         credentials = Credentials(spec.role, choices.password)
     elif "credential" in required and "imported" not in required and not choices.new_password:

@@ -78,7 +78,4 @@ def _checked(
         stamp = external_secret.stamp_of(child or {}) if is_own else ""
     if not stored.precedes(stamp):
         return stored
-    try:
-        return refill.check_version(stored, stamp, row.kv_path, services.credentials)
-    except refill.Outdated as outdated:
-        return outdated
+    return refill.check_version(stored, stamp, row.kv_path, services.credentials)

@@ -24,8 +24,8 @@ from hooks.tenant.gates import PROVISIONING_GATES
 def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | None = None) -> Plan:
     """Return the plan for a Tenant, given the UIDs of all existing PostgreSQLInstances."""
     facts = tenant.observation
-    credential = facts.credential if isinstance(facts, AccountFacts) else None
-    for read in (tenant.instance, facts, refill.stored(credential) or credential):
+    credential = facts.credential_finding if isinstance(facts, AccountFacts) else None
+    for read in (tenant.instance, facts, credential):
         if isinstance(read, EffectError):
             return Plan((str(read),))
     if not isinstance(facts, AccountFacts) or facts.instance.deleting:
@@ -46,8 +46,8 @@ def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | No
 
 def _why_unverified(draft: Plan, facts: AccountFacts, findings: Findings) -> str | None:
     """Return why the Secret's password, which the plan stores or replaces, could not be tested."""
-    if draft.has_step("refill") and isinstance(facts.refill, EffectError):
-        return str(facts.refill)
+    if draft.has_step("refill") and isinstance(facts.vault.refill, EffectError):
+        return str(facts.vault.refill)
     return findings.obstacle if draft.has_step("credential", "revert") else None
 
 
@@ -104,7 +104,7 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     if description:
         return Step(name, description)
     if "imported" not in steps.required(facts):
-        return Step.for_password(name, refill.stored(facts.credential))
+        return Step.for_password(name, refill.stored(facts.credential_finding))
     step, role = Step.for_password(name, None), facts.server.role
     effect = ", and set LOGIN on the role"
     if role and role.can_login:
@@ -121,8 +121,8 @@ def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Pl
     salt = verified.salt if verified else (former or row).uid.encode()
     if findings.can_record_salt and row.salt is None and (is_import or salt != row.uid.encode()):
         draft = replace(draft, row=replace(row, salt=base64.b64encode(salt).decode()))
-    if draft.has_step("refill") and isinstance(facts.refill, Credentials):
-        return replace(draft, verified=facts.refill)
+    if draft.has_step("refill") and isinstance(facts.vault.refill, Credentials):
+        return replace(draft, verified=facts.vault.refill)
     return replace(draft, verified=verified and replace(verified, salt=b""))
 
 

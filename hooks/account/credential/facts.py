@@ -1,0 +1,105 @@
+"""The observed credential of an account."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hooks.account.credential import refill
+from hooks.account.credential.refill import Outdated
+from hooks.account.rotation.facts import has_new_token
+from hooks.account.secret.facts import FORCE_SYNC, SecretFacts, secret_credentials
+from hooks.account.server import ServerFacts
+from hooks.account.session import AccountSession
+from hooks.clients import (
+    AccountRoles,
+    Credentials,
+    Secret,
+    StoredCredential,
+)
+from hooks.core.errors import EffectError, read_or_error
+from hooks.core.reads import ABSENT, UNREAD, Absent, Unread, read_or_absent
+from hooks.shared import manifests
+
+Finding = StoredCredential | Outdated | EffectError | None
+
+
+@dataclass(frozen=True, slots=True)
+class CredentialFacts:
+    """What OpenBao holds at the account's path.
+
+    Attributes:
+        refill: the Secret's credentials, if they log in and OpenBao has none or older ones; only
+            read if OpenBao could be.
+    """
+
+    found: Finding
+    refill: Credentials | EffectError | Absent | Unread = UNREAD
+
+    def is_revoked(self, facts: ServerFacts) -> bool:
+        """Return whether a restore has brought back a version that rotate-now is to replace."""
+        return isinstance(self.found, Outdated) and has_new_token(facts)
+
+    def finding(self, facts: ServerFacts) -> Finding:
+        """Return what was found. A revoked version is not Outdated: it needs no approval."""
+        return refill.stored(self.found) if self.is_revoked(facts) else self.found
+
+    def verified(self, facts: ServerFacts, members: AccountRoles) -> StoredCredential | None:
+        """Return the credential, if it and the role that it names are verified as the account's."""
+        found = self.finding(facts)
+        if not (facts.has_verified_role and facts.spec.identity.owns(found) and found.credentials):
+            return None
+        name = found.credentials.username
+        is_recorded = facts.spec.kv_path == facts.row.kv_path and name in facts.row.usernames
+        is_foreign = name in members and not members[name].is_recorded
+        return found if is_recorded and not is_foreign else None
+
+
+def in_use(facts: ServerFacts, found: Finding, secrets: SecretFacts) -> Credentials | None:
+    """Return the credentials from OpenBao, or from the Secret while that is down or outdated."""
+    held = None
+    if isinstance(found, StoredCredential):
+        held = found.credentials
+    elif found is not None and isinstance(secrets.target, Secret):
+        held = secret_credentials(secrets.target)
+    return facts.row.credentials(held) if held and facts.server.row else None
+
+
+def read_credential(
+    facts: ServerFacts, newest: Finding, secrets: SecretFacts, session: AccountSession
+) -> CredentialFacts:
+    """Read whether the newest version is outdated, and whether the Secret could replace it."""
+    found = read_age(facts, newest, secrets, session)
+    return CredentialFacts(found, _read_refill(facts, found, secrets, session))
+
+
+def read_age(
+    facts: ServerFacts, found: Finding, secrets: SecretFacts, session: AccountSession
+) -> Finding:
+    """Return a version as Outdated if it is older than the one that the role accepted."""
+    spec, store = facts.spec, session.services.credentials
+    # Teams can edit the ExternalSecret, so it counts only while the registry has no record.
+    stamp = facts.recorded_stamp or secrets.stamp
+    is_approved = secrets.own_child is not None and not secrets.stamp
+    if is_approved or not (spec.identity.owns(found) and found.precedes(stamp)):
+        return found
+    return read_or_error(lambda: refill.check_version(found, stamp, spec.kv_path, store))
+
+
+def _read_refill(
+    facts: ServerFacts, finding: Finding, secrets: SecretFacts, session: AccountSession
+) -> Credentials | EffectError | Absent | Unread:
+    row, secret, child = facts.row_of_name, secrets.target, secrets.external
+    if isinstance(finding, EffectError):
+        return UNREAD
+    if not (row and row.was_enabled and facts.server.database and secret):
+        return ABSENT
+    if isinstance(secret, EffectError):
+        return secret
+    if isinstance(child, EffectError):
+        return child
+    # A restored ExternalSecret has no controller, but its stamp still dates the Secret.
+    stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
+    held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
+    return read_or_absent(
+        lambda: refill.candidate(row, refill.stored(finding), held, stamp, server)
+    )
