@@ -11,8 +11,9 @@ from dataclasses import dataclass, field
 from typing import TypeVar
 
 from hooks.account.credential.facts import CredentialFacts, Finding, in_use
-from hooks.account.credential.history import NotReusable
+from hooks.account.credential.history import History
 from hooks.account.credential.refill import Outdated
+from hooks.account.role.probes import Probes
 from hooks.account.rotation import facts as rotation
 from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Instance, ServerFacts
@@ -21,39 +22,28 @@ from hooks.clients import (
     AccountRoles,
     Credentials,
     Row,
-    SessionInfo,
     StoredCredential,
 )
-from hooks.clients.postgres.errors import LimitReached, PreloadFailed
 from hooks.clients.postgres.roles.settings import FoundSettings
-from hooks.core.errors import Denied, EffectError, Unavailable
+from hooks.core.errors import EffectError, Unavailable
 from hooks.core.reads import UNREAD, Absent, Found, Unread
-
-AUTHENTICATED = (SessionInfo, LimitReached, Denied, PreloadFailed)
-"""The results of a login that PostgreSQL gives only after it has accepted the password."""
 
 
 @dataclass(frozen=True, slots=True)
 class AccountFacts(ServerFacts):
-    """The whole state of an account whose server could be read.
+    """The facts of each subject of an account, and what follows from several of them together.
 
     Attributes:
-        probe: the result of logging in with the credential.
-        client_probe: the same through the client endpoint, once the server accepts the password.
         live: the object exists and is not being deleted; only read if it has no managed row.
         members: the original role and its slots, by name; only read if rotation is in use.
-        has_revoked_password: an earlier version, which rotate-now revoked, has the same password.
-        original_password: the credentials to republish while rotation is turning off, or why not.
     """
 
     vault: CredentialFacts
     secrets: SecretFacts
-    probe: SessionInfo | EffectError | Unread = UNREAD
     live: Found[bool] | EffectError | Unread = UNREAD
     members: AccountRoles = field(default_factory=AccountRoles)
-    client_probe: SessionInfo | EffectError | Unread = UNREAD
-    has_revoked_password: bool = False
-    original_password: Credentials | NotReusable | Unread = UNREAD
+    probes: Probes = field(default_factory=Probes)
+    history: History = field(default_factory=History)
 
     @property
     def credential_finding(self) -> Finding:
@@ -74,15 +64,14 @@ class AccountFacts(ServerFacts):
     @property
     def is_revoked(self) -> bool:
         """Whether a restore or a rollback has brought back a password that rotate-now revokes."""
-        return self.vault.is_revoked(self) or self.has_revoked_password
+        return self.vault.is_revoked(self) or self.history.is_revoked
 
     @property
     def is_accepted(self) -> bool:
         """Whether the role accepts the stored password, or all earlier ones were revoked."""
         credential = self.verified_credential
         return credential is not None and (
-            isinstance(self.probe, AUTHENTICATED)
-            or credential.stamp == self.row.rotation.revoked_before
+            self.probes.is_authenticated or credential.stamp == self.row.rotation.revoked_before
         )
 
     @property

@@ -122,7 +122,7 @@ def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSessio
 def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     if not facts.is_verified or not facts.account.row.was_enabled:
         return facts
-    row, probe, access = facts.account.row, facts.account.probe, facts.access
+    row, probe, access = facts.account.row, facts.account.probes.direct, facts.access
 
     def read_as_owner() -> Privileges:
         with as_owner(facts.owner, row.role, session) as owner:

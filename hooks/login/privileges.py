@@ -128,7 +128,7 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
 
 def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     """The role can use the database, and no schema is open to PUBLIC."""
-    found, account, probe = facts.privileges, facts.account, facts.account.probe
+    found, account, probe = facts.privileges, facts.account, facts.account.probes.direct
     if isinstance(found, Unavailable) and isinstance(probe, SessionInfo):
         return Wait.on(found)
     if isinstance(probe, PreloadFailed):

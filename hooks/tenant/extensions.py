@@ -45,7 +45,11 @@ def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
     """Every extension in the spec is installed and recorded."""
     wanted, row = facts.spec.extensions, facts.account.row
     # The application may be using all connections of its limit.
-    probe = UNREAD if isinstance(facts.account.probe, LimitReached) else facts.account.probe
+    probe = (
+        UNREAD
+        if isinstance(facts.account.probes.direct, LimitReached)
+        else facts.account.probes.direct
+    )
     if probe is UNREAD and wanted <= row.extensions:
         return Met()
     if isinstance(probe, EffectError):
@@ -65,8 +69,10 @@ def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provis
     if names := tuple(name for name in missing if name in trusted):
         create = CreateExtension(row.database, names)
         return Act(create, PROVISIONING_FAILED, f"installing extension {', '.join(names)}")
-    if isinstance(facts.account.probe, LimitReached):  # an administrator may have installed it
-        return Wait.on(facts.account.probe, reason=PROVISIONING_FAILED)
+    if isinstance(
+        facts.account.probes.direct, LimitReached
+    ):  # an administrator may have installed it
+        return Wait.on(facts.account.probes.direct, reason=PROVISIONING_FAILED)
     return Stuck(
         PROVISIONING_FAILED,
         f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
@@ -89,7 +95,7 @@ class CreateExtension:
         advice = limits.advice(facts.instance.options, facts.row)
         with session.admin().explaining_connection_limits(facts.row.role, self.database, advice):
             probe = postgres.create_extension(endpoint, stored_credentials(facts), *self.extensions)
-        return replace(facts, probe=probe)
+        return replace(facts, probes=replace(facts.probes, direct=probe))
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,7 +41,7 @@ class TenantFacts(Observed):
         """The recorded extensions, limited to those found in the database if it was probed."""
         if (row := self.row_if_read) is None:  # without one, nothing is probed
             return frozenset()
-        recorded, probe = row.extensions, self.account.probe
+        recorded, probe = row.extensions, self.account.probes.direct
         if probe is UNREAD or isinstance(probe, LimitReached):
             return recorded
         return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
@@ -103,10 +103,10 @@ def _read_schemas(
 ) -> Found[dict[str, bool]] | EffectError | Unread:
     """Read the declared schemas as the owner, if its test login succeeded."""
     names, found = facts.spec.options.schemas, facts.account
-    if not names or found.probe is UNREAD:
+    if not names or found.probes.direct is UNREAD:
         return UNREAD
-    if isinstance(found.probe, EffectError):
-        return found.probe
+    if isinstance(found.probes.direct, EffectError):
+        return found.probes.direct
     endpoint = replace(found.instance.endpoint, database=found.row.database)
     owner = current_credentials(found)
     assert owner is not None  # noqa: S101  the test login used them

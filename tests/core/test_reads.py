@@ -7,15 +7,17 @@ from typing import get_args, get_origin, get_type_hints
 import pytest
 
 from hooks.account.credential.facts import CredentialFacts
+from hooks.account.credential.history import History
 from hooks.account.deletion import DeletionFacts
 from hooks.account.facts import AccountFacts
+from hooks.account.role.probes import Probes
 from hooks.account.secret.facts import SecretFacts
 from hooks.core.reads import ABSENT, UNREAD, Absent, Unread
 from hooks.login.facts import LoginDeletion, LoginFacts
 from hooks.tenant.facts import TenantFacts
 
 FACTS = [AccountFacts, TenantFacts, LoginFacts, DeletionFacts, LoginDeletion]
-FACTS += [SecretFacts, CredentialFacts]
+FACTS += [SecretFacts, CredentialFacts, Probes, History]
 
 
 @pytest.mark.parametrize("marker", [UNREAD, ABSENT])

@@ -10,6 +10,7 @@ from typing import Any
 from hooks.account import sync
 from hooks.account.credential.facts import CredentialFacts
 from hooks.account.facts import AccountFacts
+from hooks.account.role.probes import Probes
 from hooks.account.secret.facts import SecretFacts
 from hooks.account.server import Instance, Previous
 from hooks.account.spec import Config
@@ -269,12 +270,13 @@ ACCOUNT = AccountFacts(
     server=OBSERVED_SERVER,
     vault=CredentialFacts(CREDENTIAL),
     secrets=SecretFacts(ROW.uid, external_secret(), SECRET),
-    probe=SessionInfo(role="orders", database="orders", extensions=frozenset({"plpgsql"})),
+    probes=Probes(SessionInfo(role="orders", database="orders", extensions=frozenset({"plpgsql"}))),
 )
 READY = TenantFacts(spec(), ACCOUNT.previous, instance=OBSERVED_INSTANCE, observation=ACCOUNT)
 """A Ready Tenant."""
 
 _OF_SUBJECTS = {
+    "probe": ("probes", "direct"),
     "credential": ("vault", "found"),
     "refill": ("vault", "refill"),
     "external_secret": ("secrets", "external"),

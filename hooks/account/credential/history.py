@@ -2,11 +2,24 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from hooks.clients import Credentials, CredentialStore, Endpoint, Row, Services, StoredCredential
+from hooks.account.credential.facts import CredentialFacts
+from hooks.account.role.probes import Probes
+from hooks.account.rotation.facts import schedule, username
+from hooks.account.server import ServerFacts
+from hooks.clients import (
+    AccountRoles,
+    Credentials,
+    CredentialStore,
+    Endpoint,
+    Row,
+    Services,
+    StoredCredential,
+)
 from hooks.clients.postgres.errors import NOT_AUTHORIZED, LimitReached
 from hooks.core.errors import EffectError, Refused
+from hooks.core.reads import UNREAD, Unread
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,7 +29,39 @@ class NotReusable:
     reason: str
 
 
-def is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> bool:
+@dataclass(frozen=True, slots=True)
+class History:
+    """What the earlier versions of a credential show.
+
+    Attributes:
+        is_revoked: the current version has a password from before the last revocation.
+        original_password: the credentials to republish while rotation is turning off, or why not.
+    """
+
+    is_revoked: bool = False
+    original_password: Credentials | NotReusable | Unread = UNREAD
+
+
+def read_history(
+    facts: ServerFacts,
+    vault: CredentialFacts,
+    members: AccountRoles,
+    probes: Probes,
+    services: Services,
+) -> History:
+    """Read earlier versions, if a password may be set or republished next. Raises EffectError."""
+    found = vault.verified(facts, members)
+    if found is None or not members:
+        return History()
+    row, is_settled = facts.row, found.stamp == facts.recorded_stamp and probes.is_authenticated
+    is_revoked = not is_settled and _is_revoked(found, row, services.credentials)
+    if schedule(facts) is None and row.role in members.previous(username(facts, found.credentials)):
+        endpoint = replace(facts.instance.endpoint, database=row.database)
+        return History(is_revoked, _original_password(found, row, endpoint, services))
+    return History(is_revoked)
+
+
+def _is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> bool:
     """Return whether a version has a password from before the last revocation."""
     stamp = row.rotation.revoked_before
     if current.credentials is None or not current.differs_from(stamp):
@@ -29,7 +74,7 @@ def is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> b
     )
 
 
-def original_password(
+def _original_password(
     current: StoredCredential, row: Row, endpoint: Endpoint, services: Services
 ) -> Credentials | NotReusable:
     """Return the last credentials of the original role if they still log in, or else why not."""

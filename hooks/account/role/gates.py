@@ -118,7 +118,7 @@ def _run(statement: str, *, by_admin: bool = True) -> str:
 
 def is_password_rejected(facts: AccountFacts) -> bool:
     """Return whether the role has another password than the stored one."""
-    return isinstance(facts.probe, Refused) and facts.probe.code == INVALID_PASSWORD
+    return isinstance(facts.probes.direct, Refused) and facts.probes.direct.code == INVALID_PASSWORD
 
 
 def password_change(facts: Observed) -> Iterator[Act[Provision]]:
@@ -140,10 +140,12 @@ def password_changed(done: Iterable[object], after: Observed) -> Event | None:
 def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     if not role.administered:
         return Act(AdministerRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
-    if not isinstance(facts.probe, Refused):
+    if not isinstance(facts.probes.direct, Refused):
         return Met(_ineffective_lock(facts))
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
-        return Wait.on(facts.probe, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}")
+        return Wait.on(
+            facts.probes.direct, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}"
+        )
     return _set_password(facts.username)
 
 

@@ -161,7 +161,7 @@ class RepublishCredential:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        row, original = facts.row, facts.original_password
+        row, original = facts.row, facts.history.original_password
         assert isinstance(original, Credentials)  # noqa: S101  checked by the gate
         confirmed(facts, session)
         _try_client_endpoint(facts, session, row.credentials(original))

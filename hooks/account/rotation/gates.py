@@ -213,7 +213,7 @@ def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     role = facts.row.role
     if schedule(facts) is not None or role not in _previous(facts):
         return Met()
-    password = facts.original_password
+    password = facts.history.original_password
     if isinstance(password, Credentials):
         return _act(RepublishCredential(role), f"returning to role {role!r}")
     if is_due(facts):

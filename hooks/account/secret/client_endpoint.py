@@ -39,10 +39,10 @@ def for_secret(facts: AccountFacts) -> Endpoint:
     """Return the endpoint that the Secret should have."""
     instance = facts.instance
     wanted = instance.client_endpoint or instance.endpoint
-    if not instance.requests_client_endpoint or isinstance(facts.client_probe, SessionInfo):
+    if not instance.requests_client_endpoint or isinstance(facts.probes.client, SessionInfo):
         return wanted
     if facts.secrets.is_address_lost(facts.previous):
-        return wanted if isinstance(facts.client_probe, LimitReached) else instance.endpoint
+        return wanted if isinstance(facts.probes.client, LimitReached) else instance.endpoint
     address = facts.secrets.address
     if address is None:
         return wanted
@@ -52,10 +52,10 @@ def for_secret(facts: AccountFacts) -> Endpoint:
 
 def check(facts: AccountFacts) -> Verdict[Provision]:
     """Evaluate the address in the Secret, given that its credentials log in to the server."""
-    instance, probe, endpoint = facts.instance, facts.client_probe, for_secret(facts)
+    instance, probe, endpoint = facts.instance, facts.probes.client, for_secret(facts)
     is_in_use = endpoint == instance.client_endpoint
     # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
-    is_busy = isinstance(probe, LimitReached) or isinstance(facts.probe, LimitReached)
+    is_busy = isinstance(probe, LimitReached) or isinstance(facts.probes.direct, LimitReached)
     if not instance.requests_client_endpoint or (
         is_in_use and (is_busy or isinstance(probe, SessionInfo))
     ):
@@ -101,14 +101,14 @@ def _awaits_first_login(facts: AccountFacts) -> bool:
     is_new = is_unrecorded and not previous.was_published
     return (
         (is_new or previous.awaits_client_login)
-        and not isinstance(facts.client_probe, SessionInfo | LimitReached)
+        and not isinstance(facts.probes.client, SessionInfo | LimitReached)
         and for_secret(facts) == facts.instance.client_endpoint
     )
 
 
 def rotation_wait(facts: AccountFacts, reason: str) -> Wait | None:
     """Wait, if the Secret has the client endpoint and the login there is postponed."""
-    probe = facts.client_probe
+    probe = facts.probes.client
     if not isinstance(probe, Postponed) or for_secret(facts) != facts.instance.client_endpoint:
         return None
     message = f"the next credential waits for the client endpoint: {probe.detail}"
@@ -117,7 +117,7 @@ def rotation_wait(facts: AccountFacts, reason: str) -> Wait | None:
 
 def is_move_postponed(facts: AccountFacts) -> bool:
     """Return whether the Secret waits to move to the client endpoint, and not for long yet."""
-    is_waiting = isinstance(facts.client_probe, Postponed) and not _is_overdue(facts)
+    is_waiting = isinstance(facts.probes.client, Postponed) and not _is_overdue(facts)
     return is_waiting and for_secret(facts) != facts.instance.client_endpoint
 
 
@@ -125,7 +125,7 @@ def condition(observation: object, previous: Previous) -> Condition | None:
     """Return the condition for a login without a result; its age decides on the warning."""
     if not isinstance(observation, AccountFacts):
         return _NOT_VERIFIED if previous.awaits_client_login else None
-    row, probe = observation.server.row, observation.client_probe
+    row, probe = observation.server.row, observation.probes.client
     if row is not None and row.was_enabled and _awaits_first_login(observation):
         return _NOT_VERIFIED
     if isinstance(probe, Postponed):

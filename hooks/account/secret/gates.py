@@ -196,7 +196,7 @@ def _is_in_grace_period(facts: AccountFacts, external: Manifest) -> bool:
 
 def login_works(facts: AccountFacts) -> Verdict[Provision]:
     """The values in the Secret log in to the database as the role."""
-    probe = facts.probe
+    probe = facts.probes.direct
     if isinstance(probe, LimitReached):
         # The password was accepted, and applications use all connections.
         return client_endpoint.check(facts)
@@ -223,7 +223,7 @@ def is_serving(facts: AccountFacts) -> bool:
         and not (
             _sync_fault(facts, external) or _secret_fault(facts, external, facts.secrets.target)
         )
-        and isinstance(facts.probe, SessionInfo | LimitReached)
+        and isinstance(facts.probes.direct, SessionInfo | LimitReached)
     )
 
 
