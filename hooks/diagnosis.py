@@ -80,8 +80,13 @@ def _by_status(found: Manifest) -> Diagnosis:
     ready = ready_of(found)
     if not ready.get("reason"):
         return never_synced()
+    return Diagnosis(ready_from_status(ready), details=reported_warning(found))
+
+
+def reported_warning(found: Manifest) -> dict[str, str]:
+    """Return the Warning condition of an object, as the details of a diagnosis."""
     warning = manifests.condition(found, report.WARNING).get("message")
-    return Diagnosis(ready_from_status(ready), details={"warning": str(warning)} if warning else {})
+    return {"warning": str(warning)} if warning else {}
 
 
 def _reason_page(reason: str) -> str:

@@ -23,6 +23,7 @@ spec:
             "stream": "buoy-telemetry",
             "endpoint": "kinesis.eu-north-1.amazonaws.com",
             "inputFormat": {"type": "json"},
+            "useEarliestSequenceNumber": true,
             "taskCount": 1,
             "replicas": 1,
             "taskDuration": "PT1H"

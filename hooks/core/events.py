@@ -43,6 +43,8 @@ SUPERVISOR_SUBMITTED = "SupervisorSubmitted"
 """Druid accepted a new or updated supervisor."""
 SUPERVISOR_STOPPED = "SupervisorStopped"
 """Druid was asked to terminate a supervisor."""
+SUPERVISOR_STALLED = "SupervisorStalled"
+"""A supervisor ingests no rows, and has got the condition `Warning`."""
 INIT_SQL_APPLIED = "InitSQLApplied"
 """The init SQL Job of a PostgresCluster succeeded."""
 NOT_READY = "NotReady"
@@ -65,7 +67,7 @@ class Event:
     @property
     def type(self) -> str:
         """The type of the Kubernetes Event."""
-        return "Warning" if self.reason == NOT_READY else "Normal"
+        return "Warning" if self.reason in (NOT_READY, SUPERVISOR_STALLED) else "Normal"
 
 
 class Events:

@@ -24,7 +24,7 @@ from hooks.shared.manifests import Manifest, condition, generation
 
 WARNING = "Warning"
 """`True`, with the reason `NeedsAttention`, while a Ready object has a problem. The message gives
-the fix, and is repeated in that of Ready. See docs/operate/troubleshooting.md#warnings.
+the fix; the PostgreSQL kinds repeat it in Ready. See docs/operate/troubleshooting.md#warnings.
 """
 
 SYNC_REQUEST = "sync-requested-at"
@@ -63,8 +63,13 @@ def warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | 
     """Return the Warning condition for `others`; it is kept while an earlier Ready=True is."""
     if isinstance(decision.verdict, Met):
         note = decision.verdict.note
-        return {WARNING: Condition(WARNING, "True", "NeedsAttention", note) if note else None}
+        return {WARNING: needs_attention(note) if note else None}
     return {} if is_ready(reported) else {WARNING: None}
+
+
+def needs_attention(message: str) -> Condition:
+    """Return the Warning condition with a message."""
+    return Condition(WARNING, "True", "NeedsAttention", message)
 
 
 def is_result(decision: Decision[A]) -> bool:

@@ -97,7 +97,9 @@ def by_status(found: Manifest) -> Diagnosis:
     unhealthy = ready["reason"] == reasons.SUPERVISOR_UNHEALTHY
     errors = tuple(f"Druid: {error}" for error in supervisor.get("errors", ()) if unhealthy)
     steps = diagnosis.steps(CONDITIONS, [*met, False].index(False))
-    return Diagnosis(ready_from_status(ready), steps, errors)
+    return Diagnosis(
+        ready_from_status(ready), steps, errors, details=diagnosis.reported_warning(found)
+    )
 
 
 def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  part of the interface

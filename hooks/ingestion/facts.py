@@ -70,6 +70,8 @@ class Facts:
         conflict: why the task or supervisor ID cannot be used.
         just_recorded: this request added the current run, so only a later one may submit it.
         task, supervisor: the state of the current run in Druid, if it was read.
+        supervisor_tasks: the running and the recent tasks of that supervisor.
+        stall: why the supervisor ingests nothing; from the status, until `Reader.with_stall`.
         drift: how the current supervisor was changed in Druid.
         stored_offsets: what is known about the offsets that Druid stores for the supervisor.
         offsets: the problem that they cause, or why they could not be checked.
@@ -96,6 +98,8 @@ class Facts:
     just_recorded: bool = False
     task: Task | None = None
     supervisor: Supervisor | None = None
+    supervisor_tasks: tuple[Task, ...] = ()
+    stall: str = ""
     drift: str = ""
     stored_offsets: StoredOffsets = field(default_factory=StoredOffsets)
     offsets: ForeignOffsets | EffectError | None = None

@@ -7,6 +7,7 @@ concurrent syncs safe.
 from __future__ import annotations
 
 from collections.abc import Callable, Container
+from dataclasses import replace
 
 from hooks.clients import Services
 from hooks.clients.parents import ParentUnreadable, live
@@ -15,7 +16,7 @@ from hooks.core.conditions import MAX_BACKOFF_MANUAL, READY
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Met
 from hooks.core.errors import EffectError, read_or_error
-from hooks.core.events import Events
+from hooks.core.events import SUPERVISOR_STALLED, Event, Events
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import recheck
 from hooks.diagnosis import Diagnosis
@@ -94,7 +95,11 @@ class IngestionHooks:
         if isinstance(recorded, Invalid):
             invalid = status.invalid(recorded, request.parent, services.now)
             return Response(invalid, recheck=MAX_BACKOFF_MANUAL)
-        return _report(self._reconcile(recorded, reader, services.events), request.parent)
+        result = self._reconcile(recorded, reader, services.events)
+        facts = reader.with_stall(result.facts)
+        if facts.stall and not recorded.stall:
+            services.events.add(_stalled(request.parent))
+        return _report(replace(result, facts=facts), request.parent)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Stop the tasks and supervisors that the object owns, and wait until they have stopped."""
@@ -155,6 +160,14 @@ def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Respons
     if isinstance(decision.verdict, Met):
         return Response(updated, finalized=facts.spec is None)
     return Response(updated, recheck=recheck(decision, updated, facts.now))
+
+
+def _stalled(parent: Manifest) -> Event:
+    message = "The supervisor ingests no rows: see the Warning condition"
+    # Syncs that start from the same status report the same beginning.
+    return Event(
+        SUPERVISOR_STALLED, message, (parent.get("status") or {}).get("lastUpdateTime", "")
+    )
 
 
 def _is_finished_batch(parent: Manifest) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from hooks.clients import Resource, Services
@@ -10,6 +11,7 @@ from hooks.clients.druid.cluster import Cluster
 from hooks.core.conditions import READY
 from hooks.core.contract import Request
 from hooks.core.errors import Denied, EffectError, read_or_error
+from hooks.core.report import WARNING
 from hooks.ingestion.batch import tasks
 from hooks.ingestion.connection import secrets
 from hooks.ingestion.connection.secrets import ResolvedConnection
@@ -25,6 +27,7 @@ from hooks.ingestion.spec import configmap
 from hooks.ingestion.spec.model import STREAMING, Invalid, Owner, Spec, is_operator_managed
 from hooks.ingestion.spec.parsing import connection, parse
 from hooks.ingestion.supervisors import observation as supervisors
+from hooks.ingestion.supervisors import stall
 from hooks.ingestion.supervisors.stored import StoredOffsets
 from hooks.ingestion.timing import VISIBILITY_SECONDS, seconds_since
 from hooks.shared import manifests
@@ -48,7 +51,7 @@ class Reader:
     def observe(self) -> Facts | Invalid:
         """Return the recorded facts with the live state, or why the spec is invalid."""
         facts = self.recorded()
-        return facts if isinstance(facts, Invalid) else self.with_live_state(facts)
+        return facts if isinstance(facts, Invalid) else self.with_stall(self.with_live_state(facts))
 
     def recorded(self) -> Facts | Invalid:
         """Return what an object records, or why its spec is invalid.
@@ -104,6 +107,14 @@ class Reader:
         applied, findings = comparison.compare(facts.applied, readings)
         return replace(facts, applied=applied, findings=findings)
 
+    def with_stall(self, facts: Facts) -> Facts:
+        """Find out whether a supervisor ingests rows. This can be slow, so it is read last."""
+        supervisor, counts = facts.supervisor, None
+        if supervisor and supervisor.active_tasks and not supervisor.suspended:
+            with suppress(EffectError):
+                counts = self.druid(facts).supervisor_rows(supervisor.id)
+        return replace(facts, stall=stall.warning(facts, counts))
+
     def druid(self, facts: Facts) -> Cluster:
         """Return a client for the connection that the facts have resolved."""
         assert isinstance(facts.connection, ResolvedConnection)  # noqa: S101  ensured by the gate RouterFound
@@ -128,6 +139,7 @@ class Reader:
             applied=applied,
             has_history=has_history,
             generation_submitted=is_generation_submitted(parent),
+            stall=manifests.condition(parent, WARNING).get("message", ""),
             stored_offsets=StoredOffsets.of(status),
             had_offsets_conflict=manifests.condition(parent, READY).get("reason")
             == OFFSETS_CONFLICT,
@@ -171,6 +183,7 @@ def read_druid(facts: Facts, druid: Cluster) -> Facts:
         conflict=None,
         just_recorded=False,
         supervisor=None,
+        supervisor_tasks=(),
         drift="",
         offsets=None,
         previous_spec=None,

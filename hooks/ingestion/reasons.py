@@ -107,6 +107,8 @@ and `detailedState` in `status.supervisor`. The usual causes are an unreachable 
 credentials and failing tasks.
 
 - For `Failed to construct kafka consumer`, check `consumerProperties` and the Overlord's log.
+- `unable to fetch sequence number` means that a Kinesis shard is quiet. Send it a record, or set
+  `useEarliestSequenceNumber`.
 - `NOT_ENABLED` means that compaction supervisors are disabled: set `useSupervisors` in Druid's
   cluster compaction config, or use `ingestion.compaction`.
 - `INVALID_SPEC` means that Druid stored a compaction supervisor but does not run it, although its
@@ -117,8 +119,10 @@ OFFSETS_CONFLICT = "OffsetsConflict"
 stream. See docs/guides/druid.md#change-the-topic-or-stream.
 """
 SUPERVISOR_LOST = "SupervisorLost"
-"""The supervisor was terminated in Druid, or lost during a failed update. To recreate it from the
-stored offsets, set `drift` to `Restore`, change the ingestion spec, or revert the update.
+"""The supervisor was terminated in Druid, or lost during a failed update. To recreate it, set
+`drift` to `Restore`, change the ingestion spec, or revert the update. It resumes from the stored
+offsets unless Druid has deleted them, so pause with `suspend` instead. See
+docs/guides/druid.md#deletion.
 """
 DRIFTED = "Drifted"
 """The supervisor, rules or compaction in Druid differ from the spec. Revert the change in Druid,

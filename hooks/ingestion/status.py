@@ -9,6 +9,7 @@ from typing import Literal
 
 from hooks.core.conditions import READY, Condition, format_time, set_conditions
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
+from hooks.core.report import WARNING, needs_attention
 from hooks.ingestion import reasons
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
@@ -74,6 +75,8 @@ def invalid(problem: Invalid, parent: Manifest, now: datetime) -> Manifest:
         Condition(READY, "False", problem.reason, problem.message),
         _unchanged(SUSPENSION, parent),
     ]
+    if manifests.condition(parent, WARNING):
+        current.append(_unchanged(WARNING, parent))
     status = {"state": "Pending", **previous, **previous_fields(previous)}
     return _complete(status, current, parent, now)
 
@@ -145,7 +148,8 @@ def _conditions(facts: Facts, decision: Decision[Action], parent: Manifest) -> l
         conditions.append(
             _unmet(type_, decision, parent) if is_evaluated else _unchanged(type_, parent)
         )
-    return [*conditions, _suspended_condition(facts, parent)]
+    warnings = [needs_attention(facts.stall)] if facts.stall else []
+    return [*conditions, _suspended_condition(facts, parent), *warnings]
 
 
 def _met(facts: Facts, type_: str) -> Condition:

@@ -9,7 +9,9 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
+from hooks.core.conditions import format_time
 from hooks_demo.druid import specs, sql
 from hooks_demo.druid.behaviour import Behaviour
 from hooks_demo.druid.responses import (
@@ -30,6 +32,25 @@ _TYPES = (*_STREAMS, "autocompact", "scheduled_batch")
 
 
 @dataclass(slots=True)
+class Reading:
+    """The progress of a supervisor's task.
+
+    Attributes:
+        counts: its row counts, by Druid's names; None while it waits for a worker.
+        offset: where it started in each partition.
+    """
+
+    counts: dict[str, int] | None
+    offset: int = 0
+
+    @property
+    def stats(self) -> Document:
+        """Its entry in GET /stats."""
+        zeros = dict.fromkeys(("processed", "processedWithError", "thrownAway", "unparseable"), 0)
+        return {} if self.counts is None else {"totals": {"buildSegments": zeros | self.counts}}
+
+
+@dataclass(slots=True)
 class SimulatedSupervisor:
     """A running supervisor, with Druid's copy of its spec.
 
@@ -38,6 +59,7 @@ class SimulatedSupervisor:
         compacts: whether compaction supervisors are enabled; if not, they are only stored.
         partitions: those that it has found, such as `0`, or `topic:0` with a topic pattern.
         committed: those that have no lag, because their latest offset is stored.
+        active: its reading tasks, by ID.
     """
 
     id: str
@@ -51,6 +73,7 @@ class SimulatedSupervisor:
     compacts: bool = True
     partitions: Sequence[str] = ()
     committed: Sequence[str] = ()
+    active: dict[str, Reading] = field(default_factory=dict)
 
     @property
     def suspended(self) -> bool:
@@ -73,22 +96,41 @@ class SimulatedSupervisor:
             {"timestamp": None, "exceptionClass": "", "message": text, "streamException": True}
             for text in self.errors
         ]
-        latest = dict.fromkeys(self.partitions, _RECORDS)
-        lag = {key: 0 if key in self.committed else _RECORDS for key in latest}
         return {
             "dataSource": self.spec["dataSchema"]["dataSource"],
             "stream": io["stream"],
             "replicas": io["replicas"],
-            "activeTasks": [],
+            "activeTasks": [self._task_status(*each) for each in self.active.items()],
             "publishingTasks": [],
-            **({"latestOffsets": latest} if latest else {}),
-            "minimumLag": lag,
-            "aggregateLag": sum(lag.values()),
+            **self._lag(),
             "suspended": self.suspended,
             "healthy": self.healthy,
             "state": self.state,
             "detailedState": self.detailed_state,
             "recentErrors": exceptions,
+        }
+
+    def _lag(self) -> Document:
+        if self.spec["type"] == "kinesis":
+            return {"minimumLagMillis": dict.fromkeys(self.partitions, 0), "aggregateLagMillis": 0}
+        latest = dict.fromkeys(self.partitions, _RECORDS)
+        lag = {key: 0 if key in self.committed else _RECORDS for key in latest}
+        offsets = {"latestOffsets": latest} if latest else {}
+        return {**offsets, "minimumLag": lag, "aggregateLag": sum(lag.values())}
+
+    def _task_status(self, id_: str, reading: Reading) -> Document:
+        is_kinesis, has_started = self.spec["type"] == "kinesis", reading.counts is not None
+        offset = f"49{reading.offset:054}" if is_kinesis else reading.offset
+        read = self.partitions if has_started else ()
+        return {
+            "id": id_,
+            "type": "ACTIVE",
+            "startTime": format_time(datetime.fromtimestamp(self.since, UTC))
+            if has_started
+            else None,
+            "startingOffsets": dict.fromkeys(self.partitions, offset),
+            "currentOffsets": dict.fromkeys(read, offset),
+            "lagMillis" if is_kinesis else "lag": dict.fromkeys(read, 0),
         }
 
     def _compaction_status(self) -> Document:
@@ -203,6 +245,9 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
                 return json_response(
                     {"id": supervisor.id, "generationTime": time, "payload": supervisor.status}
                 )
+            case "stats":
+                tasks = {id_: each.stats for id_, each in supervisor.active.items()}
+                return json_response({"0": tasks} if tasks else {})
             case "health":
                 return json_response(
                     {"healthy": supervisor.healthy}, status=200 if supervisor.healthy else 503

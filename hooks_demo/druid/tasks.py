@@ -141,6 +141,8 @@ class Tasks(Mapping[str, SimulatedTask]):
         task = self._ended(task_id)
         task.state = "FAILED"
         task.error = error if task.type == SQL else error + _TRACE
+        if task.type == "index_hadoop" and parse_errors:
+            task.error = "{}"
         if reported:
             task.report = _report(task, processed, len(parse_errors), parse_errors, failed=True)
 
@@ -214,6 +216,15 @@ def _report(
         "rowStats": {"determinePartitions": dict.fromkeys(counts, 0), "buildSegments": counts},
         "errorMsg": task.error or None,
     }
+    if task.type == "index_hadoop":
+        rows = {
+            "rowsProcessed": processed,
+            "rowsProcessedWithErrors": 0,
+            "rowsUnparseable": unparseable,
+            "rowsThrownAway": 0,
+        }
+        phases = dict.fromkeys(("determinePartitions", "buildSegments"), rows)
+        payload |= {"unparseableEvents": None, "rowStats": phases}
     return {"ingestionStatsAndErrors": _entry(task, "ingestionStatsAndErrors", payload)}
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from hooks_demo.druid.server import Fault
 from tests.support.druid.environment import KAFKA, KINESIS, edited
-from tests.support.druid.supervisors import CLICKS, run
+from tests.support.druid.supervisors import CLICKS, run, start_task
 
 OLD = "shop.checkout.v3"
 BOTH = [f"{OLD}:0", "shop.new:0"]
@@ -27,24 +27,6 @@ def publish_error(stored):
         "[KafkaDataSourceMetadata{SeekableStreamStartSequenceNumbers="
         f"SeekableStreamEndSequenceNumbers{{stream='{stored}', partitionSequenceNumberMap={{0=3}}"
     )
-
-
-def start_task(env, *, supervisor_id="", partitions=()):
-    """Start a task of the only supervisor."""
-    (supervisor,) = env.druid.supervisors.values()
-    type_, datasource = f"index_{supervisor.spec['type']}", supervisor.status["dataSource"]
-    start = {
-        "stream": supervisor.status["stream"],
-        "partitionSequenceNumberMap": dict.fromkeys(
-            partitions or supervisor.partitions or ["0"], 0
-        ),
-    }
-    payload = {
-        "groupId": f"{type_}_{supervisor_id or supervisor.id}",
-        "ioConfig": {"startSequenceNumbers": start},
-    }
-    env.wait(5)
-    return env.druid.tasks.add(f"task{env.now.timestamp()}", type_, datasource, payload)
 
 
 def finish_task(env, *, rows=3, unparseable=0, error="", seconds=60, **options):

@@ -40,6 +40,7 @@ from hooks.clients.druid.values import (
     ProtocolError,
     Report,
     Router,
+    Rows,
     Supervisor,
     Task,
     WriteResult,
@@ -126,6 +127,13 @@ class Cluster:
         """Read a supervisor's state."""
         parsed = self._read(f"{_SUPERVISOR}{path_segment(id)}/status", _READ)
         return statuses.supervisor(parsed) if parsed is not None else None
+
+    def supervisor_rows(self, id: str) -> dict[str, Rows]:  # noqa: A002
+        """Read the row counts of a supervisor's tasks, by task ID. Druid asks each task."""
+        parsed = self._read(f"{_SUPERVISOR}{path_segment(id)}/stats", _READ)
+        if parsed is None:
+            raise DruidUnavailable(SYSTEM, "the supervisor no longer exists", code="404")
+        return reports.live_rows(parsed)
 
     def supervisor_spec(self, id: str) -> Document | None:  # noqa: A002
         """Read a supervisor's spec as Druid stores it."""

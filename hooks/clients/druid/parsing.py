@@ -90,6 +90,12 @@ def without_stack_frames(text: str) -> str:
     return _FRAME.sub("", text).strip()
 
 
+def task_error(holder: dict[str, Any]) -> str:
+    """Return the `errorMsg` of a status or report. Hadoop's is `{}` if no job gave a cause."""
+    text = without_stack_frames(string(holder.get("errorMsg")))
+    return "" if text == "{}" else text
+
+
 def string(found: object) -> str:
     """Return a string truncated to MAX_TEXT; empty for any other type."""
     return found[:MAX_TEXT] if isinstance(found, str) else ""

@@ -1,4 +1,4 @@
-"""Parse the report of a finished task: its full error, first parse errors and row counts.
+"""Parse what tasks report: their row counts and, once they have finished, their errors.
 
 Native, Hadoop and streaming tasks write `ingestionStatsAndErrors`, with one entry per interval
 for compaction. SQL writes `multiStageQuery`, whose counters are per stage and worker.
@@ -9,11 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from hooks.clients.druid.parsing import count, string, without_stack_frames
+from hooks.clients.druid.parsing import count, string, task_error, without_stack_frames
 from hooks.clients.druid.values import Report, Rows
 
 _MAX_PARSE_ERRORS = 5
 _NATIVE, _SQL = "ingestionStatsAndErrors", "multiStageQuery"
+_COUNT_NAMES = (
+    ("processed", "processedWithError", "unparseable", "thrownAway"),
+    ("rowsProcessed", "rowsProcessedWithErrors", "rowsUnparseable", "rowsThrownAway"),  # Hadoop
+)
 
 
 def report(body: dict[str, Any]) -> Report | None:
@@ -33,8 +37,18 @@ def report(body: dict[str, Any]) -> Report | None:
     return _native(payloads[_NATIVE]) if payloads[_NATIVE] else None
 
 
+def live_rows(body: dict[str, Any]) -> dict[str, Rows]:
+    """Parse the response to GET /supervisor/{id}/stats; a task without counts is left out."""
+    return {
+        id_: rows
+        for group in body
+        for id_, stats in _object(body, group).items()
+        if (rows := _rows(_object(_object(stats, "totals"), "buildSegments")))
+    }
+
+
 def _native(payloads: list[dict[str, Any]]) -> Report:
-    errors = (without_stack_frames(string(one.get("errorMsg"))) for one in payloads)
+    errors = map(task_error, payloads)
     counts = [_counts(one) for one in payloads]
     known = [rows for rows in counts if rows is not None]
     return Report(
@@ -52,9 +66,14 @@ def _counts(payload: dict[str, Any]) -> Rows | None:
     stats = _object(payload, "rowStats")
     early = payload.get("ingestionState") == "DETERMINE_PARTITIONS"
     phases = stats.get("totals", stats)
-    found = _object(phases, "determinePartitions" if early else "buildSegments")
-    keys = ("processed", "processedWithError", "unparseable", "thrownAway")
-    return Rows(*(count(found.get(key)) for key in keys)) if found else None
+    return _rows(_object(phases, "determinePartitions" if early else "buildSegments"))
+
+
+def _rows(counts: dict[str, Any]) -> Rows | None:
+    for names in _COUNT_NAMES:
+        if counts.keys() & names:
+            return Rows(*(count(counts.get(name)) for name in names))
+    return None
 
 
 def _sum(counts: list[Rows]) -> Rows:

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, get_args
 
-from hooks.clients.druid.parsing import count, string, without_stack_frames
-from hooks.clients.druid.streams import committed_topics, supervised_topics
+from hooks.clients.druid.parsing import count, string, task_error, without_stack_frames
+from hooks.clients.druid.streams import active_tasks, committed_topics, supervised_topics
 from hooks.clients.druid.tls import SYSTEM
 from hooks.clients.druid.values import INVALID_SPEC, ProtocolError, Supervisor, Task, TaskState
 
@@ -34,7 +34,7 @@ def task(body: dict[str, Any]) -> Task | None:
         state=_state(status),
         type=string(status.get("type")),
         datasource=string(status.get("dataSource")),
-        error=without_stack_frames(string(status.get("errorMsg"))),
+        error=task_error(status),
         created=created if _TIME.fullmatch(created) else "",
         # Druid reports an unknown duration as -1.
         duration_ms=count(duration) if isinstance(duration, int) and duration >= 0 else None,
@@ -64,6 +64,7 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
         topics=supervised_topics(payload),
         committed_topics=committed_topics(payload),
         errors=_errors(payload.get("recentErrors")) or tuple(_failures(payload)),
+        active_tasks=tuple(active_tasks(payload)),
     )
     return _with_compaction_health(found, payload)
 

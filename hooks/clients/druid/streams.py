@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from hooks.clients.druid.parsing import count, string
-from hooks.clients.druid.values import Document, Task
+from hooks.clients.druid.values import ActiveTask, Document, Supervisor, Task
 
 _MAX_TOPIC = 255
 """In characters. The API server rejects the whole status if one field is too long."""
@@ -65,6 +65,20 @@ def committed_topics(status: Document) -> frozenset[str] | None:
     return _topics(string(status.get("stream")), (key for key in lag if lag[key] != latest[key]))
 
 
+def active_tasks(status: Document) -> Iterator[ActiveTask]:
+    """Yield the tasks in the payload of a supervisor's status that are meant to read."""
+    tasks, latest = status.get("activeTasks"), _offsets(status, "latestOffsets")
+    for task in tasks if isinstance(tasks, list) else ():
+        if isinstance(task, dict):
+            distances = (
+                abs(latest[key] - start)
+                for key, start in _offsets(task, "startingOffsets").items()
+                if isinstance(start, int) and isinstance(latest.get(key), int)
+            )
+            has_started = bool(task.get("startTime"))
+            yield ActiveTask(string(task.get("id")), has_started, max(distances, default=0))
+
+
 def _offsets(holder: object, field: str) -> Document:
     found = holder.get(field) if isinstance(holder, dict) else None
     return found if isinstance(found, dict) else {}
@@ -73,6 +87,11 @@ def _offsets(holder: object, field: str) -> Document:
 def _topics(stream: str, keys: Iterable[str]) -> frozenset[str]:
     """Return the topics in the keys of offsets. With a pattern, a key is `topic:partition`."""
     return frozenset((key.rpartition(":")[0] or stream)[:_MAX_TOPIC] for key in keys)
+
+
+def lacks_sequence_number(supervisor: Supervisor) -> bool:
+    """Return whether its latest error is that a Kinesis shard returned no record to start at."""
+    return any("unable to fetch sequence number" in each.lower() for each in supervisor.errors[:1])
 
 
 def was_reset(task: Task) -> bool:

@@ -243,7 +243,7 @@ class Task:
 
 @dataclass(frozen=True, slots=True)
 class Rows:
-    """The row counts of a task's report; SQL reports have only `processed`."""
+    """The row counts of a task; SQL reports have only `processed`."""
 
     processed: int
     with_error: int = 0
@@ -264,6 +264,20 @@ class Report:
     error: str = field(default="", repr=False)
     parse_errors: tuple[str, ...] = field(default=(), repr=False)
     rows: Rows | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ActiveTask:
+    """A task that a supervisor lists as reading its stream.
+
+    Attributes:
+        distance: the most records between its starting offset and the end of a partition, in
+            either direction; 0 if that is unknown, as always with Kinesis.
+    """
+
+    id: str
+    has_started: bool
+    distance: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -291,6 +305,7 @@ class Supervisor:
     topics: frozenset[str] = frozenset()
     committed_topics: frozenset[str] | None = None
     errors: tuple[str, ...] = field(default=(), repr=False)
+    active_tasks: tuple[ActiveTask, ...] = ()
 
     @property
     def is_starting(self) -> bool:

@@ -90,7 +90,16 @@ def _failure(run: Run, task: Task, report: Report | None, facts: Facts) -> str:
     causes = [report.error or task.error, *report.parse_errors] if report else [task.error]
     if task.state == "SUCCESS":
         causes = [SELECT_DATASOURCE]  # it ingested nothing, which `permanent_failure` explains
-    return facts.redact("\n".join(filter(None, causes)).strip() or "Druid reported no cause")
+    return facts.redact("\n".join(filter(None, causes)).strip() or _without_cause(run))
+
+
+def _without_cause(run: Run) -> str:
+    if run.type != "index-hadoop":
+        return "Druid reported no cause"
+    return (
+        "Druid reported no cause, as happens when a Hadoop job meets more unparseable rows than"
+        " tuningConfig.maxParseExceptions allows: see the task's log"
+    )
 
 
 def _is_export(facts: Facts) -> bool:

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from hooks.clients.druid import streams
 from hooks.clients.druid.router import path_segment
+from hooks.clients.druid.values import Supervisor
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
 from hooks.ingestion import reasons
 from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
+
+_OFFSETS_EXPIRE = (
+    ". Until then, Druid may delete a stream's offsets: see docs/guides/druid.md#deletion"
+)
 
 
 def in_sync(facts: Facts) -> Verdict[Action]:
@@ -28,7 +34,8 @@ def in_sync(facts: Facts) -> Verdict[Action]:
         return Stuck(reason, f"{problem}, and restoring it failed: {facts.resubmit_error}")
     if restore:
         return Act(Submit(run.id), "", problem)
-    return Stuck(reason, f"{problem}. Set spec.drift to Restore, or revert the change in Druid")
+    fix = "Set spec.drift to Restore, or revert the change in Druid"
+    return Stuck(reason, f"{problem}. {fix}{_OFFSETS_EXPIRE if run.state == 'Lost' else ''}")
 
 
 def suspension(facts: Facts) -> Verdict[Action] | None:
@@ -76,17 +83,27 @@ def healthy(facts: Facts) -> Verdict[Action]:
             " status.supervisor.errors, and correct the ingestion spec",
             Remedy.EDIT,
         )
-    if supervisor.healthy is False:
-        state = supervisor.detailed_state or supervisor.state
-        text = f"supervisor {supervisor.id} is {state}: see status.supervisor.errors"
-    elif supervisor.is_starting and supervisor.errors:
-        text = (
-            f"supervisor {supervisor.id} cannot start: see status.supervisor.errors and the"
-            " Overlord's log, and check the stream's address and credentials in the ingestion spec"
+    if problem := _health_problem(supervisor):
+        return Wait(
+            reasons.SUPERVISOR_UNHEALTHY, f"supervisor {supervisor.id} {problem}", recheck=30.0
         )
-    else:
-        return starting if supervisor.is_starting else Met()
-    return Wait(reasons.SUPERVISOR_UNHEALTHY, text, recheck=30.0)
+    return starting if supervisor.is_starting else Met()
+
+
+def _health_problem(supervisor: Supervisor) -> str:
+    if supervisor.healthy is not False and not (supervisor.is_starting and supervisor.errors):
+        return ""
+    if streams.lacks_sequence_number(supervisor):
+        return (
+            "finds no record to start at, as on a quiet Kinesis stream: send a record to each"
+            " shard, or set useEarliestSequenceNumber, which also ingests the existing records"
+        )
+    if supervisor.healthy is False:
+        return f"is {supervisor.detailed_state or supervisor.state}: see status.supervisor.errors"
+    return (
+        "cannot start: see status.supervisor.errors and the Overlord's log, and check the stream's"
+        " address and credentials in the ingestion spec"
+    )
 
 
 def _offsets_conflict(facts: Facts) -> Stuck | Wait | None:

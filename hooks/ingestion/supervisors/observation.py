@@ -86,9 +86,12 @@ def _observe_current(facts: Facts, druid: Cluster) -> Facts:
 def _observe_offsets(
     supervisor: Supervisor, type_: str, run: Run, facts: Facts, druid: Cluster
 ) -> Facts:
-    """Check the stored offsets. A failure keeps what is known, and does not stop the sync."""
+    """List the tasks and check the offsets. A failure keeps what is known, and stops no sync."""
+    max_age = offsets.max_task_age(facts.stored_offsets, supervisor, facts.now)
     try:
-        stored = offsets.update(facts.stored_offsets, supervisor, type_, facts.now, druid)
+        tasks = tuple(druid.supervisor_tasks(supervisor, type_, max_age))
+        facts = replace(facts, supervisor_tasks=tasks)
+        stored = offsets.update(facts.stored_offsets, supervisor, tasks, druid)
     except EffectError as error:
         return replace(facts, offsets=error)
     return replace(facts, stored_offsets=stored, offsets=offsets.foreign(stored, supervisor, run))

@@ -29,16 +29,21 @@ _CLOCK_MARGIN = timedelta(days=1)
 """Druid counts the age of tasks by its own clock."""
 
 
+def max_task_age(stored: StoredOffsets, supervisor: Supervisor, now: datetime) -> timedelta | None:
+    """Return the age up to which `update` needs the finished tasks; None for all."""
+    since = stored.supervisor == supervisor.id and manifests.timestamp(stored.checked_until)
+    return max(now - since, timedelta()) + _CLOCK_MARGIN if since else None
+
+
 def update(
-    stored: StoredOffsets, supervisor: Supervisor, type_: str, now: datetime, druid: Cluster
+    stored: StoredOffsets, supervisor: Supervisor, listed: Sequence[Task], druid: Cluster
 ) -> StoredOffsets:
     """Return what is known about the offsets after the evidence that is new since the last sync.
 
     Args:
         stored: what the status records.
         supervisor: its status.
-        type_: the `type` in its spec, such as kafka.
-        now: the current time.
+        listed: its tasks, oldest first.
         druid: the client.
 
     Raises:
@@ -47,8 +52,6 @@ def update(
     if stored.supervisor != supervisor.id:
         stored = StoredOffsets(supervisor.id)
     since = manifests.timestamp(stored.checked_until)
-    max_age = max(now - since, timedelta()) + _CLOCK_MARGIN if since else None
-    listed = druid.supervisor_tasks(supervisor, type_, max_age)
     tasks = [task for task in listed if not since or _is_before(stored.checked_until, task.created)]
     for task in _evidence(tasks):
         after = _after_task(stored, task, supervisor, druid)

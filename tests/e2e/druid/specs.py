@@ -76,9 +76,10 @@ def stream(datasource: str, topic: str, brokers: str) -> Document:
 
 
 def hadoop(datasource: str) -> Document:
-    """Return a Hadoop batch, which no Druid without Hadoop can run."""
+    """Return a Hadoop batch, for a version of Hadoop that is not installed."""
     return {
         "type": "index_hadoop",
+        "hadoopDependencyCoordinates": ["org.apache.hadoop:hadoop-client:0.0.0"],
         "spec": {
             "dataSchema": _schema(datasource, intervals=[f"{DAY}/P1D"]),
             "ioConfig": {

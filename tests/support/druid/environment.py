@@ -359,6 +359,10 @@ class IngestionEnvironment:
         """Return the message of a condition."""
         return str(manifests.condition(self.parents[name], type_)["message"])
 
+    def warning(self) -> str:
+        """Return the message of the Warning condition; empty if there is none."""
+        return manifests.condition(self.parents["load"], "Warning").get("message", "")
+
     def conditions(self, name: str = "load") -> dict[str, tuple[str, str]]:
         """Return all conditions."""
         return {

@@ -36,3 +36,21 @@ def edit_in_console(env: IngestionEnvironment) -> None:
     for holder in (copy, copy["spec"]):
         holder["ioConfig"] = {**holder["ioConfig"], "taskDuration": "PT60S"}
     env.druid.supervisors.submit(copy, skip_unmodified=False)
+
+
+def start_task(env, *, supervisor_id="", partitions=()):
+    """Start a task of the only supervisor."""
+    (supervisor,) = env.druid.supervisors.values()
+    type_, datasource = f"index_{supervisor.spec['type']}", supervisor.status["dataSource"]
+    start = {
+        "stream": supervisor.status["stream"],
+        "partitionSequenceNumberMap": dict.fromkeys(
+            partitions or supervisor.partitions or ["0"], 0
+        ),
+    }
+    payload = {
+        "groupId": f"{type_}_{supervisor_id or supervisor.id}",
+        "ioConfig": {"startSequenceNumbers": start},
+    }
+    env.wait(5)
+    return env.druid.tasks.add(f"task{env.now.timestamp()}", type_, datasource, payload)

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.support.druid.real import artifacts
 from tests.support.druid.real.releases import COORDINATOR, Release
 
 ADMIN, INTERNAL = "admin", "druid_system"
@@ -104,6 +105,9 @@ def _common(release: Release, site: Site) -> dict[str, str]:
         "druid.bindOnHost": "true",
         "druid.extensions.directory": str(release.extension_directory),
         "druid.extensions.loadList": json.dumps(release.extensions),
+        "druid.extensions.hadoopDependenciesDir": str(
+            artifacts.jars("hadoop/hadoop-client-api/3.3.6").parents[1]
+        ),
         "druid.zk.service.host": f"127.0.0.1:{site.ports['zookeeper']}",
         # How long a new leader waits after the previous one was killed.
         "druid.zk.service.sessionTimeoutMs": "12000",
@@ -133,6 +137,7 @@ def _paths(directory: Path) -> dict[str, str]:
         "druid.indexer.logs.directory": f"{directory}/task-logs",
         "druid.indexer.task.baseDir": f"{directory}/tasks",
         "druid.indexer.task.baseTaskDir": f"{directory}/tasks",
+        "druid.indexer.task.hadoopWorkingPath": f"{directory}/hadoop",
         "druid.segmentCache.locations": json.dumps(cache),
     }
 

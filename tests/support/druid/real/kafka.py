@@ -27,7 +27,7 @@ class KafkaBroker:
         config.write_text(_text(self._settings(directory / "data", free_port())))
         format_ = ["kafka.tools.StorageTool", "format", "-t", _CLUSTER, "-c", str(config)]
         jvm.run(format_, classpath=self._classpath)
-        self._process = self._started(config)
+        self.process = self._started(config)
 
     def __enter__(self) -> Self:
         return self
@@ -37,7 +37,7 @@ class KafkaBroker:
 
     def stop(self) -> None:
         """Stop it."""
-        jvm.stop_gracefully(self._process)
+        jvm.stop_gracefully(self.process)
 
     def produce(self, topic: str, rows: Iterable[Mapping[str, object]]) -> None:
         """Append rows as JSON, creating the topic if needed."""
@@ -45,6 +45,20 @@ class KafkaBroker:
         target = ["--bootstrap-server", self.address, "--topic", topic]
         tool = ["kafka.tools.ConsoleProducer", *target, "--producer-property", "acks=all"]
         jvm.run(tool, classpath=self._classpath, text=lines)
+
+    def delete_records(self, topic: str) -> None:
+        """Delete all records of a topic, as its retention does."""
+        offsets = self._log.with_name("offsets.json")
+        partition = {"topic": topic, "partition": 0, "offset": -1}
+        offsets.write_text(json.dumps({"version": 1, "partitions": [partition]}))
+        self._run("DeleteRecordsCommand", "--offset-json-file", str(offsets))
+
+    def delete_topic(self, topic: str) -> None:
+        self._run("TopicCommand", "--delete", "--topic", topic)
+
+    def _run(self, tool: str, *options: str) -> None:
+        main = [f"org.apache.kafka.tools.{tool}", "--bootstrap-server", self.address, *options]
+        jvm.run(main, classpath=self._classpath)
 
     def _started(self, config: Path) -> Process:
         process = jvm.start(

@@ -48,6 +48,7 @@ class Release:
 STREAMING = Release(
     "33.0.0",
     ("druid-kafka-indexing-service",),
+    heaps={"indexer": "2g"},  # for Hadoop's local job runner
     properties={
         # Not for SQL: an Indexer that interrupts the cleanup of a cancelled worker never gets that
         # worker's processing slot back, and every later statement waits for it.

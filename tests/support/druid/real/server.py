@@ -71,6 +71,11 @@ class DruidServer:
         """The port of the Router."""
         return self._site.ports["router"]
 
+    @property
+    def processes(self) -> list[Process]:
+        """ZooKeeper and the services."""
+        return list(self._processes.values())
+
     def call(self, method: str, path: str, body: object = None) -> Any:
         """Call the API with full permissions, waiting for a new leader, and return the JSON.
 
@@ -176,13 +181,17 @@ class DruidServer:
         )
 
     def _start_zookeeper(self) -> None:
-        port = self._site.ports["zookeeper"]
+        config = self._directory / "zoo.cfg"  # only a file can set the address
+        config.write_text(
+            f"clientPort={self._site.ports['zookeeper']}\nclientPortAddress=127.0.0.1\n"
+            f"dataDir={self._directory / 'zookeeper'}\n"
+        )
         self._processes["zookeeper"] = jvm.start(
-            [_ZOOKEEPER, str(port), str(self._directory / "zookeeper")],
+            [_ZOOKEEPER, str(config)],
             classpath=[f"{self.release.jars}/*"],
             heap="96m",
             log=self._directory / "zookeeper.log",
-            flags=["-Dzookeeper.admin.enableServer=false", "-DclientPortAddress=127.0.0.1"],
+            flags=["-Dzookeeper.admin.enableServer=false"],
         )
 
     def _start(self, service: str) -> None:

@@ -1,0 +1,180 @@
+"""The warning for a supervisor that is healthy and ingests nothing."""
+
+import random
+from copy import deepcopy
+from dataclasses import replace
+
+import pytest
+
+from hooks.clients.druid import reports, streams
+from hooks.commands import why
+from hooks.ingestion.supervisors.stall import NO_WORKER, OUT_OF_RANGE, UNPARSEABLE
+from hooks.serving.app import respond
+from hooks_demo.druid.server import Fault
+from hooks_demo.druid.supervisors import Reading
+from tests.support.druid.environment import KINESIS
+from tests.support.druid.supervisors import CLICKS, run, start_task, with_duration
+from tests.support.tables import rows
+
+WAITING, QUIET, WORKING = Reading(None), Reading({}), Reading({"processed": 1})
+GARBAGE = Reading({"unparseable": 101})
+
+
+def roll_over(env, *readings, age=301):
+    """Replace the supervisor's tasks, let them age, and sync."""
+    (supervisor,) = env.druid.supervisors.values()
+    supervisor.partitions = ["0"]
+    supervisor.active = {start_task(env).id: each for each in readings}
+    env.wait(age)
+    env.sync()
+
+
+@pytest.fixture
+def stalled(env):
+    run(env)
+    env.events.take()
+    roll_over(env, WAITING)
+    return env
+
+
+@rows(
+    ("readings", "age", "expected"),
+    {
+        "no slot": ([WAITING], 301, NO_WORKER),
+        "unparseable": ([GARBAGE], 301, UNPARSEABLE),
+        "beyond the end": ([Reading({}, offset=104)], 301, OUT_OF_RANGE),
+        "before the end": ([Reading({}, offset=-98)], 301, OUT_OF_RANGE),
+        "two causes": ([GARBAGE, WAITING], 301, NO_WORKER),
+        "new task": ([WAITING], 300, ""),
+        "quiet": ([QUIET], 301, ""),
+        "transaction markers": ([Reading({}, offset=-97)], 301, ""),
+        "stray rows": ([Reading({"unparseable": 100})], 301, ""),
+        "filtered": ([Reading({"thrownAway": 1}, offset=-500)], 301, ""),
+        "rows with errors": ([Reading({"processedWithError": 1, "unparseable": 500})], 301, ""),
+        "one task works": ([WAITING, WORKING], 301, ""),
+        "idle": ([], 301, ""),
+    },
+)
+def test_warning_follows_the_row_counts(env, readings, age, expected):
+    run(env)
+    roll_over(env, *readings, age=age)
+    assert env.warning() == expected
+    assert env.condition() == ("True", "SupervisorRunning")
+
+
+@pytest.mark.parametrize(
+    ("reading", "expected"), [(WAITING, NO_WORKER), (GARBAGE, UNPARSEABLE), (Reading({}, 900), "")]
+)
+def test_kinesis_has_no_offsets_to_compare(env, reading, expected):
+    run(env, KINESIS, "kinesis")
+    roll_over(env, reading)
+    assert env.warning() == expected
+
+
+def test_rollovers_write_nothing(stalled):
+    before = deepcopy(stalled.status())
+    for readings in ([], [WAITING], [QUIET]):
+        roll_over(stalled, *readings, age=10)
+    assert stalled.status() == before
+
+
+def test_each_beginning_has_one_event(stalled):
+    roll_over(stalled, GARBAGE)
+    roll_over(stalled, WORKING, age=0)
+    stale = deepcopy(stalled.status())
+    roll_over(stalled, WAITING)
+    stalled.parents["load"]["status"] = stale
+    stalled.sync()
+    assert stalled.events.take_reasons() == ["SupervisorStalled"] * 2
+
+
+@rows(
+    "change",
+    {
+        "first row": lambda env: roll_over(env, WORKING, age=0),
+        "suspension": lambda env: env.edit(suspend=True),
+        "termination": lambda env: env.terminate_by_hand(),
+    },
+)
+def test_warning_ends(stalled, change):
+    change(stalled)
+    stalled.settle()
+    assert stalled.warning() == ""
+
+
+@rows("text", {"valid": with_duration("PT2H"), "invalid": "{"})
+def test_edit_alone_does_not_end_the_warning(stalled, text):
+    stalled.edit(text)
+    stalled.settle()
+    assert stalled.warning() == NO_WORKER
+
+
+@pytest.mark.parametrize(("before", "after"), [(WAITING, WORKING), (WORKING, WAITING)])
+@rows(
+    "fault",
+    {
+        "forbidden": Fault(path="/stats", status=403),
+        "server error": Fault(path="/stats", status=500),
+        "no JSON": Fault(path="/stats", status=200, body="<html>"),
+    },
+)
+def test_unreadable_counts_change_nothing(env, fault, before, after):
+    run(env)
+    roll_over(env, before)
+    status = deepcopy(env.status())
+    env.druid.faults.append(replace(fault))
+    roll_over(env, after)
+    assert env.status() == status
+
+
+def test_warning_outlasts_an_outage(stalled):
+    stalled.druid.behaviour.overlord = "down"
+    stalled.sync()
+    assert stalled.warning() == NO_WORKER
+
+
+@pytest.mark.exhaustive
+def test_hanging_counts_hold_back_no_write(stalled):
+    stalled.druid.faults.append(Fault(path="/stats", hangs=True))
+    stalled.edit(ingestion={"rules": [{"type": "loadForever"}]})
+    requests = stalled.requests_of(stalled.sync)
+    assert f"POST /druid/coordinator/v1/rules/{CLICKS}" in requests
+    assert requests[-1].endswith("/stats")
+    assert stalled.warning() == NO_WORKER
+
+
+def test_why_shows_the_warning(stalled):
+    found = stalled.parents["load"]
+    text = why.text(stalled.hooks.kind, found, stalled.hooks.explain(found, stalled.services()), "")
+    assert "Warning: no rows are ingested" in text
+
+
+def test_warning_is_counted_for_the_alert(stalled):
+    rendered = respond(stalled.hooks, "sync", stalled.request(), stalled.services)
+    assert rendered.log_fields["warning"] is True
+
+
+def test_quiet_kinesis_stream_gets_its_own_advice(env):
+    run(env, KINESIS, "kinesis")
+    error = "unable to fetch sequence number for partition[shardId-000000000000] from stream"
+    env.druid.supervisors.lose_stream(env.status()["taskId"], error)
+    env.sync()
+    assert "set useEarliestSequenceNumber" in env.message()
+
+
+def test_any_shape_of_counts_and_offsets_is_read():
+    choose = random.Random(1).choice  # noqa: S311
+
+    def damaged(value):
+        if choose(range(6)) == 0:
+            return choose([None, "7", -1, [], [1], {}])
+        if isinstance(value, list):
+            return list(map(damaged, value))
+        return {k: damaged(v) for k, v in value.items()} if isinstance(value, dict) else value
+
+    for _ in range(500):
+        tasks = damaged([{"id": "a", "startingOffsets": {"0": 1}}])
+        active = streams.active_tasks({"activeTasks": tasks, "latestOffsets": damaged({"0": 9})})
+        counts = reports.live_rows({"0": damaged({"a": WORKING.stats})})
+        assert {each.distance for each in active} <= {0, 2, 8, 10}
+        assert {each.processed for each in counts.values()} <= {0, 1}
