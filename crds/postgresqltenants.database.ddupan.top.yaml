@@ -269,6 +269,23 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
+                server:
+                  description: >-
+                    Address of the server itself, which kubectl hooks psql, dump and restore
+                    connect to. The Secret may have that of a pooler instead.
+                  type: object
+                  required: [host, port]
+                  properties:
+                    host:
+                      description: The Instance's spec.endpoint.host.
+                      type: string
+                      maxLength: 253
+                    port:
+                      description: The Instance's spec.endpoint.port.
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 65535
                 credential:
                   description: Locations of the credential.
                   type: object

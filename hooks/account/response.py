@@ -91,7 +91,9 @@ class Responder:
         rotation_fields, of_rotation = self._rotation(result, last)
         children, of_secret = self._secret(result, own)
         others = own.conditions | of_rotation | of_secret
-        reported = self._status(own.fields | rotation_fields, decision, others)
+        reported = self._status(
+            own.fields | status.server(facts) | rotation_fields, decision, others
+        )
         if report.is_result(decision) and not result.busy:
             reported = report.acknowledged(reported, self.request.parent)
         if isinstance(decision.verdict, Met):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.account.deletion import DELETING, KNOWN
+from hooks.account.facts import Observed
 from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
 from hooks.account.server import Previous
 from hooks.account.spec import AccountSpec, Config
@@ -54,6 +55,14 @@ def names(source: Row | AccountSpec, config: Config) -> Manifest:
     url = f"{config.consumer_address}/v1/{config.mount}/data/{source.kv_path}"
     credential = {"secretRef": {"name": source.secret_name}, "openBaoURL": url}
     return {"database": source.database, "loginRole": source.role, "credential": credential}
+
+
+def server(facts: Observed) -> Manifest:
+    """Return the field with the server's own address, once the account can log in there."""
+    if facts.row_if_read is None or not facts.row_if_read.was_enabled:
+        return {}
+    endpoint = facts.on_server.instance.endpoint
+    return {"server": {"host": endpoint.host, "port": endpoint.port}}
 
 
 def deleting(decision: Decision[object], parent: Manifest, now: datetime) -> Manifest:

@@ -24,6 +24,7 @@ from metalocal.replay import compare
 _VOLATILE = (
     (r"(-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----(\\+n)?)+", "<certificate>"),
     (r',\s*"serverStartTime": "[^"]*"', ""),  # removed, because earlier releases recorded none
+    (r',\s*"server": \{\s*"host": "[^"]*",\s*"port": \d+\s*\}', ""),  # likewise
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", "<time>"),
     (r'("openBaoURL": ")https?://[^/"]+', r"\1<address>"),
     (r"\b(localhost|127\.0\.0\.1):\d+", r"\1:<port>"),
