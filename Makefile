@@ -79,7 +79,7 @@ e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
-		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant
+		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant tests/plugin/data
 
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser
@@ -127,6 +127,7 @@ e2e-pooler: $(STAMP) ## Move 200 Tenants to PgBouncer on a server with 50 connec
 
 bench: $(STAMP) ## Benchmark the hooks against direct calls to the servers
 	@$(BIN)/python -m bench
+	@$(BIN)/python -m bench.dump_restore
 
 bench-e2e: $(STAMP) ## Benchmark 100 Tenants on a real API server (BASELINE=commit to compare with)
 	@$(BIN)/python -m bench.end_to_end $(if $(BASELINE),--baseline $(BASELINE)) \

@@ -1,6 +1,9 @@
 #!/bin/sh
+# Superseded by kubectl hooks dump and restore; see docs/guides/dump-restore.md.
+#
 # Dumps a Tenant's database for a Tenant with other role names. Run it as the source's owner, with
-# libpq's environment variables; see "Copy data to another Tenant" in docs/guides/connect.md.
+# libpq's environment variables and without a pooler. Replace the source's roles in policies.sql,
+# and load both files as the target's owner, with psql -Xq -v ON_ERROR_STOP=1 -f FILE.
 #
 # It writes two files for psql, each of which is one transaction:
 #   tenant.sql    the database, without owners, grants, comments, user mappings or these policies

@@ -13,6 +13,7 @@ from hooks.commands import EXIT_FAILURE, kinds, print_errors
 from hooks.commands.kinds import CliKind
 from hooks.plugin import adopt, arguments, in_pod, pause, sync, why
 from hooks.plugin.check import command as check
+from hooks.plugin.data import dump, psql, restore
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 _INTERRUPTED = 130
@@ -61,6 +62,27 @@ COMMANDS = {
         " sync` runs a hook itself, on a request from stdin, and prints the response",
         "pglogin/reader -n team-a",
         kinds.POSTGRESQL,
+    ),
+    "psql": Command(
+        psql.main,
+        arguments.psql,
+        "run psql in a temporary Pod, with the credentials of a Tenant or login",
+        "pgtenant/orders -n team-a -- -c 'SELECT 1'",
+        psql.KINDS,
+    ),
+    "dump": Command(
+        dump.main,
+        arguments.dump,
+        "write a Tenant's database to an archive in pg_dump's custom format",
+        "pgtenant/orders -n team-a -f orders.dump",
+        [kinds.TENANT],
+    ),
+    "restore": Command(
+        restore.main,
+        arguments.restore,
+        "fill a Tenant's empty database from an archive, completely or not at all",
+        "pgtenant/staging -n team-a -f orders.dump",
+        [kinds.TENANT],
     ),
     "list": Command(
         in_pod.list_databases,
@@ -119,7 +141,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     except Failure as error:
         return print_errors(str(error), code=EXIT_FAILURE)
     except KeyboardInterrupt:
-        return print_errors("interrupted: you can repeat the command", code=_INTERRUPTED)
+        advice = "" if command.run is psql.main else ": you can repeat the command"
+        return print_errors(f"interrupted{advice}", code=_INTERRUPTED)
 
 
 def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
@@ -130,7 +153,10 @@ def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
         top.parse_args([word for word in words[:index] if word in _OWN_OPTIONS] + words[index:])
         top.error("specify a command")
     name = words.pop(index)
-    return COMMANDS[name], of_commands[name].parse_intermixed_args(words)
+    given = argparse.Namespace()
+    if name == "psql" and "--" in words:
+        words, given.passed = words[: words.index("--")], words[words.index("--") + 1 :]
+    return COMMANDS[name], of_commands[name].parse_intermixed_args(words, given)
 
 
 def position_of_command(words: Sequence[str]) -> int:

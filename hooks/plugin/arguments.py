@@ -6,6 +6,7 @@ Those of `hooks` are repeated here, because importing its commands takes a secon
 from __future__ import annotations
 
 from argparse import ArgumentParser, ArgumentTypeError
+from pathlib import Path
 
 from hooks.commands.options import add_impersonation, not_empty
 from hooks.core import durations
@@ -110,6 +111,69 @@ def adopt(parser: ArgumentParser) -> None:
     _output(parser)
     _timeout(parser, "15m")
     _controller(parser)
+
+
+def psql(parser: ArgumentParser) -> None:
+    """Add the arguments of `psql`."""
+    _client(parser, "a pgtenant or pglogin; the arguments after -- are passed to psql")
+    parser.set_defaults(passed=[])
+
+
+def dump(parser: ArgumentParser) -> None:
+    """Add the arguments of `dump`."""
+    _file(parser, "the archive to write; an existing file is replaced once the new one is complete")
+    _client(parser, "a pgtenant")
+
+
+def restore(parser: ArgumentParser) -> None:
+    """Add the arguments of `restore`."""
+    _file(parser, "an archive of `kubectl hooks dump` or `pg_dump -Fc`")
+    parser.add_argument(
+        "--role",
+        action="append",
+        default=[],
+        type=_role_pair,
+        metavar="OLD=NEW",
+        help="map a role in the archive's grants and policies to one of this Tenant; repeatable",
+    )
+    parser.add_argument(
+        "--skip-unrestorable",
+        action="store_true",
+        help="accept the listed omissions, which change behaviour or lose rows",
+    )
+    _client(parser, "a pgtenant whose database is empty", ", and again for the syncs")
+
+
+def _client(parser: ArgumentParser, text: str, other_waits: str = "") -> None:
+    """Add the arguments of a command that runs in a temporary Pod."""
+    parser.add_argument("objects", nargs="*", metavar="TYPE/NAME", help=text)
+    parser.set_defaults(all=False, all_namespaces=False, selector=None)
+    _namespace(parser, "namespace of the object (default: that of the context)")
+    parser.add_argument(
+        "--image",
+        type=not_empty,
+        default="postgres:18",
+        help="the Pod's image (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--overrides",
+        type=not_empty,
+        metavar="PATCH",
+        help="a strategic merge patch for the Pod, in JSON or YAML",
+    )
+    _timeout(parser, "5m", f"how long to wait for the Pod to start{other_waits}")
+    _cluster(parser)
+
+
+def _file(parser: ArgumentParser, text: str) -> None:
+    parser.add_argument("-f", "--file", required=True, type=Path, help=text)
+
+
+def _role_pair(text: str) -> tuple[str, str]:
+    old, _, new = text.rpartition("=")
+    if not old or not new or old.lower() == "public":
+        raise ArgumentTypeError("must be OLD=NEW, with the names of two roles")
+    return old, new
 
 
 def rollout(parser: ArgumentParser) -> None:

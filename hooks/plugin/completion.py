@@ -28,7 +28,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         candidates = [each for each in _candidates(before, word) if each.startswith(word)]
     except Failure:
         candidates = []
-    directive = _FILES if before[-1:] == ["--kubeconfig"] else _NO_FILES
+    directive = _FILES if before[-1:] in (["--kubeconfig"], ["--file"], ["-f"]) else _NO_FILES
     if candidates and all(each.endswith("/") for each in candidates):
         directive |= _NO_SPACE
     sys.stdout.writelines(f"{line}\n" for line in (*candidates, f":{directive}"))

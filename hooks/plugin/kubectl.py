@@ -77,6 +77,10 @@ class Kubectl:
             return shlex.join(["kubectl", *args, *self.options])
         return shlex.join(["kubectl", *self.options, *args])
 
+    def argv(self, args: Sequence[str]) -> list[str]:
+        """Return the words that run a command."""
+        return ["kubectl", *self.options, *args]
+
     def call(
         self,
         args: Sequence[str],
@@ -87,10 +91,9 @@ class Kubectl:
         timeout: float | None = None,
     ) -> subprocess.CompletedProcess[bytes]:
         """Run a command. A stream that is None is inherited; the timeout is in seconds."""
-        command = ["kubectl", *self.options, *args]
         try:
             return subprocess.run(  # noqa: S603  no shell
-                command,
+                self.argv(args),
                 input=stdin,
                 stdout=stdout,
                 stderr=stderr,

@@ -1,4 +1,4 @@
-"""The documented copy to another Tenant, and the move to another Instance, run as the owner."""
+"""The superseded examples/dump-for-copy.sh, run as the owner."""
 
 import base64
 import shutil
@@ -6,18 +6,20 @@ import subprocess
 
 import pytest
 
-from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import NAMESPACE
-from tests.support.accounts.drill import Drill
-from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import close_public_schema
-from tests.support.docs.manual import Manual
 from tests.support.docs.pages import ROOT, commands
 
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
 DENIED = "42501"
 ODD = '"odd\'s $$ \\ name\nCOMMIT;\n"'
+STEPS = (
+    "use_secret /etc/database\nsh dump-for-copy.sh\n",
+    "use_secret /etc/target\npsql -Xq -v ON_ERROR_STOP=1 -f tenant.sql\n",
+    "psql -Xq -v ON_ERROR_STOP=1 -f policies.sql\n",
+)
 APPLICATION = (
     "CREATE TABLE notes AS SELECT 'COMMIT;' AS body, lo_from_bytea(0, 'attached') AS file",
     "CREATE FUNCTION purge() RETURNS void SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM notes'",
@@ -100,7 +102,7 @@ def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
     )
     create_tenant(env, target, "target")
     reader = env.credentials_of(f"{target}-reader")
-    dump, restore, policies = commands("Copy data to another Tenant")
+    dump, restore, policies = STEPS
 
     assert run(env, dump + restore) == ""
 
@@ -136,7 +138,7 @@ def test_copy_omits_user_mappings_and_repeats_or_reports_other_revokes(env):
         f"CREATE USER MAPPING FOR {source}_reader SERVER remote",
     )
 
-    (warning,) = run(env, "".join(commands("Copy data to another Tenant")[:2])).splitlines()
+    (warning,) = run(env, "".join(STEPS[:2])).splitlines()
 
     assert warning.endswith('no privileges could be revoked for "gen_random_bytes"')
     query = """
@@ -153,69 +155,8 @@ def test_copy_that_fails_late_leaves_the_target_unchanged(env):
     create_tenant(env, target, "target")
     env.as_owner("CREATE SEQUENCE taken")
 
-    errors = run(env, "".join(commands("Copy data to another Tenant")[:2]), check=False)
+    errors = run(env, "".join(STEPS[:2]), check=False)
 
     assert 'relation "taken" already exists' in errors
     left = "SELECT to_regclass('notes'), count(*) FROM pg_largeobject_metadata"
     assert read(env, env.login(), left) == [(None, 0)]
-
-
-@pytest.fixture
-def other_server(postgres, openbao, authority, tmp_path):
-    """An environment with the Instance `shared`, and the Instance `other` on a second server."""
-    with (
-        PostgresServer.start(tmp_path / "other", authority, programs=postgres.programs) as server,
-        TenantEnvironment(server, openbao, authority, tmp_path) as env,
-    ):
-        instance = env.make_instance(name="other")
-        # Both Instances would otherwise share one admin Secret.
-        reference = instance["spec"]["adminCredentialRef"]
-        secret = env.get(SECRET, reference["name"], "database-hooks")
-        reference["name"] = "other-admin"
-        env.cluster.create(
-            secret | {"metadata": {"name": "other-admin", "namespace": "database-hooks"}}
-        )
-        env.cluster.replace(instance)
-        env.sync_instance("other")
-        env.postgres = postgres
-        env.make_instance()
-        (tmp_path / ".vault-token").write_text(openbao.root_token)
-        yield env, server
-
-
-@pytest.mark.exhaustive
-@pytest.mark.matrix(since=18)
-@pytest.mark.parametrize("is_login_forgotten", [False, True])
-def test_tenant_moves_to_another_instance(other_server, tmp_path, is_login_forgotten):
-    env, server = other_server
-    drill, old = Drill(env), env.postgres
-    login, role = drill.logins[0], f"{env.name}_reader"
-    env.as_owner(
-        *APPLICATION,
-        "CREATE EXTENSION pgcrypto",
-        "CREATE FUNCTION granted() RETURNS int LANGUAGE sql AS 'SELECT 1'",
-        f"GRANT EXECUTE ON FUNCTION granted TO {role}",
-    )
-    dump, restore = commands("Copy data for a move")
-    mount(env, "database")
-    run(env, dump)
-    steps = commands("Move a Tenant to another Instance")
-    Manual(env, tmp_path).follow(*(steps[1:] if is_login_forgotten else steps))
-    env.postgres = server
-    env.create_ready_tenant(instanceRef="other", extensions=["pgcrypto"])
-    if is_login_forgotten:
-        assert "delete and recreate" in env.login_status(login)[1]
-        env.delete_login(login)
-    mount(env, "database")
-    assert f'role "{role}" does not exist' in run(env, restore, check=False)
-    env.create_ready_login(login, loginRole=role)
-
-    assert run(env, restore) == ""
-
-    reader = env.credentials_of(login)
-    assert drill.failures([(env.name, reader, 1)]) == []
-    assert read(env, reader, "SELECT granted()") == [(1,)]
-    assert_application_works_and_reader_cannot_write(env, reader)
-    env.delete_login(login)
-    left = old.sql("SELECT DISTINCT rolcanlogin FROM pg_roles WHERE rolname ~ %s", [f"^{role}"])
-    assert left == [(False,)] * is_login_forgotten

@@ -14,6 +14,7 @@ from hooks_demo.servers.programs import programs
 from tests.e2e.node.paths import HERE, ROOT
 from tests.support.images import bases
 from tests.support.images.buildah import Buildah, temporary_store
+from tests.support.postgres.fixtures import programs_of
 
 PAUSE = "localhost/pause:1"
 APP = f"registry.example.internal/database-hooks:{__version__}"
@@ -47,6 +48,9 @@ def build_all(directory: Path, controllers: dict[str, Path]) -> list[Path]:
             _cached(buildah, PAUSE, "pause"),
             _cached(buildah, POSTGRES, "postgres"),
             _cached(buildah, postgres, "postgres-17", programs(PACKAGE).parent),
+            _cached(
+                buildah, "docker.io/library/postgres:18", "postgres-18", programs_of(18).parent
+            ),
             _cached(buildah, _trial_image("openbao"), "openbao", bao.parent),
         ]
 

@@ -1,0 +1,61 @@
+"""`kubectl hooks dump`: write a Tenant's database to an archive."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from argparse import Namespace
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO
+
+from hooks.commands import kinds
+from hooks.plugin.data import account, pod, progress
+from hooks.plugin.data.workspace import Workspace
+from hooks.plugin.kubectl import Failure, Kubectl, Usage
+
+
+def main(kubectl: Kubectl, arguments: Namespace) -> int:
+    """Write the archive, and return the exit code."""
+    tenant, path = account.select(kubectl, arguments, [kinds.TENANT]), arguments.file
+    if str(path) == "-" or (path.exists() and not path.is_file()):
+        raise Usage("--file must name a regular file, because the archive is verified before use")
+    try:
+        with _complete_file(path.resolve()) as file, pod.started(kubectl, tenant, arguments) as at:
+            dump(at, file)
+    except OSError as error:
+        raise Failure(f"cannot write {path}: {error.strerror}") from error
+    progress.note(f"Dumped {tenant.reference} to {path} ({path.stat().st_size:,} bytes).")
+    return 0
+
+
+def dump(workspace: Workspace, file: IO[bytes]) -> None:
+    """Write a verified archive to a file, or raise Failure."""
+
+    def write(chunk: bytes) -> None:
+        file.write(chunk)
+        progress.stage("Downloading", file.tell())
+
+    progress.stage("Dumping")
+    # An archive that is written to a pipe lacks the offsets that a parallel restore needs.
+    result = workspace.run("pg_dump --no-password --format=custom --file=archive")
+    if "row-level security" in result.errors:
+        result.check("the dump would lack rows; have a superuser take it")
+    result.check("the dump failed")
+    progress.note(*result.errors.splitlines())
+    workspace.run("cat archive", write=write).check("the download failed")
+
+
+@contextmanager
+def _complete_file(path: Path) -> Iterator[IO[bytes]]:
+    """Yield a file of mode 0600, which takes the place of `path` only if the block succeeds."""
+    descriptor, name = tempfile.mkstemp(prefix=".hooks-dump-", dir=path.parent)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            yield file
+            file.flush()
+            os.fsync(descriptor)
+        Path(name).replace(path)
+    finally:
+        Path(name).unlink(missing_ok=True)

@@ -1,0 +1,76 @@
+"""The documented move of a Tenant to another Instance."""
+
+import pytest
+
+from hooks_demo.servers.postgres import PostgresServer
+from metalocal.cluster.kinds import SECRET
+from tests.support.accounts.drill import Drill
+from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.docs.manual import Manual
+from tests.support.docs.pages import commands
+
+
+@pytest.fixture
+def other_server(postgres, openbao, authority, tmp_path):
+    """An environment with the Instance `shared`, and the Instance `other` on a second server."""
+    with (
+        PostgresServer.start(tmp_path / "other", authority, programs=postgres.programs) as server,
+        TenantEnvironment(server, openbao, authority, tmp_path) as env,
+    ):
+        instance = env.make_instance(name="other")
+        # Both Instances would otherwise share one admin Secret.
+        reference = instance["spec"]["adminCredentialRef"]
+        secret = env.get(SECRET, reference["name"], "database-hooks")
+        reference["name"] = "other-admin"
+        env.cluster.create(
+            secret | {"metadata": {"name": "other-admin", "namespace": "database-hooks"}}
+        )
+        env.cluster.replace(instance)
+        env.sync_instance("other")
+        env.postgres = postgres
+        env.make_instance()
+        (tmp_path / ".vault-token").write_text(openbao.root_token)
+        yield env, server
+
+
+@pytest.fixture
+def env(other_server):
+    return other_server[0]
+
+
+def create_on_other(env, name):
+    env.make_tenant(name, instanceRef="other", database=env.name, loginRole=env.name)
+    env.settle(name)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix(since=18)
+@pytest.mark.parametrize("way", ["new name", "same name", "forgotten login"])
+def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
+    env, server = other_server
+    drill, old, manual = Drill(env), env.postgres, Manual(env, tmp_path)
+    login, role = drill.logins[0], f"{env.name}_reader"
+    copy, *deletion, free_path = commands("Move a Tenant to another Instance")
+    dump, restore = copy.replace("kubectl hooks", "").replace("orders", env.name).splitlines()
+    name = f"{env.name}-new" if way == "new name" else env.name
+    team.run(dump)
+    if way != "new name":
+        manual.follow(*deletion[way == "forgotten login" :], free_path)
+    create_on_other(env, name)
+    if way == "forgotten login":
+        assert "delete and recreate" in env.login_status(login)[1]
+        env.delete_login(login)
+    env.create_ready_login("moved", tenantRef=name, loginRole=role)
+
+    ended = team.run(restore.replace(f"{env.name}-new", name))
+
+    assert ended.returncode == 0, ended.stderr
+    if way == "new name":
+        assert drill.failures(drill.clients) == []
+        manual.follow(*deletion)
+    env.postgres, reader = server, env.credentials_of("moved")
+    assert drill.failures([(env.name, reader, 1)]) == []
+    with env.session(reader) as session:
+        assert try_sql(session, "TABLE salaries") == "42501"
+    left = old.sql("SELECT DISTINCT rolcanlogin FROM pg_roles WHERE rolname ~ %s", [f"^{role}"])
+    assert left == [(False,)] * (way == "forgotten login")

@@ -1,0 +1,43 @@
+"""Runs the scripts of `kubectl hooks psql`, `dump` and `restore` as local processes."""
+
+import base64
+import shutil
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from hooks.plugin.data.workspace import Workspace
+from metalocal.cluster.kinds import SECRET
+from tests.support.postgres.fixtures import programs_of
+
+
+class LocalPods:
+    """Takes the place of `pod.started`, with a directory and the programs of the default image.
+
+    Attributes:
+        transport: a shell script in the place of `kubectl exec`, which runs "$@".
+    """
+
+    def __init__(self, env, directory):
+        self.transport = 'exec "$@"'
+        self._env, self._bin = env, directory / "bin"
+        self._bin.mkdir()
+
+    def wrap(self, program, script):
+        """Replace a program with a shell script, in which `real` runs it."""
+        path = self._bin / program
+        path.write_text(f'#!/bin/sh\nreal() {{ {programs_of(18) / program} "$@"; }}\n{script}\n')
+        path.chmod(0o755)
+
+    @contextmanager
+    def __call__(self, _kubectl, account, _arguments):
+        with TemporaryDirectory() as work, TemporaryDirectory() as mount:
+            secret = self._env.get(SECRET, account.secret, account.reference.namespace)
+            for key, value in secret["data"].items():
+                Path(mount, key).write_bytes(base64.b64decode(value))
+            shutil.copy(self._env.postgres.ca_file, Path(mount, "ca.crt"))
+            prefix = [
+                *("env", "-i", "-C", work, f"PATH={self._bin}:{programs_of(18)}:/usr/bin:/bin"),
+                *(f"PGHOST={account.host}", f"PGPORT={account.port}", f"SECRET={mount}"),
+            ]
+            yield Workspace(lambda _: [*prefix, "sh", "-c", self.transport, "sh"])
