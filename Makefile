@@ -6,12 +6,12 @@ VENV ?= .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.requirements-dev
 
-# The tests spend half their time waiting for servers, so use two workers per core.
-WORKERS ?= 4
+# Three workers keep two cores busy. Each collects all tests, and starts its own servers.
+WORKERS ?= 3
 # Ends a test that hangs. The slowest one takes about a minute on an idle machine.
 TEST_SECONDS ?= 900
-PYTEST := $(BIN)/python -m pytest
-PARALLEL = $(PYTEST) -n $(WORKERS) --dist loadfile --timeout $(TEST_SECONDS)
+PYTEST := $(BIN)/python -m pytest $(PYTEST_OPTIONS)
+PARALLEL = $(PYTEST) -n $(WORKERS) --dist loadfile --no-loadscope-reorder --timeout $(TEST_SECONDS)
 MATRIX := --matrix -m "e2e or matrix"
 # The tests start Python hundreds of times; without a bytecode cache each start compiles the code.
 unexport PYTHONDONTWRITEBYTECODE
@@ -24,7 +24,7 @@ APT_INSTALL := flock /run/database-hooks-apt.lock \
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
-.PHONY: help demo test test-unit test-exhaustive check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-monitoring e2e-node \
+.PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-monitoring e2e-node \
 	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e pictures replay recordings clean
 
 help: ## Print this help
@@ -38,19 +38,24 @@ $(STAMP): requirements-dev.txt
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.txt
 	@touch $@
 
+venv: $(STAMP) ## Install the pinned requirements
+
 demo: $(STAMP) ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: real API server)
 	@$(BIN)/python -m hooks demo $(if $(ONCE),--once) $(if $(APISERVER),--api-server) \
 		$(if $(DRUID_URL),--druid-url $(DRUID_URL)) $(SAMPLES)
 
 test: $(STAMP) ## Run the tests, with a real PostgreSQL and OpenBao
-	@$(PARALLEL) -m "not e2e and not exhaustive" $(TESTS)
+	@$(PARALLEL) --durations 10 $(TESTS)
 
 test-unit: WORKERS = 2
 test-unit: $(STAMP) ## Run the tests that need no server
-	@$(PARALLEL) -m "not e2e and not exhaustive and not servers" $(TESTS)
+	@$(PARALLEL) -m "not servers" $(TESTS)
 
-test-exhaustive: $(STAMP) ## Run the tests that repeat a scenario for every fault, message or release
-	@$(PARALLEL) -m "exhaustive and not e2e" $(TESTS)
+test-exhaustive: $(STAMP) ## Run the slow scenarios, and those for every fault, message or stored format
+	@$(PARALLEL) -m "(exhaustive or release) and not e2e" $(TESTS)
+
+test-release: ## Run the suites of .ci/run with every version, case and earlier release
+	@.ci/run --release
 
 check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
 	@$(BIN)/ruff format --check --quiet . || { echo "run make format" >&2; exit 1; }

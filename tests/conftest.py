@@ -24,7 +24,7 @@ pytest_plugins = [
 
 TMPFS, TMPFS_BYTES = Path("/dev/shm"), 12 << 30  # noqa: S108  used with mkdtemp
 
-# The number of random sequences; --hypothesis-profile=e2e runs more.
+# The number of random sequences; --hypothesis-profile=e2e runs more, and CI has fewer.
 settings.register_profile(
     "test",
     max_examples=20,
@@ -33,6 +33,7 @@ settings.register_profile(
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.register_profile("e2e", settings.get_profile("test"), max_examples=200)
+settings.register_profile("few", settings.get_profile("test"), max_examples=5)
 settings.load_profile("test")
 
 

@@ -57,6 +57,7 @@ def test_gunicorn_serves_hooks_with_tls_and_token(settings: dict[str, str], tmp_
     assert statuses == [200, 401, 401]
 
 
+@pytest.mark.exhaustive
 def test_flask_test_client_runs_hook_and_warns_of_ignored_setting(
     settings: dict[str, str], tmp_path: Path
 ) -> None:

@@ -4,6 +4,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      release:
+        description: Test every version, case and earlier release
+        type: boolean
 
 permissions:
   contents: read
@@ -11,7 +15,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.release && 180 || 90 }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - name: Keep the programs that are downloaded and built
@@ -25,7 +29,10 @@ jobs:
             buildah debian-archive-keyring mmdebstrap pgbouncer postgresql-16-cron uidmap
       - name: Allow the user namespaces that buildah and mmdebstrap need without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+      - if: ${{ !inputs.release }}
+        run: .ci/run
+      - if: inputs.release
+        run: make test-release
 
   # The suites build the image with buildah, on a stand-in for its base image.
   image:

@@ -1,5 +1,5 @@
 # Runs the released binaries of Metacontroller, External Secrets, Flux and kube-state-metrics, and
-# the trial on kind. The other suites simulate the first two.
+# the trial on kind. The other suites simulate the first two. It also runs make test-release.
 name: Integration
 on:
   schedule:
@@ -10,6 +10,11 @@ permissions:
   contents: read
 
 jobs:
+  every-case:
+    uses: ./.github/workflows/ci.yaml
+    with:
+      release: true
+
   real-controllers:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

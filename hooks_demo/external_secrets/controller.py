@@ -15,6 +15,7 @@ from __future__ import annotations
 import copy
 import json
 import threading
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from datetime import UTC, timedelta
 from typing import TYPE_CHECKING, Any
@@ -69,7 +70,7 @@ class KvStore:
         """
         relative = key.removeprefix(f"{self.mount}/").lstrip("/")
         url = f"{self.address}/v1/{self.mount}/data/{quote(relative)}"
-        with requests.Session() as session:
+        with self._connect() as session:
             # Ignore the user's proxy settings and .netrc.
             session.trust_env = False
             try:
@@ -87,6 +88,9 @@ class KvStore:
             raise SyncFailed(_UNREADABLE, f"{key}: OpenBao returned {response.status_code}")
         found: dict[str, Any] = response.json()["data"]["data"]
         return found
+
+    def _connect(self) -> AbstractContextManager[requests.Session]:
+        return requests.Session()
 
 
 class Projector:

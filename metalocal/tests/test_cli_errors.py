@@ -172,6 +172,7 @@ def test_conform_reports_rejected_object_and_unreachable_hook(
     assert (code, "metalocal: nothing is listening at http://127.0.0.1:1" in output) == (2, True)
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("command", "sentences"),
     [
@@ -209,6 +210,7 @@ def test_controller_without_parent_objects_is_reported(tmp_path: Path, run_cli: 
     assert code == 0
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("options", "sentence"),
     [

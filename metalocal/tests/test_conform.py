@@ -107,6 +107,7 @@ def test_varying_resync_delay_and_unknown_phase_have_no_findings(place: Place) -
     assert problems(place.conform({"sync": sync})) == {}
 
 
+@pytest.mark.exhaustive
 def test_conform_waits_for_asynchronous_finalization(place: Place) -> None:
     gone_elsewhere = threading.Event()
 
@@ -136,6 +137,7 @@ def test_slow_hook_is_reported_after_three_calls(place: Place) -> None:
     assert (list(problems(verdict)), verdict.calls) == (["slow"], 3)
 
 
+@pytest.mark.exhaustive
 def test_server_side_apply_only_finding_names_strategy(place: Place) -> None:
     """Server-side apply does not recreate a child whose spec changes."""
 
@@ -265,6 +267,7 @@ def test_faulty_hook_gets_only_expected_finding(
     assert text in found[problem.slug]
 
 
+@pytest.mark.exhaustive
 def test_hook_waiting_for_pods_is_tested_through_rolling_update(place):
     """The hook adds each Pod only after the previous one is running."""
     child_status.simulate(place.cluster, [], lambda: NOW)
@@ -295,6 +298,7 @@ def test_child_name_conflict_is_reported(place: Place) -> None:
     assert problems(verdict) == {"name-taken": text}
 
 
+@pytest.mark.exhaustive
 def test_ignoring_failed_api_read_is_reported(place: Place) -> None:
     verdict = place.conform(
         {
@@ -309,11 +313,13 @@ def test_ignoring_failed_api_read_is_reported(place: Place) -> None:
     }
 
 
+@pytest.mark.exhaustive
 def test_finalize_that_waits_on_failed_read_has_no_findings(place: Place) -> None:
     verdict = place.conform({"sync": good, "finalize": lambda _: {"finalized": place.reads()}})
     assert problems(verdict) == {}
 
 
+@pytest.mark.exhaustive
 def test_findings_are_reported_for_every_object(place: Place) -> None:
     place.add("u")
 

@@ -110,6 +110,7 @@ def test_invalid_crd_is_rejected_with_field_and_cause(tmp_path, capsys, edit, pr
     assert capsys.readouterr().out.splitlines()[0] == f"{path}: {ABOUT}: {problem}"
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     "rule",
     [
@@ -132,6 +133,7 @@ def test_crd_with_unsupported_rule_is_served_with_warning(tmp_path, capsys, comm
     assert f"{ABOUT}: this rule is not checked here: {rule['rule']}" in output
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("command", ["run", "conform", "replay"])
 def test_commands_report_why_crd_is_rejected(tmp_path, capsys, command):
     definition = edited(lambda spec, _: spec["versions"][0].pop("schema"))

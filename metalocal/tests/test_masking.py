@@ -85,6 +85,7 @@ def test_marker_in_a_credential_position_is_not_recorded(document):
     assert recording.review()[0].startswith("masked parent.spec.of")
 
 
+@pytest.mark.exhaustive
 @settings(max_examples=300, derandomize=True, deadline=None, database=None)
 @given(documents)
 def test_masking_is_idempotent(document):

@@ -135,6 +135,7 @@ def test_example_output_matches_readme(files: Path) -> None:
     assert (code, actual) == (0, expected)
 
 
+@pytest.mark.exhaustive
 def test_rejected_object_is_reported_and_fails_run(files: Path) -> None:
     edit(files, greeting("empty", to=""))
     code, lines = run_once(files)
@@ -142,6 +143,7 @@ def test_rejected_object_is_reported_and_fails_run(files: Path) -> None:
     assert lines[0].startswith('Greeting a/empty was rejected: Greeting.example.com "empty"')
 
 
+@pytest.mark.exhaustive
 def test_unknown_field_is_rejected_by_strict_decoding(files):
     edit(files, greeting("typo") | {"spec": {"to": "you", "too": "much"}})
     code, lines = run_once(files)
@@ -149,6 +151,7 @@ def test_unknown_field_is_rejected_by_strict_decoding(files):
     assert (code, lines[0]) == (1, expected)
 
 
+@pytest.mark.exhaustive
 def test_same_error_is_reported_for_each_namespace(files):
     edit(files, *(greeting("same", to="", namespace=namespace) for namespace in ("a", "b")))
     _, lines = run_once(files)
@@ -158,6 +161,7 @@ def test_same_error_is_reported_for_each_namespace(files):
     ]
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("wrong", "meant"),
@@ -182,6 +186,7 @@ def test_unknown_kind_is_rejected_with_hint(files, wrong, meant):
     assert lines[0].endswith(f"second was rejected: {meant}")
 
 
+@pytest.mark.exhaustive
 def test_hook_failure_is_reported_and_fails_run(files: Path) -> None:
     hook = files / "hook.py"
     hook.write_text(hook.read_text().replace("send_response(200)", "send_response(500)"))
@@ -190,6 +195,7 @@ def test_hook_failure_is_reported_and_fails_run(files: Path) -> None:
     assert "unsupported status code: 500" in lines[1]
 
 
+@pytest.mark.exhaustive
 def test_child_with_name_conflict_is_reported_as_not_created(files):
     mine = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "first"}}
     edit(files, mine)
@@ -199,6 +205,7 @@ def test_child_with_name_conflict_is_reported_as_not_created(files):
     assert (code, lines[-1]) == (1, "finished with problems: 1 with missing children")
 
 
+@pytest.mark.exhaustive
 def test_exported_object_keeps_uid_and_status(files: Path) -> None:
     """As `kubectl get -o yaml` prints it: the hook sees its UID and its status."""
     stuck = greeting("stuck", uid="u-1", resourceVersion="4711", generation=7)
@@ -224,6 +231,7 @@ def test_record_proxy_starts_hook_and_records_call(files: Path, tmp_path: Path) 
     assert [path.name for path in calls.iterdir()] == ["greeting-a-first-sync-1.call.json"]
 
 
+@pytest.mark.exhaustive
 def test_file_edits_are_applied_while_running(files: Path, running: Running) -> None:
     running.until("Greeting default/first")
     edit(files, greeting("second"))
@@ -234,6 +242,7 @@ def test_file_edits_are_applied_while_running(files: Path, running: Running) -> 
     assert running.process.wait(HANG_SECONDS) == 0
 
 
+@pytest.mark.exhaustive
 def test_removing_file_reports_object_deletion(files, running):
     edit(files, greeting("second"))
     running.until("created ConfigMap second")
@@ -241,6 +250,7 @@ def test_removing_file_reports_object_deletion(files, running):
     running.until("Greeting a/second was removed from the files: deleting it")
 
 
+@pytest.mark.exhaustive
 def test_edited_hook_is_restarted_and_triggers_resync(files, running):
     running.until("status (Sent)")
     hook = files / "hook.py"
@@ -248,6 +258,7 @@ def test_edited_hook_is_restarted_and_triggers_resync(files, running):
     running.until("because the hook was edited: status (Posted)")
 
 
+@pytest.mark.exhaustive
 def test_run_once_exits_on_sync_loop(files):
     hook = files / "hook.py"
     text = (
@@ -262,6 +273,7 @@ def test_run_once_exits_on_sync_loop(files):
     assert end == "changed ConfigMap first 100 times. Run `metalocal conform` to find the cause"
 
 
+@pytest.mark.exhaustive
 def test_wait_for_hook_port_is_reported_and_interruptible(files):
     url = next(part for part in command(files) if part.startswith("http:"))
     elsewhere = f"http://127.0.0.1:{free_port()}"
@@ -284,6 +296,7 @@ def test_interrupt_ends_wait_for_hook_before_timeout():
         pass
 
 
+@pytest.mark.exhaustive
 def test_sigint_exits_without_waiting_for_slow_call(files):
     hook = files / "hook.py"
     slow = 'print("asked", flush=True); import threading; threading.Event().wait()\n    parent ='
@@ -308,6 +321,7 @@ def test_directory_without_controller_is_reported(tmp_path, capsys):
     assert line in capsys.readouterr().out
 
 
+@pytest.mark.exhaustive
 def test_renamed_controller_starts_while_running(files: Path, running: Running) -> None:
     running.until("CompositeController greetings started")
     path = files / "greetings.yaml"

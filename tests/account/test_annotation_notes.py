@@ -26,6 +26,7 @@ def test_only_annotations_that_recreate_an_object_are_reported(key, value):
     assert ([each.split()[1] for each in options.warnings], options.invalid) == (expected, set())
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("key", "value", "message"),
     [

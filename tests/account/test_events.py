@@ -59,6 +59,7 @@ def test_creation_is_recorded_although_its_response_was_lost(env):
     assert env.events.take_reasons() == ["DatabaseCreated"]
 
 
+@pytest.mark.exhaustive
 def test_drop_that_outlasts_its_sync_is_recorded(ready):
     env, elapsed = ready, [0.0]
     env.delete()
@@ -80,6 +81,7 @@ def test_drop_that_outlasts_its_sync_is_recorded(ready):
     assert env.events.take_reasons() == ["DatabaseDropping", "RoleDropped"]
 
 
+@pytest.mark.exhaustive
 def test_each_password_change_is_recorded(ready):
     env, account = ready, Account(ready)
     changed = [(env.name, "PasswordChanged", f"Set the stored password on role '{env.name}'")]
@@ -184,6 +186,7 @@ def test_warning_of_an_instance_has_only_the_reason(env):
     assert env.events.take() == [not_ready("other", reason)]
 
 
+@pytest.mark.exhaustive
 def test_adoption_is_recorded_for_each_object_unless_it_is_a_dry_run(ready):
     env = ready
     url = env.create_ready_login()["status"]["credential"]["openBaoURL"]

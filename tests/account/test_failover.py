@@ -51,6 +51,7 @@ def start_times(env):
     return [each["status"]["serverStartTime"] for each in found]
 
 
+@pytest.mark.exhaustive
 def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
     env, primary, address, tmp_path
 ):
@@ -69,6 +70,7 @@ def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
         assert all(map(Account.works, accounts, current))
 
 
+@pytest.mark.exhaustive
 def test_start_time_stays_while_the_server_runs_or_cannot_be_read(env, primary):
     before = env.get(INSTANCES, "shared"), env.tenant(), start_times(env)
     env.effects.clear()
@@ -86,6 +88,7 @@ def test_start_time_stays_while_the_server_runs_or_cannot_be_read(env, primary):
     assert (env.reason(), start_times(env)) == ("InstanceNotReady", [seen, before[2][1]])
 
 
+@pytest.mark.exhaustive
 def test_limits_are_enforced_on_the_new_server_while_the_old_one_runs(
     env, primary, address, tmp_path
 ):
@@ -96,6 +99,8 @@ def test_limits_are_enforced_on_the_new_server_while_the_old_one_runs(
         assert Account(env).attribute("rolconnlimit") == 7
 
 
+@pytest.mark.variants("release")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("login", ["", "reader"], ids=["tenant", "login"])
 def test_revoked_password_is_refused_one_sync_after_a_switchover(
     env, primary, address, tmp_path, login
@@ -121,6 +126,7 @@ def test_revoked_password_is_refused_one_sync_after_a_switchover(
         assert (env.effects, env.events.take()) == ([], [])
 
 
+@pytest.mark.exhaustive
 def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary, address, tmp_path):
     owner, reader = Account(env), Account(env, "reader")
     leaked, deleted = owner.start(), (reader.credentials(), reader.start())

@@ -212,6 +212,7 @@ def test_unresolvable_host_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> No
 # Timeouts and limits
 
 
+@pytest.mark.variants("exhaustive")
 @rows(
     "response",
     {
@@ -258,6 +259,7 @@ def test_slow_upload_times_out(authority: Authority, *, tls: bool) -> None:
     assert found == LATE
 
 
+@pytest.mark.exhaustive
 def test_unresponsive_addresses_leave_time_for_reachable_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -154,6 +154,7 @@ def controller(onboarded):
     return Controller(onboarded.server, onboarded.name, dict(onboarded.variables), onboarded.home)
 
 
+@pytest.mark.variants("exhaustive")
 def test_login_policy_and_mount_are_fixed_in_turn(openbao_or_vault, reviewer, tmp_path):
     controller = configured(openbao_or_vault, reviewer, tmp_path)
     controller.variables["OPENBAO_MOUNT"] = controller.name
@@ -177,6 +178,7 @@ def test_login_policy_and_mount_are_fixed_in_turn(openbao_or_vault, reviewer, tm
     assert_healthy(controller)
 
 
+@pytest.mark.exhaustive
 def test_kv1_mount_fails(controller):
     root = controller.server.client(controller.server.root_token)
     root.sys.enable_secrets_engine("kv", path="check-v1", options={"version": "1"})
@@ -212,6 +214,7 @@ def test_plain_http_is_a_warning(controller):
         assert states(controller.check()) == ["warning"] + ["passed"] * 5
 
 
+@pytest.mark.exhaustive
 def test_server_that_hangs_fails(controller):
     with Listener(b"HTTP/1.1 200 OK", every=3600) as silent:
         controller.variables["OPENBAO_ADDRESS"] = silent.url
@@ -230,6 +233,7 @@ def test_old_release_fails(controller):
     )
 
 
+@pytest.mark.exhaustive
 def test_namespace_on_vault_community_fails(vault, reviewer, tmp_path):
     controller = configured(vault, reviewer, tmp_path)
     controller.onboard()

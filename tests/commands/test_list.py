@@ -3,6 +3,8 @@
 import json
 import re
 
+import pytest
+
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.rotation import Account
 
@@ -36,6 +38,7 @@ def test_list_shows_no_size_for_inaccessible_database(shared_env):
     assert re.search(r"\n'a\\nb' +postgres +- +not managed +unknown +0 +-\n", table)
 
 
+@pytest.mark.exhaustive
 def test_list_shows_rotation_of_tenants_and_logins(env):
     env.create_ready_tenant()
     env.create_ready_login()

@@ -97,6 +97,7 @@ def test_script_finds_existing_objects_under_pipefail(onboard: Printer) -> None:
     assert (ended.returncode, ended.stdout.count("kind: SecretStore\n")) == (0, 2)
 
 
+@pytest.mark.variants("exhaustive")
 def test_roles_are_bound_to_the_audience_of_the_tokens_in_use(
     openbao_or_vault: OpenBaoServer,
     onboard: Printer,
@@ -135,6 +136,7 @@ def test_roles_are_bound_to_the_audience_of_the_tokens_in_use(
             log_in("database-hooks-hooks", jwt("database-hooks", "another-service"))
 
 
+@pytest.mark.exhaustive
 def test_script_fails_without_changes_on_external_openbao(
     shell: Mapping[str, str], printed: str
 ) -> None:
@@ -143,6 +145,7 @@ def test_script_fails_without_changes_on_external_openbao(
     assert run_script(shell, "bao auth list; bao policy list") == before
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("place", "path"),
@@ -177,6 +180,7 @@ def test_second_cluster_preserves_policies_of_first(
     assert run_script(shell, "bao auth disable onboarded; bao auth disable cluster-b")[0] == 0
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("role", "stores"), [("database-hooks-team-a", 2), ("of-the-team", 1)])
 def test_legacy_secret_store_keeps_working(
     shell: Mapping[str, str], onboard: Printer, tmp_path: Path, role: str, stores: int
@@ -196,6 +200,7 @@ def test_legacy_secret_store_keeps_working(
     assert bound == (0, "[database-hooks openbao]")
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 def test_each_namespace_of_two_clusters_reads_only_its_own_path(
     openbao_or_vault, onboard, tmp_path

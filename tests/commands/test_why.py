@@ -105,6 +105,7 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
     return explained(env, env.settle("late"))
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("mistake", "gate", "expected", "command"),
     [
@@ -191,6 +192,7 @@ def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
 
 
+@pytest.mark.exhaustive
 def test_ready_objects_show_an_action_that_needs_a_sync(env):
     env.create_ready_tenant()
     set_policy(env, connection_limit="7")
@@ -205,6 +207,7 @@ def test_ready_objects_show_an_action_that_needs_a_sync(env):
     assert "Next:" not in explained(env, env.tenant())
 
 
+@pytest.mark.exhaustive
 def test_due_rotation_needs_a_sync(env):
     env.create_ready_tenant()
     env.annotate(rotate_every="30d")
@@ -214,6 +217,7 @@ def test_due_rotation_needs_a_sync(env):
     assert "A sync is needed, which starts with: " in explained(env, env.tenant())
 
 
+@pytest.mark.exhaustive
 def test_why_reports_a_pause_instead_of_suggesting_a_sync(env):
     env.make_tenant()
     settings = Manual(env, env.directory).settings() | {"PAUSED": "true"}

@@ -55,6 +55,7 @@ def failing_sql(env: InitSqlEnvironment, server: MemberServer) -> None:
     env.settle()
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("trouble", "gate", "expected", "command"),
     [
@@ -96,6 +97,7 @@ def test_sql_that_no_sync_has_seen_shows_how_to_sync(env, server):
     assert f"Next: kubectl -n {TEAM} annotate postgrescluster {HIPPO} sync-requested-at=" in shown
 
 
+@pytest.mark.exhaustive
 def test_sql_changed_after_apply_shows_how_to_rerun(
     env: InitSqlEnvironment, server: MemberServer
 ) -> None:
@@ -108,6 +110,7 @@ def test_sql_changed_after_apply_shows_how_to_rerun(
     )
 
 
+@pytest.mark.exhaustive
 def test_unlabeled_cluster_gets_working_label_command(
     env: InitSqlEnvironment, server: MemberServer
 ) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hooks.commands.why import LOGIN, text
 from hooks.login.deletion import DELETION_GATES
 from hooks.login.gates import PROVISIONING_GATES
@@ -46,6 +48,7 @@ def test_why_shows_remaining_gates_for_deleting_login(env: TenantEnvironment) ->
     assert DELETION_GATES[-1].name in output
 
 
+@pytest.mark.exhaustive
 def test_why_shows_what_differs_and_how_to_sync_after_a_table_is_recreated(env):
     env.create_ready_tenant()
     env.as_owner("CREATE TABLE pay ()")

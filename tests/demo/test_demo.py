@@ -61,6 +61,7 @@ def demo(files: Path) -> Iterator[Demo]:
         process.kill()
 
 
+@pytest.mark.exhaustive
 def test_once_makes_samples_ready_and_verifies_credentials(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

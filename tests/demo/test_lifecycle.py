@@ -94,6 +94,7 @@ def test_steady_state_resync_writes_nothing(live: DemoEnvironment) -> None:
     assert responses[0] == responses[1]
 
 
+@pytest.mark.exhaustive
 def test_tenant_with_invalid_spec_can_be_deleted(live: DemoEnvironment) -> None:
     live.apply(tenant("broken", deletionPolicy="Delete"))
     assert live.ready("broken") == ("True", "Ready")
@@ -142,6 +143,7 @@ def test_demo_once_reports_objects_that_cannot_become_ready(
     assert "spec.loginRole: Invalid value" in output.getvalue()
 
 
+@pytest.mark.exhaustive
 def test_demo_once_logs_in_to_a_tenant_that_becomes_ready_after_an_observation(tmp_path) -> None:
     class ReconcilingView(ui.View):
         def _step(self, *args, **options):

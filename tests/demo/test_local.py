@@ -79,6 +79,7 @@ def test_sync_prints_response_to_stdout_and_effects_to_stderr(
         assert line in err
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("hostaddr", ["127.0.0.1", "0.0.0.0"])  # noqa: S104  resolve the host
 def test_instance_addresses_are_shown_but_never_contacted(servers, listener, hostaddr):
     request = request_of("tenant-ready")
@@ -100,6 +101,7 @@ def test_fixture_router_is_never_contacted(servers, listener):
     assert run(servers, "ingestion", request).effects[0].startswith("task submitted: id=ferry")
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(("policy", "is_kept"), [("retain", True), ("delete", False)])
 def test_finalize_applies_deletion_policy_to_provisioned_database(servers, policy, is_kept):
     result = run(servers, "tenant", request_of(f"tenant-finalize-{policy}"), "finalize")
@@ -107,6 +109,7 @@ def test_finalize_applies_deletion_policy_to_provisioned_database(servers, polic
     assert ("database dropped: database=orders" in result.effects) != is_kept
 
 
+@pytest.mark.exhaustive
 def test_edit_of_ready_object_is_reconciled_as_update(servers):
     request = request_of("tenant-ready")
     request["parent"]["spec"]["database"] = "renamed"
@@ -132,6 +135,7 @@ def test_finalize_shuts_down_task_by_recorded_id(servers):
     assert result.effects == ["task shut down: id=third-run"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("resource", ["login", "ingestion"])
 def test_ready_parent_syncs_without_related_objects(servers, resource):
     result = run(servers, resource, {"parent": request_of(f"{resource}-ready")["parent"]})
@@ -254,6 +258,7 @@ def run_files(servers, resource, text, name=""):
     return call.run(servers, resource, "sync", given, lines.append), lines
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("holder", "spec"),
     [
@@ -317,6 +322,7 @@ def test_logged_request_is_evaluated_at_its_own_time(servers, stamp):
     assert ready["lastTransitionTime"] == "1970-01-02T00:00:00Z"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 def test_size_limit_applies_to_each_line_of_a_log(tmp_path, encoding):
     other = json.dumps({"level": "info", "msg": "ä" * 100_000}, ensure_ascii=False) + "\r\n"

@@ -98,6 +98,7 @@ def running():
     return recording
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("form", ["nativeSpec", "specFrom"])
 def test_running_supervisor_with_credentials_is_recorded_as_unedited(record, running, form):
     request = running["request"]
@@ -150,6 +151,7 @@ def test_start_time_of_the_server_is_constant_and_not_compared(record, tmp_path)
         assert main(["test", str(saved)]) == 0
 
 
+@pytest.mark.exhaustive
 def test_state_of_the_servers_is_recorded_and_optional(record, tmp_path):
     (tenant,) = sample("postgresqltenant-minimal")
     tenant["spec"]["extensions"] = ["citext"]

@@ -99,6 +99,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("fault", FAULTS)
 def test_fault_fails_the_replay_with_a_diff(tmp_path, fault):
@@ -120,6 +121,7 @@ def test_each_fixture_shows_its_scenario(name):
     assert SCENARIOS[name].until(read(ROOT / CALLS / f"{name}.call.json").answer)
 
 
+@pytest.mark.exhaustive
 def test_fixtures_that_need_no_server_also_replay_against_hooks_serve(
     settings: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

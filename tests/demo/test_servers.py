@@ -71,6 +71,7 @@ def test_child_outlives_thread_that_started_it(tmp_path: Path) -> None:
     process.finish()
 
 
+@pytest.mark.exhaustive
 def test_server_exits_when_parent_is_killed(tmp_path: Path) -> None:
     code = f"""
 import pathlib, signal

@@ -44,6 +44,7 @@ def table(env, *arguments):
     return code, re.findall(r"^(pg\w+) +\S+ +\S+ +\S+ +(\S+) +(.+)$", output, re.M), output
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("kinds", [(SECRET, EXTERNAL_SECRET), (SECRET,)], ids=["all", "secrets"])
 def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds):
@@ -92,6 +93,7 @@ def retained(env):
     return env
 
 
+@pytest.mark.exhaustive
 def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     env = retained
     delete_and_restore(env, SECRET)

@@ -90,6 +90,7 @@ def import_database(env, manual):
     manual.follow(apply)
 
 
+@pytest.mark.exhaustive
 def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, users):
     def work(*logins):
         tasks = (f"{MIGRATE}; {WRITE}", READ, WRITE)
@@ -122,6 +123,7 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
     assert [env.settled_status()[0], env.login_status("worker")[0]] == ["Ready", "Ready"]
 
 
+@pytest.mark.exhaustive
 def test_members_that_outlast_a_revocation_are_found_and_lose_access(env):
     env.create_ready_tenant()
     account = Account(env)

@@ -51,6 +51,7 @@ def advised_steps(env):
     return [(reason, message.partition(" --apply ")[2]) for reason, message in messages(env)]
 
 
+@pytest.mark.exhaustive
 def test_rebuilt_cluster_keeps_roles_passwords_and_policies(env, manual):
     drill = Drill(env)
     with drill.undisturbed():
@@ -63,6 +64,7 @@ def test_rebuilt_cluster_keeps_roles_passwords_and_policies(env, manual):
     drill.assert_secrets(secrets(env))
 
 
+@pytest.mark.exhaustive
 def test_lost_vault_is_refilled_from_the_secrets(env, manual):
     drill = Drill(env)
     with drill.undisturbed():
@@ -119,6 +121,7 @@ def test_secrets_name_the_old_server_until_a_dump_is_adopted(env, manual, restor
     drill.assert_secrets(secrets(env))
 
 
+@pytest.mark.exhaustive
 def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
     drill = Drill(env)
     (login, _), (_, leftover, *others) = drill.logins, drill.clients

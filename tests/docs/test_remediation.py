@@ -91,6 +91,7 @@ def test_retained_database_is_adopted_then_deleted_with_tenant(
     assert (remaining_objects(env), credential(env)) == ([], None)
 
 
+@pytest.mark.exhaustive
 def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     env.create_ready_login()
@@ -102,6 +103,7 @@ def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual:
     assert password(env) == before
 
 
+@pytest.mark.exhaustive
 def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) -> None:
     name = sql.Identifier(env.name)
     for statement in ("DROP DATABASE {}", "DROP ROLE {}"):
@@ -112,6 +114,7 @@ def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) ->
     adopt(manual, "restored")
 
 
+@pytest.mark.exhaustive
 def test_deleted_or_overwritten_credential_is_restored(
     env: TenantEnvironment, manual: Manual
 ) -> None:
@@ -128,6 +131,7 @@ def test_deleted_or_overwritten_credential_is_restored(
         assert (env.ready()["status"], password(env)) == ("True", before)
 
 
+@pytest.mark.exhaustive
 def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Free a path"))
@@ -137,6 +141,7 @@ def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) ->
     assert password(env) != before
 
 
+@pytest.mark.exhaustive
 def test_documented_commands_change_tenant_password(env: TenantEnvironment, manual: Manual) -> None:
     before = password(env)
     manual.follow(*commands("Change a password"))
@@ -144,6 +149,7 @@ def test_documented_commands_change_tenant_password(env: TenantEnvironment, manu
     assert (env.ready()["status"], password(env) != before) == ("True", True)
 
 
+@pytest.mark.exhaustive
 def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual: Manual) -> None:
     meta = {"name": "openbao-ca", "namespace": NAMESPACE}
     old = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"ca.crt": "old"}}
@@ -154,6 +160,7 @@ def test_openbao_ca_rotation_updates_ca_configmap(env: TenantEnvironment, manual
     assert data == {"ca.crt": env.openbao.ca_file.read_text()}
 
 
+@pytest.mark.exhaustive
 def test_documented_commands_change_login_password(env: TenantEnvironment, manual: Manual) -> None:
     env.make_login("reader")
     env.settle("reader", kind=LOGINS)

@@ -182,6 +182,7 @@ def without_faults(scenario: Scenario) -> object:
         return final_state(env)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.__name__)
 def test_fault_cases_cover_every_write_of_scenario(
     env: IngestionEnvironment, scenario: Scenario
@@ -275,6 +276,7 @@ STREAM_STEPS = {
 }
 
 
+@pytest.mark.exhaustive
 @settings(deadline=None, suppress_health_check=list(HealthCheck))
 @given(
     steps=st.lists(

@@ -15,6 +15,7 @@ def named(text: str, datasource: str) -> str:
     return edited(text, "spec", "dataSchema", "dataSource", value=datasource)
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("version", ["27.0.0", "34.0.0"])
 @pytest.mark.parametrize(
     "name",

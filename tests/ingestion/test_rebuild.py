@@ -171,6 +171,7 @@ def test_batch_is_submitted_with_a_warning_if_the_listing_fails(env, fault, caus
     assert cause in env.message("Accepted")
 
 
+@pytest.mark.exhaustive
 def test_batch_is_submitted_with_a_warning_if_its_name_has_too_many_tasks(env):
     env.start(APPEND)
     for day in range(MAX_PAYLOAD_READS):

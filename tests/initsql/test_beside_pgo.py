@@ -68,6 +68,7 @@ def status(env: InitSqlEnvironment) -> Manifest:
     return found
 
 
+@pytest.mark.exhaustive
 def test_annotation_request_applies_once_and_converges_with_pgo(
     env: InitSqlEnvironment, server: MemberServer, operator: Pgo
 ) -> None:

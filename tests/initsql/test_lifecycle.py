@@ -96,6 +96,7 @@ def test_sql_is_applied_once_and_only_job_remains(
     assert rows(server) == 1
 
 
+@pytest.mark.exhaustive
 def test_failure_is_reported_and_fixed_sql_runs_immediately(
     env: InitSqlEnvironment, server: MemberServer
 ) -> None:
@@ -252,6 +253,7 @@ def test_sql_text_does_not_leak_while_running_or_after_failure(
     assert [word for word in (SECRET, "SUPERMAN") if word in shown] == []
 
 
+@pytest.mark.exhaustive
 def test_documented_python_example_applies_sql(
     env: InitSqlEnvironment, pod: PostgresPod, server: MemberServer, tmp_path: Path
 ) -> None:

@@ -134,6 +134,7 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
     assert rds.settled_status()[0] == "Ready"
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("provider", ["azure", "rds"])
 def test_provider_admin_role_can_rotate_credentials(provider, request) -> None:

@@ -251,6 +251,7 @@ def locked(env: InstanceEnvironment) -> Iterator[None]:
         yield
 
 
+@pytest.mark.exhaustive
 def test_sync_writes_nothing_and_retries_when_lock_is_held(
     env: InstanceEnvironment,
 ) -> None:
@@ -305,6 +306,7 @@ def restore(env: InstanceEnvironment, owner: Credentials) -> None:
     env.superuser("DELETE FROM {}.tenant", env.schema)
 
 
+@pytest.mark.exhaustive
 def test_legacy_registry_is_migrated_once_tables_are_unlocked(
     env: InstanceEnvironment,
 ) -> None:
@@ -423,6 +425,7 @@ def test_sweep_marks_only_rows_of_verifiably_deleted_tenants(
 ADOPT = "kubectl hooks adopt pginstance/shared"
 
 
+@pytest.mark.exhaustive
 def test_recreated_instance_reports_adopt_command(
     ready: InstanceEnvironment,
 ) -> None:
@@ -446,6 +449,7 @@ def test_same_name_instance_in_another_cluster_is_not_reported(
     assert ready.synced_status() == READY
 
 
+@pytest.mark.exhaustive
 def test_sweep_runs_only_after_its_interval(ready: InstanceEnvironment) -> None:
     add_row(ready, "gone")
     set_sweep_age(ready, "9 minutes")
@@ -456,6 +460,7 @@ def test_sweep_runs_only_after_its_interval(ready: InstanceEnvironment) -> None:
     assert states(ready) == {"gone": "unmanaged"}
 
 
+@pytest.mark.exhaustive
 def test_failed_sweep_write_keeps_instance_ready(
     ready: InstanceEnvironment,
 ) -> None:

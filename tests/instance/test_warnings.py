@@ -48,6 +48,7 @@ def test_warning_is_set_only_while_misconfigured_and_ready(env):
     assert warning_of(env, env.settle()) == ""
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("text", "is_reported"),
     [
@@ -87,6 +88,7 @@ def test_limit_exception_without_a_tenant_is_a_warning(env):
     assert instance_warning(env) == ""
 
 
+@pytest.mark.exhaustive
 def test_host_that_also_resolves_to_a_standby_is_a_warning(env, tmp_path, authority, monkeypatch):
     names, primary = Names({HOST: ("127.0.0.1",)}), env.postgres
     names.replace_dns(monkeypatch)
@@ -109,6 +111,7 @@ def test_host_that_also_resolves_to_a_standby_is_a_warning(env, tmp_path, author
                 assert session.execute("SELECT pg_is_in_recovery()").fetchone() == (is_standby,)
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("scope", ["mount", "path"])
 def test_scheduled_deletion_of_the_credential_is_a_warning(env, tmp_path, scope):
     env.create_ready_tenant()

@@ -75,6 +75,7 @@ def test_read_only_server_is_not_ready_until_it_is_writable_again(env):
     assert instance_status(env)[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_nothing_is_written_to_a_read_only_server_before_the_instance_notices(env):
     configure(env, "default_transaction_read_only", "on")
     before, existing = env.snapshot(), env.name
@@ -98,6 +99,7 @@ def test_nothing_is_written_to_a_read_only_server_before_the_instance_notices(en
     assert env.settle(existing) == {}
 
 
+@pytest.mark.exhaustive
 def test_owner_read_only_setting_does_not_block_controller(env):
     env.as_owner("ALTER DATABASE {me} SET default_transaction_read_only = on")
     env.edit(extensions=["hstore"])
@@ -121,6 +123,7 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_admin_role_that_commits_locally_needs_no_standby(env):
     env.as_superuser(f"ALTER ROLE {env.postgres.admin.name} SET synchronous_commit = local")
     configure(env, "synchronous_standby_names", "standby")
@@ -149,6 +152,7 @@ def test_one_session_waits_for_a_standby_that_does_not_respond(env):
         assert {env.settle(name)["status"]["phase"] for name in names} == {"Ready"}
 
 
+@pytest.mark.exhaustive
 def test_full_server_names_the_standby_instead_of_a_role(env):
     configure(env, "synchronous_standby_names", "standby")
     env.restart()

@@ -66,6 +66,7 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
     assert (set_access(env, [empty_entry("app")])[:2], allowed(env, ID)) == (IN_SYNC, [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 @pytest.mark.usefixtures("role")
 def test_rotation_restore_and_deletion(env):

@@ -105,6 +105,7 @@ def test_documented_keys_for_env_from_log_in_after_a_rotation(env, authority):
     assert found == (rotated.name, env.name)
 
 
+@pytest.mark.exhaustive
 def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
     env.create_ready_login()
     account, before = Account(env, "reader"), env.secret_of("reader").keys()
@@ -131,6 +132,7 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
     assert (env.secret_of("reader").keys(), metadata()) == (before, (None, None))
 
 
+@pytest.mark.exhaustive
 def test_documented_replicator_annotations_stay_on_the_secret_until_deletion(env):
     _, shared = examples(PAGE)
     (wanted,) = shared["metadata"]["annotations"].values()

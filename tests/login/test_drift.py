@@ -93,6 +93,7 @@ def test_restored_excess_privileges_are_revoked_without_new_grants(env, role):
     assert attempt(env, "TABLE t", "TRUNCATE pay") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_restore_into_new_database_keeps_owner_revokes(env, role):
     env.as_owner(f"REVOKE SELECT ON pay FROM {role}")
     archive = dump(env)
@@ -128,6 +129,7 @@ def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
     assert sync(env)[:2] == IN_SYNC
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_tables_of_another_role_are_reported_with_required_grant(env):
     restore(env, dump(env), "--no-owner", "--no-acl", "--schema=public")
@@ -137,6 +139,7 @@ def test_tables_of_another_role_are_reported_with_required_grant(env):
     assert (sync(env)[:2], attempt(env, "TABLE t")) == (IN_SYNC, "yes")
 
 
+@pytest.mark.exhaustive
 def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
     grants = (
         f"GRANT UPDATE (i) ON t TO {role}; GRANT SELECT ON pay TO {role} WITH GRANT OPTION;"
@@ -183,6 +186,7 @@ def test_indirect_privileges_are_reported(env, role):
     ]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, role):
     # dblink's script revokes dblink_connect_u from PUBLIC, and leaves the other functions alone.
@@ -209,6 +213,7 @@ def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, rol
     ]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_later_schema_grant_to_public_is_reported(env):
     env.as_owner("GRANT CREATE ON SCHEMA public TO PUBLIC")
@@ -218,6 +223,7 @@ def test_later_schema_grant_to_public_is_reported(env):
     assert sync(env)[:2] == IN_SYNC
 
 
+@pytest.mark.exhaustive
 def test_privileges_are_corrected_at_connection_limit(env, role):
     with env.session(env.credentials_of("reader")) as session:
         env.as_superuser(f"ALTER ROLE {role} CONNECTION LIMIT 1")
@@ -225,6 +231,7 @@ def test_privileges_are_corrected_at_connection_limit(env, role):
         assert (sync(env)[:2], try_sql(session, "DELETE FROM n")) == (IN_SYNC, DENIED)
 
 
+@pytest.mark.exhaustive
 def test_superuser_grant_blocks_deletion_until_remediated(env, role):
     grant = f"GRANT SELECT ON ALL TABLES IN SCHEMA public TO {role}"
     env.as_superuser("CREATE EXTENSION pg_stat_statements", grant, database=env.name)

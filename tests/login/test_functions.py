@@ -94,6 +94,7 @@ def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
     assert allowed(env, *overloads[1:]) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 @pytest.mark.usefixtures("role")
 def test_rotation_restore_and_deletion(env):
@@ -118,6 +119,7 @@ def test_rotation_restore_and_deletion(env):
     assert (env.login_resources(), reader.roles()) == (set(), [])
 
 
+@pytest.mark.exhaustive
 def test_absent_function_is_named_and_rechecked_sooner(env):
     env.as_owner("CREATE TABLE f ()")
     listed = [*LISTED, functions("public", "f")]
@@ -128,6 +130,7 @@ def test_absent_function_is_named_and_rechecked_sooner(env):
     assert (sync(env)[:2], allowed(env, PLACE)) == (IN_SYNC, [PLACE])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_manual_grants_are_kept_until_the_first_list_whose_suggestion_has_them_all(env):
     role, names = f"{env.name}_reader", [f"m{number:03}" for number in range(101)]

@@ -79,6 +79,7 @@ def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
     assert (env.sync_login(), env.effects, env.login_rows()) == (env.sync_login(), [], before)
 
 
+@pytest.mark.exhaustive
 def test_absent_objects_are_named_and_rechecked_sooner(env):
     env.create_ready_login(access="Custom", grants=[*GRANTS, entry("reporting", "daily")])
     assert sync(env)[:2] == ("Ready", "MissingPrivileges")
@@ -137,6 +138,7 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     assert message_of(env) == "the role has the privileges of spec.grants"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(env):
     env.as_owner("""

@@ -79,6 +79,7 @@ def test_login_waits_for_missing_tenant_then_reports_it(env: TenantEnvironment) 
     assert env.login_rows() == []
 
 
+@pytest.mark.exhaustive
 def test_login_keeps_secret_after_tenant_deletion(env: TenantEnvironment) -> None:
     env.create_ready_login()
     secret = env.secret_of("reader")
@@ -89,6 +90,8 @@ def test_login_keeps_secret_after_tenant_deletion(env: TenantEnvironment) -> Non
     assert env.secret_of("reader") == secret
 
 
+@pytest.mark.rotated
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("connected", [True, False])
 def test_login_deletion_removes_role_and_keeps_database(
     env: TenantEnvironment, *, connected: bool
@@ -107,6 +110,7 @@ def test_login_deletion_removes_role_and_keeps_database(
     assert env.settle()["status"]["phase"] == "Ready"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("policy", ["Retain", "Delete"])
 def test_login_can_be_deleted_after_its_tenant(env: TenantEnvironment, policy: str) -> None:
     env.edit(deletionPolicy=policy)
@@ -161,6 +165,7 @@ def test_deleting_one_login_does_not_affect_another(env: TenantEnvironment) -> N
         assert try_sql(worker, "INSERT INTO rows VALUES (1)") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_existing_login_can_read_recreated_tenant(env: TenantEnvironment) -> None:
     env.create_ready_login()
     login = env.credentials_of("reader")

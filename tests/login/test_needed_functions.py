@@ -158,6 +158,7 @@ def test_listed_columns_need_what_a_reader_needs(env, case):
     assert (sync(env)[:2], allowed(env, READ)) == (IN_SYNC, [READ])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_definer_in_a_schema_without_usage_is_reported_if_a_listed_relation_calls_it(env):
     grants = [entry("app", "t", access="ReadWrite")]

@@ -52,6 +52,7 @@ def test_login_blocked_by_owner_connection_limit_reports_fix(
     assert busy.login_resources() == set()
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("how", SHUT)
 def test_new_login_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment, how: str) -> None:
     env.as_superuser(SHUT[how])
@@ -80,6 +81,7 @@ def test_deleting_login_reports_fix_when_owner_cannot_log_in(
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_access_change_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()

@@ -108,6 +108,7 @@ LOCKOUTS = {
 }
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("change", LOCKOUTS)
 def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t ()")
@@ -120,6 +121,7 @@ def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) 
     assert access_of_others(env) <= before
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("change", LOCKOUTS)
 def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t (); CREATE TABLE u ()")
@@ -131,6 +133,7 @@ def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, ch
         assert (try_sql(session, "TABLE u"), try_sql(session, "DELETE FROM u")) == ("yes", "42501")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("change", ["connections-disallowed", "preload", "schema-closed"])
 def test_remediation_completes_login_deletion(env: TenantEnvironment, change: str) -> None:
     env.as_owner("CREATE TABLE t (); CREATE TABLE u ()")
@@ -140,6 +143,7 @@ def test_remediation_completes_login_deletion(env: TenantEnvironment, change: st
     assert (resolve(env, LOGINS, "reader"), env.login_resources()) == ("Deleted", set())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("change", ["connections-disallowed", "preload"])
 def test_remediation_restores_locked_out_login(env: TenantEnvironment, change: str) -> None:
     env.create_ready_login()
@@ -147,6 +151,7 @@ def test_remediation_restores_locked_out_login(env: TenantEnvironment, change: s
     assert resolve(env, LOGINS, "reader") == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE t ()")
     env.make_login()
@@ -159,6 +164,7 @@ def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnviro
         )
 
 
+@pytest.mark.exhaustive
 def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(
     env: TenantEnvironment,
 ) -> None:
@@ -174,6 +180,7 @@ def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(
     assert ready(env, LOGINS, "reader")[0] == "Deleted"
 
 
+@pytest.mark.exhaustive
 def test_table_lock_of_prepared_transaction_is_reported(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE t ()", "BEGIN", "LOCK t", "PREPARE TRANSACTION 'migration'")
     env.make_login()

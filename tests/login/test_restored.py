@@ -34,6 +34,8 @@ def accept(env: TenantEnvironment, message: str) -> None:
     assert not run_adoption(env).required
 
 
+@pytest.mark.rotated
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=13)
 def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env: TenantEnvironment, restore: Restore
@@ -52,6 +54,7 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     assert after == before
 
 
+@pytest.mark.exhaustive
 def test_login_role_missing_after_restore_is_recreated(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -67,6 +70,7 @@ def test_login_role_missing_after_restore_is_recreated(
         assert try_sql(reader, "SELECT 1") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_login_names_adopt_command_after_legacy_tenant_adoption(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -100,6 +104,7 @@ def test_deleting_login_keeps_secret_until_ownership_is_verified(
     assert env.login_resources() == set()
 
 
+@pytest.mark.exhaustive
 def test_adopt_unblocks_deletion_of_login_without_tenant(
     env: TenantEnvironment, restore: Restore
 ) -> None:
@@ -137,6 +142,7 @@ def forget(env: TenantEnvironment) -> None:
     env.as_superuser(f"DROP ROLE {roles}", "DELETE FROM tenant_registry.login")
 
 
+@pytest.mark.exhaustive
 def test_login_newer_than_backup_is_recreated_with_same_password(
     env: TenantEnvironment,
 ) -> None:
@@ -150,6 +156,7 @@ def test_login_newer_than_backup_is_recreated_with_same_password(
         assert try_sql(reader, "SELECT 1") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_login_newer_than_backup_can_be_deleted(env: TenantEnvironment) -> None:
     env.create_ready_login()
     forget(env)
@@ -167,6 +174,7 @@ def test_login_deletion_reports_conflict_when_tenant_row_is_missing(
     assert env.login_status("reader")[0] == "Conflict"
 
 
+@pytest.mark.exhaustive
 def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnvironment) -> None:
     env.create_ready_login("reader")
     env.create_ready_login("worker")

@@ -44,6 +44,7 @@ TENANT_PROBLEMS = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("problem", TENANT_PROBLEMS)
 def test_tenant_password_change_applies_despite_reported_problem(env, problem):
     TENANT_PROBLEMS[problem](env)
@@ -79,6 +80,7 @@ LOGIN_PROBLEMS = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("problem", LOGIN_PROBLEMS)
 def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, problem):
     env.as_owner("CREATE TABLE t ()")
@@ -89,6 +91,7 @@ def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, proble
         assert (sync(env)[0] == "Ready", try_sql(session, "DELETE FROM t")) == (False, DENIED)
 
 
+@pytest.mark.exhaustive
 def test_access_upgrade_waits_while_problem_is_reported(env):
     env.as_owner("CREATE TABLE t ()")
     env.create_ready_login()
@@ -99,6 +102,7 @@ def test_access_upgrade_waits_while_problem_is_reported(env):
     assert env.credentials_of("reader").password == PASSWORD
 
 
+@pytest.mark.exhaustive
 def test_failing_password_change_does_not_block_downgrade(env):
     env.as_owner("CREATE TABLE t ()")
     env.create_ready_login(access="ReadWrite")
@@ -110,6 +114,7 @@ def test_failing_password_change_does_not_block_downgrade(env):
         assert try_sql(session, "ROLLBACK", "DELETE FROM t") == DENIED
 
 
+@pytest.mark.exhaustive
 def test_failing_downgrade_does_not_block_password_change(env):
     env.create_ready_login(access="ReadWrite")
     with env.session(env.login()) as owner:

@@ -93,6 +93,7 @@ def run_account(
             env.remove(kind, left)
 
 
+@pytest.mark.variants("release", keep="0")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(25))
 def test_crd_accepts_tenant_status(env: TenantEnvironment, seed: int) -> None:
@@ -104,6 +105,7 @@ def test_crd_accepts_tenant_status(env: TenantEnvironment, seed: int) -> None:
     run_account(env, TENANTS, generator, first, choices)
 
 
+@pytest.mark.variants("release", keep="0")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(25))
 def test_crd_accepts_login_status(env: TenantEnvironment, seed: int) -> None:
@@ -113,6 +115,7 @@ def test_crd_accepts_login_status(env: TenantEnvironment, seed: int) -> None:
     run_account(env, LOGINS, generator, first, {})
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("seed", range(25))
 def test_crd_accepts_instance_status(env: TenantEnvironment, seed: int) -> None:
     generator, spec = Generator(INSTANCES.kind, seed), env.get(INSTANCES, "shared")["spec"]
@@ -148,6 +151,7 @@ def ingestion_spec(generator: Generator, text: str) -> str:
     return text
 
 
+@pytest.mark.variants("release", keep="0")
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(100))
 def test_crd_accepts_ingestion_status(seed: int) -> None:

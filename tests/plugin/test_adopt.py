@@ -73,6 +73,7 @@ def test_stopped_external_secrets_may_start_only_when_all_is_adopted(env, kubect
     assert (kubectl.seconds, deleting) == (0, [True, True])
 
 
+@pytest.mark.exhaustive
 def test_external_secret_that_is_not_released_is_reported(env, kubectl, restored):
     held = {"metadata": {"finalizers": ["example.com/hold"]}}
     env.cluster.replace(merged(env.child(), held))
@@ -117,6 +118,7 @@ def test_tenant_that_cannot_be_adopted_is_reported_with_its_problem(env, kubectl
     assert "disallowed attribute SUPERUSER" in outcome.stdout[-1]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("restored")
 def test_invalid_new_objects_are_reported_and_skipped(env, kubectl):
     env.make_tenant("invalid", loginRole="pg_invalid")

@@ -78,6 +78,7 @@ INSTANCE = spellings("PostgreSQLInstance", GROUP, "pginstance", "instance")
 NAMESPACE = spellings("Namespace", "", "ns")
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("separator", "/ ")
 @pytest.mark.parametrize(
     ("commands", "types", "rest", "expected"),

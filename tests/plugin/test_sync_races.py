@@ -1,5 +1,7 @@
 """`kubectl hooks sync` while objects change, disappear or are never synced."""
 
+import pytest
+
 from hooks.account.instance import APPLY_SECONDS
 from hooks.core.report import HANDLED_SYNC_REQUEST
 from hooks_demo.servers.postgres import Credentials
@@ -20,6 +22,7 @@ def first(kubectl, accident):
     kubectl.between_polls = once
 
 
+@pytest.mark.exhaustive
 def test_request_that_another_client_removed_is_repeated(env, kubectl):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -88,6 +91,7 @@ def test_missing_instance_or_tenant_ends_the_wait(env, kubectl):
     assert (outcome.code, states) == (1, ["InstanceNotReady", "TenantNotReady"])
 
 
+@pytest.mark.exhaustive
 def test_login_that_works_is_ready_although_its_tenant_fails(env, kubectl):
     env.create_ready_tenant()
     env.create_ready_login()

@@ -179,6 +179,7 @@ def ingestion_request(sandbox: Sandbox, team: str, port: int | None = None) -> M
     return {"parent": parent, "related": related}
 
 
+@pytest.mark.exhaustive
 def test_namespace_with_unresponsive_servers_does_not_starve_others(
     shared_env: DemoEnvironment, silent: int
 ) -> None:

@@ -49,6 +49,7 @@ def test_request_over_in_flight_limit_returns_429(server: Server) -> None:
     assert server.post("sync", call())[0] == 200
 
 
+@pytest.mark.exhaustive
 def test_shutdown_completes_in_flight_requests(tmp_path: Path) -> None:
     with (
         running(tmp_path) as server,
@@ -114,6 +115,7 @@ def test_log_is_json_without_tokens_or_bodies(server: Server) -> None:
     assert [line for line in text.splitlines() if SECRET in line and "exception" not in line] == []
 
 
+@pytest.mark.exhaustive
 def test_certificate_is_reloaded_without_restart(tmp_path: Path) -> None:
     old, new = (Authority(tmp_path / name) for name in ("old", "new"))
     files, others = (each.issue("server", ips=["127.0.0.1"]) for each in (old, new))
@@ -127,6 +129,7 @@ def test_certificate_is_reloaded_without_restart(tmp_path: Path) -> None:
         assert replace(server, tls=trusts[1]).get("/healthz")[0] == 200
 
 
+@pytest.mark.exhaustive
 def test_incomplete_request_is_disconnected_after_timeout(tmp_path: Path) -> None:
     files = Authority(tmp_path / "ca").issue("server", ips=["127.0.0.1"])
     settings = {"TLS_CERT_FILE": str(files.cert), "TLS_KEY_FILE": str(files.key)}

@@ -152,6 +152,7 @@ def test_recorded_role_setting_is_kept_and_can_be_reset(sandbox: Sandbox) -> Non
     assert sandbox.postgres.sql(query) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "sandbox", ["379ca2a", "da77a4e", "7d054369", "30f816c0", "9e25e0d7"], indirect=True
 )

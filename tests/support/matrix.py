@@ -4,7 +4,8 @@ Without the option, a marked test runs once: on PostgreSQL 17, the Druid simulat
 in-memory cluster. With it, the fixtures that the test uses determine its servers:
 
 - PostgreSQL: each major version from `since` to below `before`. A client test runs with each kind
-  of admin role, unless `admin` names one.
+  of admin role, unless `admin` names one. CI runs only the oldest supported version and the
+  newest of that range; the others have the tier `release`.
 - Druid: each real release in `druid`, or all of them.
 - metalocal's `cluster` and `stage`: a real API server.
 
@@ -31,14 +32,19 @@ def pytest_generate_tests(metafunc):
         return
     wanted = {key: value for marker in reversed(markers) for key, value in marker.kwargs.items()}
     versions = [v for v in POSTGRES if wanted.get("since", 0) <= v < wanted.get("before", 99)]
+    on_each_change = {*DRUID, POSTGRES[0], versions[-1]}
     for fixture, values in ("version", versions), ("druid_release", wanted.get("druid", DRUID)):
         if fixture in metafunc.fixturenames:
-            # With --dist loadgroup, only one worker starts each server.
-            grouped = [pytest.param(v, marks=pytest.mark.xdist_group(str(v))) for v in values]
-            metafunc.parametrize(fixture, grouped, indirect=True, scope="session")
+            cases = [_server(each, is_for_release=each not in on_each_change) for each in values]
+            metafunc.parametrize(fixture, cases, indirect=True, scope="session")
     if "admin_kind" in metafunc.fixturenames:
         admins = [wanted["admin"]] if "admin" in wanted else ADMINS
         metafunc.parametrize("admin_kind", admins, indirect=True)
+
+
+def _server(version, *, is_for_release):
+    group = pytest.mark.xdist_group(str(version))  # with --dist loadgroup, one worker starts it
+    return pytest.param(version, marks=[group, pytest.mark.release] if is_for_release else group)
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

@@ -1,5 +1,7 @@
 """The admin sessions that the controller keeps open between the syncs of a Tenant."""
 
+import pytest
+
 from hooks.clients.postgres.connecting.idle import RESET
 from tests.support.accounts.controller import INSTANCES
 from tests.support.server.process import until
@@ -10,6 +12,7 @@ def pooled(env, since):
     return env.query_column(query, RESET, since)
 
 
+@pytest.mark.exhaustive
 def test_edits_of_instance_do_not_accumulate_sessions(env):
     env.create_ready_tenant()
     (since,) = env.query_column("SELECT now()")

@@ -509,6 +509,7 @@ def connect(env: TenantEnvironment, sessions: ExitStack) -> None:
             sessions.enter_context(env.session(env.login()))
 
 
+@pytest.mark.exhaustive
 def test_remediation_for_full_server_restores_controller_access(
     env: TenantEnvironment, administrator: Administrator
 ) -> None:

@@ -11,6 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from threading import Barrier
 
+import pytest
+
 from hooks.clients import Services
 from hooks.core.contract import Response
 from hooks.shared import manifests
@@ -203,6 +205,7 @@ def process(env: TenantEnvironment) -> subprocess.Popen[str]:
     return run
 
 
+@pytest.mark.exhaustive
 def test_provisioning_resumes_after_kill_during_create_database(env: TenantEnvironment) -> None:
     env.make_tenant()
     with database_ddl_blocked(env):
@@ -233,6 +236,7 @@ def near_deadline(env: TenantEnvironment, write: str) -> Callable[[Services], Se
     return lambda _services: FaultInjector(before=spend).services(services)
 
 
+@pytest.mark.exhaustive
 def test_deletion_resumes_after_drop_database_timeout(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.delete()

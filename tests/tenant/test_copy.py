@@ -117,6 +117,7 @@ def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
     env.delete_login(f"{source}-reader")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_copy_omits_user_mappings_and_repeats_or_reports_other_revokes(env):
     source, target = env.name, f"{env.name}copy"
@@ -148,6 +149,7 @@ def test_copy_omits_user_mappings_and_repeats_or_reports_other_revokes(env):
     assert env.postgres.sql(query, database=target) == [(False, 1, 0)]
 
 
+@pytest.mark.exhaustive
 def test_copy_that_fails_late_leaves_the_target_unchanged(env):
     source, target = env.name, f"{env.name}copy"
     create_tenant(env, source, "database")

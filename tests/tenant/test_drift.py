@@ -76,6 +76,7 @@ def all_connections_in_use(env: TenantEnvironment, of: str) -> Iterator[None]:
     env.as_superuser(f"ALTER {of} {{me}} CONNECTION LIMIT -1")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("of", ["role", "database"])
 def test_extension_blocked_by_connection_limit_reports_fix(env: TenantEnvironment, of: str) -> None:
     env.create_ready_tenant()
@@ -117,6 +118,7 @@ def test_external_secret_is_unchanged_during_failures(
 # Changes by an administrator on the server
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("change", "undo", "expected"),
     [

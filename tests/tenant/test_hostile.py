@@ -176,6 +176,7 @@ def test_untrusted_extension_waits_for_superuser_install(env: TenantEnvironment)
 LOCK = "SELECT pg_advisory_lock(hashtextextended(%s, 0))"
 
 
+@pytest.mark.exhaustive
 def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     with env.session(env.login()) as session:
@@ -215,6 +216,7 @@ def md5(login: Credentials) -> str:
     return f"'md5{digest.hexdigest()}'"
 
 
+@pytest.mark.variants("exhaustive")
 @rows("chosen", {"another": lambda _login: "'of-the-owners-choice'", "the same as MD5": md5})
 def test_password_changed_by_owner_is_reset(
     env: TenantEnvironment, chosen: Callable[[Credentials], str]

@@ -48,6 +48,7 @@ def behind_proxy(
         yield lambda services: replace(services, credentials=behind.bind(services.deadline))
 
 
+@pytest.mark.exhaustive
 def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.openbao.seal()
@@ -84,6 +85,7 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
 VAULT = Response.of({"performance_standby": False, "version": "1.14.2"})
 
 
+@pytest.mark.exhaustive
 def test_adopt_recreates_lost_credential_on_vault(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.services().credentials.destroy(env.path)
@@ -125,6 +127,7 @@ def test_stale_credential_read_changes_nothing(env: TenantEnvironment) -> None:
     assert (env.reason(), (env.snapshot(), env.child())) == ("Ready", held)
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("times", [1, 9])
 def test_stale_read_does_not_revert_password_before_status_update(
     env: TenantEnvironment, times: int
@@ -195,6 +198,7 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
             pass
 
 
+@pytest.mark.exhaustive
 def test_restored_credential_is_accepted_after_suggested_command(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     credential = env.credential()

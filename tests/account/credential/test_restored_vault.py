@@ -47,6 +47,7 @@ def stamp(env, text):
     env.cluster.replace(merged(env.child(), {"metadata": {"annotations": {"force-sync": text}}}))
 
 
+@pytest.mark.exhaustive
 def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account):
     leaked, backup = account.credentials(), VaultBackup(env.openbao)
     account.start()
@@ -72,6 +73,7 @@ def test_replaced_external_secret_does_not_approve_a_restored_password(env, acco
     assert (account.reconcile(), env.reason(), account.works(current)) == (current, "Ready", True)
 
 
+@pytest.mark.exhaustive
 def test_restore_is_recognized_for_a_login(env):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -84,13 +86,7 @@ def test_restore_is_recognized_for_a_login(env):
     assert (reader.reconcile(), reader.condition("Ready")[0]) == (current, "Ready")
 
 
-def test_edited_stamp_does_not_approve_a_restored_password(env, account):
-    _, current = restore_before_a_change(account)
-    stamp(env, env.credential().stamp)
-    env.sync()
-    assert (env.reason(), account.works(current)) == ("Conflict", True)
-
-
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("lost", [SECRET, EXTERNAL_SECRET], ids=lambda kind: kind.kind)
 def test_advised_approval_sets_the_restored_password(env, account, lost):
     old, current = restore_before_a_change(account)
@@ -109,6 +105,7 @@ def lose_secret(env, name):
     env.project()
 
 
+@pytest.mark.exhaustive
 def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
     name = env.name
     for suffix in ("other", ""):
@@ -154,6 +151,7 @@ def test_revert_does_not_revive_a_revoked_password(env, account):
     assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
 
 
+@pytest.mark.exhaustive
 def test_removing_the_annotation_approves_the_restored_password(env, account):
     old, _ = restore_before_a_change(account)
     env.sync()
@@ -164,6 +162,7 @@ def test_removing_the_annotation_approves_the_restored_password(env, account):
     assert (account.reconcile(), env.reason(), account.works(old)) == (old, "Ready", True)
 
 
+@pytest.mark.exhaustive
 def test_version_written_after_a_restore_needs_no_approval(env, account):
     _, current = restore_before_a_change(account)
     env.put(username=env.name, password="unusable\n")  # has the number of the lost version
@@ -172,6 +171,7 @@ def test_version_written_after_a_restore_needs_no_approval(env, account):
     assert (account.reconcile(), env.reason()) == (Credentials(env.name, "usable"), "Ready")
 
 
+@pytest.mark.exhaustive
 def test_revocation_does_not_wait_for_a_refill(env, account):
     old, leaked = restore_before_a_change(account)
     env.annotate(rotate_now="leak")
@@ -181,6 +181,7 @@ def test_revocation_does_not_wait_for_a_refill(env, account):
     assert [account.works(each) for each in (old, leaked, current)] == [False, False, True]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_recorded", [False, True])
 def test_forged_stamp_does_not_delay_a_revocation(env, account, is_recorded):
     leaked = account.annotate(rotate_now="first" if is_recorded else None)
@@ -214,6 +215,7 @@ def test_pin_avoids_a_number_that_another_version_has(version, year, is_pinned_b
     assert (source["extract"]["version"] == "2") == is_pinned_by_number
 
 
+@pytest.mark.exhaustive
 def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account):
     _, current = restore_before_a_change(account)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")

@@ -111,6 +111,7 @@ def lose_vault(env):
         env.kv.delete_metadata_and_all_versions(path, mount_point=MOUNT)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "losses",
     [
@@ -149,6 +150,7 @@ def reasons_while_writes_fail(env, name, kind):
     return reasons
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_registry_lost", [False, True])
 def test_recovery_is_not_held_after_a_failed_sync(env, is_registry_lost):
     env.create_ready_tenant()

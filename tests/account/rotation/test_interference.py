@@ -7,6 +7,7 @@ from tests.support.accounts.rotation import Account, blocked
 from tests.support.builders import merged
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("slot", ["a", "b"])
 def test_role_with_slot_name_is_reported_and_untouched(env, slot):
     account, name = Account(env), f"{env.name}_{slot}"
@@ -29,6 +30,7 @@ def test_new_account_cannot_take_slot_name(env):
     assert account.next_interval().name == name
 
 
+@pytest.mark.exhaustive
 def test_import_grants_access_to_original_role_not_to_slots(env):
     account, rotating = Account(env), env.name
     account.rotate_twice()
@@ -43,6 +45,7 @@ def test_import_grants_access_to_original_role_not_to_slots(env):
         assert session.info.user == f"{rotating}_a"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("key", ["extra", "password"])
 def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
     account = Account(env)
@@ -58,6 +61,7 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
         assert account.next_interval().name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations):
     account = Account(env)

@@ -26,6 +26,7 @@ def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
         assert account.next_interval().name == f"{account.role}_b"
 
 
+@pytest.mark.exhaustive
 def test_slot_is_recreated_after_restore_from_before_rotation(env):
     account = Account(env)
     current = account.start()
@@ -35,6 +36,7 @@ def test_slot_is_recreated_after_restore_from_before_rotation(env):
     assert (account.works(current), env.settled_status()[0]) == (True, "Ready")
 
 
+@pytest.mark.exhaustive
 def test_vault_restore_reenables_retired_role(env):
     account = Account(env)
     first = account.credentials()
@@ -65,6 +67,7 @@ def retained(env):
     return account, current
 
 
+@pytest.mark.exhaustive
 def test_retained_database_keeps_credential_and_rotates_after_adoption(env):
     account, current = retained(env)
     env.make_tenant()
@@ -74,6 +77,7 @@ def test_retained_database_keeps_credential_and_rotates_after_adoption(env):
     assert account.next_interval().name == f"{env.name}_a"
 
 
+@pytest.mark.exhaustive
 def test_adoption_without_the_annotation_turns_rotation_off_and_keeps_the_slot_valid(env):
     account, current = retained(env)
     env.make_tenant()
@@ -95,6 +99,7 @@ def test_moved_database_rejects_slots_of_previous_tenant(env):
     assert not account.works(current)
 
 
+@pytest.mark.exhaustive
 def test_moved_database_keeps_lock_of_administrator(env):
     account, _ = retained(env)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
@@ -104,6 +109,7 @@ def test_moved_database_keeps_lock_of_administrator(env):
     assert "is set to NOLOGIN" in env.settled_status()[1]
 
 
+@pytest.mark.exhaustive
 def test_documented_sql_removes_retained_database_with_slots(env):
     account, current = retained(env)
     (uid,) = env.query_column(

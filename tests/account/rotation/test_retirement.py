@@ -22,6 +22,7 @@ def test_slot_cannot_revive_retired_role(env):
     assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_expiry_of_administrator_is_restored(env):
     account = Account(env)
     env.as_superuser("ALTER ROLE {me} VALID UNTIL '2999-01-01 00:00+00'")
@@ -32,6 +33,7 @@ def test_expiry_of_administrator_is_restored(env):
     assert account.attribute("rolvaliduntil = '2999-01-01 00:00+00'")
 
 
+@pytest.mark.exhaustive
 def test_previous_password_survives_correction_of_a_clock_that_was_behind(env, monkeypatch):
     account, correct = Account(env), datetime.now(UTC)  # noqa: TID251  the servers' time
     monkeypatch.setattr(env, "now", correct - timedelta(days=365))
@@ -51,6 +53,7 @@ def assert_worker_survives(account, has_progressed):
     until(has_progressed())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(since=16)  # before, only a superuser can own a subscription
 def test_subscription_keeps_replicating(env):
     account, server, source = Account(env), env.postgres, f"aside_{env.name}"

@@ -1,5 +1,7 @@
 """The registry lists a role as retired, but it can log in."""
 
+import pytest
+
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.rotation import Account
 
@@ -26,6 +28,7 @@ def test_other_role_with_the_name_of_a_retired_slot_is_left_alone(env):
     assert account.attribute("rolcanlogin", name) is True
 
 
+@pytest.mark.exhaustive
 def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     account = Account(env)
     account.rotate_twice()
@@ -35,6 +38,7 @@ def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     assert (env.effects, "has expired" in env.current_status()[1]) == ([], True)
 
 
+@pytest.mark.exhaustive
 def test_outdated_record_does_not_shorten_the_overlap_of_the_role_in_use(env):
     account = Account(env)
     current = account.start()

@@ -58,6 +58,7 @@ def test_revocation_keeps_disabled_role_disabled(env):
     assert (account.works(leaked), account.works(account.reconcile())) == (False, True)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom
 def test_revocation_of_login_keeps_migration_of_tenant(env):
     env.create_ready_login()
@@ -80,6 +81,7 @@ def test_revocation_ends_session_that_blocks_it(env):
         assert (reader.works(leaked), try_sql(blocker, "COMMIT") == "yes") == (False, False)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("obstacle", ["unreachable server", "invalid spec"])
 def test_unhandled_token_is_not_reported_as_revoked(env, obstacle):
     account = Account(env)
@@ -102,6 +104,7 @@ def roll_back(env, version):
     env.openbao.run("kv", "rollback", "-mount=secret", f"-version={version}", env.path)
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("token", ["leak", None])
 def test_rollback_to_revoked_password_is_revoked_again(env, token):
     account = Account(env)
@@ -114,6 +117,7 @@ def test_rollback_to_revoked_password_is_revoked_again(env, token):
     assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
 
 
+@pytest.mark.exhaustive
 def test_other_rollback_and_manual_change_work_after_revocation(env):
     account = Account(env)
     current = account.annotate(rotate_now="leak")

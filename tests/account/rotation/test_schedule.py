@@ -17,6 +17,7 @@ from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom
 def test_rotation_lifecycle_of_tenant_and_login(env):
     assert_lifecycle_of_both_kinds(env)
@@ -34,6 +35,7 @@ def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     assert (later.status, later.recheck, env.sync()) == (first.status, first.recheck, later)
 
 
+@pytest.mark.exhaustive
 def test_username_and_password_are_read_together_before_the_username_changes(env):
     env.wait(2 * INTERVAL)
     env.annotate(rotate_every="30d")
@@ -55,6 +57,7 @@ def test_previous_password_lasts_one_interval_after_secret_update(env):
     assert account.works(previous)
 
 
+@pytest.mark.exhaustive
 def test_delayed_write_of_crashed_sync_publishes_working_password(env):
     account = Account(env)
     account.start()
@@ -78,6 +81,7 @@ def test_delayed_write_of_crashed_sync_publishes_working_password(env):
     assert (env.login().name, account.works(env.login())) == (f"{env.name}_b", True)
 
 
+@pytest.mark.exhaustive
 def test_connections_of_the_previous_role_delay_the_rotation(env):
     account = Account(env)
     with env.session(account.credentials()) as session:
@@ -92,6 +96,7 @@ def test_connections_of_the_previous_role_delay_the_rotation(env):
     assert account.reconcile().name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 def test_pg_hba_must_admit_the_slots(env):
     account, admin = Account(env), "host postgres all 127.0.0.1/32 scram-sha-256"
     try:
@@ -103,6 +108,7 @@ def test_pg_hba_must_admit_the_slots(env):
         env.set_hba_rules("host all all 127.0.0.1/32 scram-sha-256")
 
 
+@pytest.mark.exhaustive
 def test_settings_and_the_connection_limit_follow_the_original_role(env):
     account = Account(env)
     account.sql("""ALTER ROLE CURRENT_USER SET search_path = "$user", "A,""b", public""")
@@ -116,6 +122,7 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
     assert account.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user") == [(9,)]
 
 
+@pytest.mark.exhaustive
 def test_superuser_only_setting_is_reported_without_its_value(env):
     account = Account(env)
     env.as_superuser("ALTER ROLE {me} SET app.key = 'confidential'")
@@ -135,6 +142,7 @@ def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     assert account.reconcile().name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 def test_slot_without_default_role_is_repaired(env):
     account = Account(env)
     account.start()
@@ -142,6 +150,7 @@ def test_slot_without_default_role_is_repaired(env):
     assert account.works(account.reconcile())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "change", ["ALTER ROLE %s NOLOGIN", "ALTER ROLE %s CREATEDB", "GRANT pg_read_all_data TO %s"]
 )
@@ -154,6 +163,7 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     assert (account.reconcile().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=18)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
@@ -165,6 +175,7 @@ def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     assert (owner.sql("TABLE t"), reader.sql("TABLE t")) == ([], [(1,)])
 
 
+@pytest.mark.exhaustive
 def test_role_name_of_63_characters_rotates(env):
     env.create_ready_login(loginRole=env.name.ljust(63, "x"))
     account = Account(env, "reader")
@@ -173,6 +184,7 @@ def test_role_name_of_63_characters_rotates(env):
     assert all(map(account.works, history))
 
 
+@pytest.mark.exhaustive
 def test_manual_password_change_applies_to_current_slot(env):
     account = Account(env)
     env.put(username=account.start().name, password="chosen-by-hand")
@@ -180,6 +192,7 @@ def test_manual_password_change_applies_to_current_slot(env):
     assert (current.password, account.works(current)) == ("chosen-by-hand", True)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "options", [{"rotate_every": "monthly"}, {"rotate_every": None, "rotate_evry": "30d"}]
 )
@@ -191,6 +204,7 @@ def test_invalid_annotation_keeps_schedule(env, options):
     assert (account.next_interval().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
+@pytest.mark.exhaustive
 def test_retirement_keeps_transaction_of_current_slot(env):
     account = Account(env)
     with env.session(account.start()) as session:
@@ -199,6 +213,7 @@ def test_retirement_keeps_transaction_of_current_slot(env):
         assert try_sql(session, "COMMIT") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_retirement_waits_for_transaction_that_alters_role(env):
     account = Account(env)
     current = account.start()
@@ -211,6 +226,7 @@ def test_retirement_waits_for_transaction_that_alters_role(env):
     assert account.reconcile().name == f"{env.name}_b"
 
 
+@pytest.mark.exhaustive
 def test_uncopyable_setting_does_not_stop_others(env):
     account = Account(env)
     account.rotate_twice()
@@ -220,6 +236,7 @@ def test_uncopyable_setting_does_not_stop_others(env):
     assert account.condition()[0] == "RotationBlocked"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("target", ["ROLE {me}", "DATABASE {me}"])
 def test_other_default_role_blocks_first_rotation(env, target):
     account = Account(env)
@@ -231,6 +248,7 @@ def test_other_default_role_blocks_first_rotation(env, target):
     assert account.reconcile().name == f"{env.name}_a"
 
 
+@pytest.mark.exhaustive
 def test_role_placeholder_names_original_role(env):
     account = Account(env)
     account.annotate(secret_keys="ROLES: $(role) $(username)")
@@ -238,6 +256,7 @@ def test_role_placeholder_names_original_role(env):
     assert env.secret()["ROLES"] == f"{env.name} {env.name}_a"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom
 def test_login_is_deleted_despite_grant_to_its_slot(env):
     env.create_ready_login()

@@ -18,6 +18,7 @@ def test_original_password_is_republished_at_once(env):
         assert (account.roles(), try_sql(session, "SELECT 1")) == ([env.name], "yes")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("change", "cause"),
     [
@@ -53,6 +54,7 @@ def test_revoked_password_is_not_republished(env):
     assert account.condition()[1].endswith("because its previous password was revoked")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     account = Account(env)
@@ -66,6 +68,7 @@ def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     assert account.credentials().name == env.name
 
 
+@pytest.mark.exhaustive
 def test_lock_of_previous_slot_is_reported_and_kept(env):
     account, slot = Account(env), f"{env.name}_a"
     current = account.rotate_twice()
@@ -75,6 +78,7 @@ def test_lock_of_previous_slot_is_reported_and_kept(env):
     assert account.reconcile().name == slot
 
 
+@pytest.mark.exhaustive
 def test_settings_are_copied_while_slot_is_valid(env):
     account = Account(env)
     slot = account.start()
@@ -86,6 +90,7 @@ def test_settings_are_copied_while_slot_is_valid(env):
     assert account.roles() == [env.name]
 
 
+@pytest.mark.exhaustive
 def test_slot_used_in_another_database_stays_disabled(env):
     account, used = Account(env), f"{env.name}_a"
     account.start()
@@ -103,6 +108,7 @@ def test_slot_used_in_another_database_stays_disabled(env):
     assert (account.roles(), account.condition()) == ([env.name], (None, None))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     account = Account(env)

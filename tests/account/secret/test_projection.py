@@ -154,6 +154,7 @@ WRITTEN = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("password", WRITTEN)
 def test_connection_strings_work_with_manually_set_password(
     env: TenantEnvironment, authority: Authority, tmp_path: Path, password: str

@@ -58,6 +58,7 @@ UNUSABLE = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("case", UNUSABLE)
 def test_unusable_version_does_not_reach_the_secret(env, case):
     env.create_ready_tenant()
@@ -78,6 +79,7 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
     assert (env.secret()["password"], projection(env)) == ("a-valid-one", (None, None))
 
 
+@pytest.mark.exhaustive
 def test_unusable_version_does_not_reach_the_secret_of_a_rotating_login(env):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -104,6 +106,7 @@ def test_deleted_external_secret_is_not_restored_with_an_unusable_version(env):
     assert env.resources().isdisjoint({"ExternalSecret", "Secret"})
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("obstacle", ["Instance", "spec", "role"])
 def test_new_password_is_held_back_until_it_can_be_set(env, endpoint, obstacle):
     env.create_ready_tenant()
@@ -150,6 +153,7 @@ UNRELATED = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("problem", UNRELATED)
 def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, problem):
     env.create_ready_tenant(extensions=["citext"])
@@ -169,6 +173,7 @@ def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, proble
     assert (env.sync(), env.effects) == (env.sync(), [])
 
 
+@pytest.mark.exhaustive
 def test_secret_of_a_login_is_maintained_despite_an_unrelated_problem(env):
     env.create_ready_tenant()
     env.create_ready_login()
@@ -201,6 +206,7 @@ def test_tenant_that_was_never_ready_gets_no_secret(env):
     assert ("ExternalSecret" in env.resources(), projection(env)) == (False, (None, None))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("fix", ["another name", "dropped", "Secret removed"])
 def test_resolved_conflict_is_not_repeated(env, fix):
     if fix == "Secret removed":
@@ -222,6 +228,7 @@ def test_resolved_conflict_is_not_repeated(env, fix):
     assert env.current_status() == ("Reconciling", "creating ExternalSecret shared-NAME-postgresql")
 
 
+@pytest.mark.exhaustive
 def test_earlier_failure_is_not_repeated_when_a_deletion_begins(env):
     env.create_ready_tenant()
     env.as_superuser("ALTER ROLE {me} CREATEDB")

@@ -88,6 +88,7 @@ def test_confirmed_read_rejects_stale_version(cluster: Cluster) -> None:
     assert raised.value == LATE
 
 
+@pytest.mark.exhaustive
 def test_confirmed_read_rejects_version_from_before_recreation(cluster: Cluster) -> None:
     cluster.active.destroy(REWRITTEN)
     cluster.active.reserve(REWRITTEN, OWNER)
@@ -112,6 +113,7 @@ def test_reservation_through_standby_is_checked_by_active_node(cluster: Cluster,
     assert cluster.active.read(path) == StoredCredential(0, OWNER, credentials=None)
 
 
+@pytest.mark.exhaustive
 def test_write_through_standby_is_visible_immediately(cluster: Cluster) -> None:
     another = {"tenant-uid": "another"}
     cluster.standby.reassign(KNOWN, another, was=OWNER["tenant-uid"])

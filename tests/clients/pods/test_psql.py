@@ -110,6 +110,7 @@ APPLIED = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("script", APPLIED.values(), ids=APPLIED)
 def test_successful_script_is_applied_once(db: Database, script: str) -> None:
     db.run(script)
@@ -272,6 +273,7 @@ FAILED = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(("script", "expected"), FAILED.values(), ids=FAILED)
 def test_failure_reports_line_and_sqlstate_without_script_text(
     db: Database, script: str, expected: str
@@ -295,6 +297,7 @@ def test_query_log_is_parsed_in_old_and_psql_16_formats(
     assert report.executed == executed
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("failing", "expected"),
     [
@@ -336,6 +339,7 @@ CONNECTS_IN_TRANSACTION = {
 }
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("script", CONNECTS_IN_TRANSACTION.values(), ids=CONNECTS_IN_TRANSACTION)
 def test_connect_inside_transaction_is_rejected(db: Database, script: str) -> None:
     expected = r"\connect on line 3 is not allowed in a transaction or after SET application_name"
@@ -352,6 +356,7 @@ def test_failure_in_included_file_reports_its_line(db: Database, tmp_path: Path)
     assert db.fails(f"{OPEN}\\i {included}\n").startswith(rf"\connect on {place} is not allowed")
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     "command",
     [

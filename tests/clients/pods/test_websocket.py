@@ -111,6 +111,7 @@ def remote(
     execs.protocols = PROTOCOLS
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("protocols", [PROTOCOLS, PROTOCOLS[1:]], ids=["v5", "v4"])
 @pytest.mark.parametrize("size", [0, 32 * 1024, 1024 * 1024])
 def test_script_of_any_size_runs_with_either_protocol(

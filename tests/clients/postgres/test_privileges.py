@@ -181,6 +181,7 @@ def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
     assert try_sql(team.session(credentials_of(login)), "SELECT FROM early") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
     migration = team.session(credentials_of(team.row))
     migration.execute("BEGIN")
@@ -191,6 +192,7 @@ def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
     assert try_sql(migration, "COMMIT", "SELECT FROM early") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_grant_and_revoke_do_not_break_concurrent_alter_table(team: Team) -> None:
     team.app.execute(
         "DO $$ BEGIN FOR i IN 1..50 LOOP"
@@ -292,6 +294,7 @@ def test_writer_cannot_block_downgrade_by_holding_locks(team: Team) -> None:
     assert try_sql(after, "SELECT FROM app.two") == "yes"
 
 
+@pytest.mark.exhaustive
 def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     team.app.execute(CREATE_OBJECTS)
     login, idle = team.reader("ReadWrite")
@@ -301,6 +304,7 @@ def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     assert try_sql(team.app, "COMMIT") == "yes"
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("blocking", ["LOCK one", "GRANT SELECT ON one TO PUBLIC"])
 def test_only_the_session_that_blocks_a_change_is_terminated(team, blocking):
     team.app.execute(CREATE_OBJECTS)
@@ -337,6 +341,7 @@ def test_owner_revokes_every_grant_type_without_membership(team):
     assert policies == [("shared", [other])]
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("cause", "statements"),
     [

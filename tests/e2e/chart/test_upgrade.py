@@ -34,7 +34,11 @@ NAMESPACED = (
 )
 OURS = ("-l", "app.kubernetes.io/name=database-hooks")
 WAYS = ("values", "every-value", "overlay")
-CASES = [(commit, way) for commit in COMMITS for way in WAYS]
+CASES = [  # CI tries each way once, on another commit
+    pytest.param((commit, way), marks=() if row % len(WAYS) == column else pytest.mark.release)
+    for row, commit in enumerate(COMMITS)
+    for column, way in enumerate(WAYS)
+]
 CERTIFICATES = {"every-value": "hook-tls", "overlay": "database-hooks-tls"}
 """The certificate's Secret, for installations that used HTTPS before it was generated."""
 

@@ -38,6 +38,7 @@ def sync(home):
     return run
 
 
+@pytest.mark.variants("release", keep="edited")
 @pytest.mark.parametrize("secret_name", ["orders-database", "edited"])
 def test_tenant_fixture_yields_external_secret_with_secret_name(sync, secret_name):
     fixture = (CALLS / "tenant-first-sync.call.json").read_text()

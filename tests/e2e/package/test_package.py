@@ -92,6 +92,7 @@ def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
         assert venv.run("hooks", *arguments, code=2).endswith(fix)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     "requirement",
     [
@@ -107,6 +108,7 @@ def test_install_provides_both_commands(requirement: str | Path, tmp_path: Path)
     assert_has_one_copy_of_metalocal(venv)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     "paths",
     [
@@ -122,6 +124,7 @@ def test_upgrade_from_0_2_0_keeps_both_commands(paths: list[Path], tmp_path: Pat
     assert_has_one_copy_of_metalocal(venv)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("commit", ["ad0bf7e", "379ca2a"])
 def test_upgrade_after_uninstalling_metalocal_provides_both_commands(
     commit: str, tmp_path: Path

@@ -34,4 +34,6 @@ class VirtualEnv:
         return run(self.path / "bin" / command, *arguments, cwd=self.path, code=code)
 
     def pip(self, *arguments: str | Path) -> None:
-        self.run("python", "-m", "pip", "--quiet", *arguments)
+        """Run pip. Compiling would take most of its time, and few of the modules are imported."""
+        options = ["--no-compile"] if arguments[0] == "install" else []
+        self.run("python", "-m", "pip", "--quiet", *arguments, *options)

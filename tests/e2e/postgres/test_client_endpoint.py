@@ -207,6 +207,7 @@ def recreate_login(env):
     env.create_ready_login()
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("change", [revoke, recreate_tenant, move_tenant, recreate_login])
 def test_idle_pooler_client_outlives_its_password_until_it_is_killed(env, pooler, change):
     database, is_login = env.name, change is recreate_login

@@ -102,6 +102,7 @@ def run(words, directory, stdin="", **variables):
     )
 
 
+@pytest.mark.variants("release", keep="verify-full")
 @pytest.mark.parametrize("mode", ["verify-full", "require", "disable"])
 @pytest.mark.parametrize("driver", TABLE)
 def test_documented_settings_are_necessary_and_sufficient(secrets, build, authority, driver, mode):

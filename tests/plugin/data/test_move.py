@@ -43,6 +43,7 @@ def create_on_other(env, name):
     env.settle(name)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.matrix(since=18)
 @pytest.mark.parametrize("way", ["new name", "same name", "forgotten login"])

@@ -10,12 +10,15 @@ import json
 import time
 import uuid
 from collections.abc import Callable
+from contextlib import nullcontext
 from copy import deepcopy
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple, Self
+
+import requests
 
 from hooks.clients import Services
 from hooks.clients.druid import DruidClusters
@@ -76,6 +79,16 @@ class Effect(NamedTuple):
     outcome: str
 
 
+@dataclass(frozen=True)
+class _ConnectedStore(KvStore):
+    """Saves a TLS handshake for each read of the simulated External Secrets."""
+
+    session: requests.Session
+
+    def _connect(self):
+        return nullcontext(self.session)
+
+
 class Controller:
     """Calls the hooks of Instances, Tenants and logins, as Metacontroller does."""
 
@@ -124,7 +137,8 @@ class Controller:
             ca_file=authority.ca_file,
         )
         self.reader = _file(directory / "reader", openbao.token(reader_policy(MOUNT, BASE)))
-        store = KvStore(openbao.address, MOUNT, self.reader, authority.ca_file)
+        self._reads = requests.Session()
+        store = _ConnectedStore(openbao.address, MOUNT, self.reader, authority.ca_file, self._reads)
         self.projector = Projector(self.cluster, store, lambda: self.now)
 
     def __enter__(self) -> Self:
@@ -132,6 +146,7 @@ class Controller:
 
     def __exit__(self, *_: object) -> None:
         self._servers.idle.close()
+        self._reads.close()
         self.api.close()
 
     def _record_effect(self, action: object, outcome: str) -> None:

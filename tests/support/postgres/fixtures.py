@@ -60,7 +60,10 @@ def pytest_generate_tests(metafunc):
         variants = ["static", custom] if marker("matrix") else [custom]
         metafunc.parametrize("variant", variants, indirect=True)
     elif marker("rotated"):
-        rotated = pytest.param("rotated", marks=pytest.mark.exhaustive)
+        # CI repeats a single test on rotated accounts, but not a module or each version.
+        is_single = marker("rotated") in metafunc.definition.own_markers
+        tier = "exhaustive" if is_single and not metafunc.config.getoption("matrix") else "release"
+        rotated = pytest.param("rotated", marks=getattr(pytest.mark, tier))
         metafunc.parametrize("variant", ["static", rotated], indirect=True)
 
 

@@ -253,6 +253,7 @@ def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironm
     )
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("case", ["retained", "refill", "credential", "database-dropped"])
 def test_interrupted_adoption_can_be_rerun(ready: TenantEnvironment, case: str) -> None:
     CASES[case][1](ready)

@@ -158,6 +158,7 @@ def test_one_run_reports_everything_and_both_applications_of_an_owner_keep_worki
         use()
 
 
+@pytest.mark.exhaustive
 @rows(
     ("name", "attribute"),
     {"invalid-name": ("App-{}", "NOCREATEROLE"), "administrator": ("admin_{}", "CREATEROLE")},
@@ -176,6 +177,7 @@ def test_previous_owner_keeps_working_after_the_printed_change_of_owner(env, nam
         env.as_owner("INSERT INTO t DEFAULT VALUES")
 
 
+@pytest.mark.exhaustive
 def test_second_import_reports_the_access_that_the_first_preserved(env):
     wiki = create_unmanaged(env)
     env.name = billing = f"{wiki.name}billing"
@@ -235,6 +237,7 @@ def test_import_rejects_unsupported_layout(env, statement, problem):
     assert problem in refused(env, *IMPORT)
 
 
+@pytest.mark.exhaustive
 def test_owner_group_gets_password_and_members_keep_access(env):
     create_unmanaged(env)
     member = create_role(env, f"{env.name}_a")  # resembles a rotation slot
@@ -273,6 +276,7 @@ def test_import_checks_instance_policy_and_extensions(env):
     assert "BYPASSRLS" not in second
 
 
+@pytest.mark.exhaustive
 def test_apply_fails_when_it_changes_nothing(env):
     create_unmanaged(env)
     assert "--apply lacks credential" in refused(env, "--apply=imported")
@@ -289,6 +293,7 @@ def test_legacy_adoption_steps_still_import(env):
     assert (has_access(env, reader), env.query_column(COMMENT, env.name)) == (True, ["invoices"])
 
 
+@pytest.mark.exhaustive
 def test_restored_database_gets_import_preflight(env):
     env.create_ready_tenant()
     granted, unrelated = create_role(env, "has_grant"), create_role(env, "unrelated")
@@ -311,6 +316,7 @@ def test_adopted_retained_database_keeps_verifier(env):
         assert verifier(env) == stored
 
 
+@pytest.mark.exhaustive
 def test_imported_credential_rotates(env):
     owner = create_unmanaged(env)
     assert_adopted(env, *IMPORT)

@@ -54,6 +54,7 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     assert (adopt(env, *APPLY)[0], adopt(env, *APPLY)[0]) == (0, 0)
 
 
+@pytest.mark.exhaustive
 def test_failing_objects_do_not_stop_the_others(env):
     name = env.name
     for suffix in ("a", "b", ""):
@@ -94,6 +95,7 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, monkeypatch):
     monkeypatch.setattr("hooks.commands.adopt_tenants._PAUSE_SECONDS", 0)
     name, previous = env.name, manifests.uid(env.create_ready_tenant())

@@ -79,6 +79,7 @@ def test_locked_role_gets_a_new_password_on_request(env, login):
     assert (account.works(account.reconcile()), account.works(before)) == (True, False)
 
 
+@pytest.mark.exhaustive
 def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
     reader = Account(env, "reader")
     before = reader.credentials()
@@ -124,6 +125,7 @@ def refused_for_base_path(env, steps):
     return advised
 
 
+@pytest.mark.exhaustive
 def test_second_cluster_is_told_which_base_path_it_needs(env, use_base_path):
     before = env.login(), env.credentials_of("reader")
     rebuild(env)

@@ -37,6 +37,7 @@ def follow_advice(env, message):
     return steps
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=13)
 def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     before, credentials = role_of(env), env.credentials_of("reader")
@@ -75,6 +76,7 @@ def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     assert "is being deleted" in run_adoption(env, "retained", "instance").problems[0]
 
 
+@pytest.mark.exhaustive
 def test_interrupted_adoption_of_a_login_can_be_repeated(env):
     before = role_of(env)
     for number in range(5):
@@ -119,6 +121,7 @@ def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
     assert (adoption.has_access(env, previous), adoption.has_access(env, current)) == (False, True)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.custom(since=13)
 def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     oid = "SELECT oid FROM pg_roles WHERE rolname = %s", f"{env.name}_reader"
@@ -150,6 +153,7 @@ def test_refill_does_not_undo_a_password_change(env):
     assert (run_adoption(env, "refill").required, env.login().password) == (set(), "a-new-one")
 
 
+@pytest.mark.exhaustive
 def test_credential_step_replaces_a_password_that_could_be_refilled(env):
     before = env.login()
     env.services().credentials.destroy(env.path)

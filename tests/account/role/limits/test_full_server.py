@@ -21,6 +21,7 @@ def shared_env(openbao, authority, tmp_path_factory):
         yield environment
 
 
+@pytest.mark.exhaustive
 def test_connection_limit_protects_other_tenants_from_leak(env):
     set_policy(env, connection_limit="5")
     env.create_ready_tenant()
@@ -36,6 +37,7 @@ def test_connection_limit_protects_other_tenants_from_leak(env):
         env.as_owner("SELECT 1")
 
 
+@pytest.mark.exhaustive
 def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
     env.create_ready_tenant()
     env.restart()
@@ -57,6 +59,7 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
         assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_full_server_reports_unmanaged_role_after_restart(env):
     env.postgres.restart()
     env.sync_instance()

@@ -35,6 +35,7 @@ def test_roles_have_their_limit_before_they_can_log_in(env):
     assert seen == [[5], [5, 5]]
 
 
+@pytest.mark.exhaustive
 def test_limits_follow_the_annotations_for_logins_and_slots(env):
     create_with_login(env)
     Account(env).start()
@@ -55,6 +56,7 @@ def test_limits_follow_the_annotations_for_logins_and_slots(env):
     assert env.effects == []
 
 
+@pytest.mark.exhaustive
 def test_zero_connection_limit_stays_until_remediated(env):
     set_policy(env, connection_limit="5")
     env.create_ready_tenant()
@@ -67,6 +69,7 @@ def test_zero_connection_limit_stays_until_remediated(env):
     assert (env.settled_status()[0], limits(env)) == ("Ready", [5, 5])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_unrelated_problem_does_not_delay_connection_limit(env):
     create_with_login(env)
@@ -94,6 +97,7 @@ def test_replaced_role_is_not_limited(env):
     assert (env.settled_status()[0], limits(env)) == ("Conflict", [-1])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("option", ["connection_limit", "conection_limit", "database_defaults"])
 def test_new_role_waits_for_valid_policy(env, option):
     set_policy(env, **{option: "many"})
@@ -104,6 +108,7 @@ def test_new_role_waits_for_valid_policy(env, option):
     assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_connection_limit_advice_names_annotation_or_original_role(env):
     set_policy(env, connection_limit="2")
     env.create_ready_tenant()
@@ -127,6 +132,7 @@ def test_max_logins_rejects_only_new_logins(env):
     assert env.login_status("worker")[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_default_timeouts_are_set_once(env):
     set_policy(env, database_defaults="statement_timeout=5min, transaction_timeout=1h")
@@ -139,6 +145,7 @@ def test_default_timeouts_are_set_once(env):
         assert env.settled_status()[0] == "Ready"
 
 
+@pytest.mark.exhaustive
 def test_allowed_attributes_extend_to_slots_but_not_to_logins(env):
     create_with_login(env)
     slot = Account(env).start().name
@@ -168,6 +175,7 @@ def test_replication_role_gets_limit_or_superuser_statement(env):
     assert (env.settled_status()[0], limits(env)) == ("Ready", [7])
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     ("key", "value"),
     [

@@ -53,6 +53,7 @@ def by_hand(account, change):
     account.env.as_superuser(f"ALTER ROLE {account.role} IN DATABASE {{me}} {change}")
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("kind", ["tenant", "login"])
 def test_settings_are_set_changed_and_reset(env, kind):
     account = create(env, kind)
@@ -81,6 +82,7 @@ def test_settings_are_set_changed_and_reset(env, kind):
     assert_idle(account)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["tenant", "login"])
 def test_surprising_values_are_applied_with_a_warning(env, kind):
     account = create(env, kind, "TimeZone: GMT+8\nDateStyle: SQL, DMY")
@@ -119,6 +121,7 @@ def refused_by(env):
     return cases
 
 
+@pytest.mark.exhaustive
 def test_mistake_undoes_nothing_and_causes_no_write(env):
     account = create(env, "tenant")
     for text, fix in {"role: postgres": "remove role", **refused_by(env)}.items():
@@ -144,6 +147,7 @@ def test_value_that_the_server_refuses_holds_a_new_object(env):
     assert (env.login_status("reader")[0], env.login_resources()) == ("InvalidSpec", set())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["tenant", "login"])
 def test_settings_hold_through_rotation(env, kind):
     account = create(env, kind)
@@ -173,6 +177,7 @@ def both_accounts(env):
     return owner, reader
 
 
+@pytest.mark.exhaustive
 def test_adoption_keeps_the_record_even_with_a_refused_value(env):
     accounts = both_accounts(env)
     for each in accounts:
@@ -202,6 +207,7 @@ def test_settings_hold_through_the_restore_of_a_dump(env, restore):
         assert stored(each, each.credentials().name) == {"statement_timeout=30s"}
 
 
+@pytest.mark.exhaustive
 def test_settings_apply_before_the_registry_is_migrated(env):
     env.create_ready_tenant()
     account, rename = Account(env), "ALTER TABLE tenant_registry.tenant RENAME {} TO {}"
@@ -230,6 +236,7 @@ def test_value_in_another_encoding_is_corrected(env):
     assert (warning(account), stored(account)) == (None, STORED)
 
 
+@pytest.mark.exhaustive
 def test_value_in_another_encoding_does_not_block_a_revocation(env):
     env.make_tenant()
     env.annotate(encoding="LATIN1", locale="C")
@@ -253,6 +260,7 @@ def test_no_allowed_parameter_reaches_the_controllers_sessions(env):
     assert sources == {entry.partition("=")[0]: "client" for entry in stored(account)}
 
 
+@pytest.mark.exhaustive
 def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
     env.make_tenant(deletionPolicy="Delete", extensions=["citext"])
     env.annotate(role_settings=most_hostile(env), schemas="trap")

@@ -29,6 +29,7 @@ NOT_ASKED = OutOfTime(
 )
 
 
+@pytest.mark.exhaustive
 def test_unresponsive_server_times_out_on_connect(env: ServerEnvironment) -> None:
     with Relay(None) as relay:
         endpoint = replace(env.endpoint, port=relay.port)
@@ -92,6 +93,7 @@ def test_timed_out_transaction_is_rolled_back(
         assert second.tenants.rows.row(row.uid) == row
 
 
+@pytest.mark.exhaustive
 def test_blocked_statement_hits_lock_timeout(
     env: ServerEnvironment, row: Row, sessions: ExitStack
 ) -> None:
@@ -112,6 +114,7 @@ def test_blocked_statement_hits_lock_timeout(
     assert error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row))) is None
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(admin="createrole")
 def test_timed_out_create_database_completes_under_lock(
     env: ServerEnvironment, row: Row, sessions: ExitStack
@@ -138,6 +141,7 @@ def test_timed_out_create_database_completes_under_lock(
     assert created.owner_oid == not_none(watcher.tenants.roles.role(row.role)).oid
 
 
+@pytest.mark.exhaustive
 @pytest.mark.matrix(since=17, admin="createrole")  # transaction_timeout
 def test_server_timeouts_do_not_cancel_create_database(
     env: ServerEnvironment, row: Row, sessions: ExitStack

@@ -245,6 +245,7 @@ def test_unresponsive_idle_session_is_replaced(
             assert admin.server().version_num > 0
 
 
+@pytest.mark.exhaustive
 def test_session_is_discarded_after_statement_timeout(
     servers: PostgresServers, env: ServerEnvironment
 ) -> None:

@@ -185,6 +185,7 @@ def _frequent_autovacuum(env: ServerEnvironment):
     env.sql("SELECT pg_reload_conf()")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("_frequent_autovacuum")
 def test_autovacuum_does_not_block_drop(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     row = provision(admin, row)
@@ -212,6 +213,7 @@ def drop_blocker(admin: Admin, row: Row) -> str:
     return error.detail.removeprefix("cannot drop the database: ")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["superuser", "role"])
 @pytest.mark.matrix(admin="createrole")
 def test_session_that_admin_cannot_terminate_blocks_drop(
@@ -231,6 +233,7 @@ def test_session_that_admin_cannot_terminate_blocks_drop(
     assert shape(env, row.database) == []
 
 
+@pytest.mark.exhaustive
 def test_prepared_transaction_blocks_drop(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     row = provision(admin, row)
     parameters = env.server.parameters(env.server.superuser, database=row.database)

@@ -68,6 +68,7 @@ def tenants(env: ServerEnvironment, admin: Admin) -> list[Row]:
     return [not_none(admin.tenants.rows.row(str(uid))) for uid in uids]
 
 
+@pytest.mark.variants("exhaustive")
 def test_migrated_registry_matches_new_registry(env: ServerEnvironment, admin: Admin) -> None:
     assert admin.registry.info() == OUTDATED
     admin.registry.migrate()
@@ -78,6 +79,7 @@ def test_migrated_registry_matches_new_registry(env: ServerEnvironment, admin: A
     assert (columns(env), admin.registry.info()) == (migrated, CURRENT)
 
 
+@pytest.mark.variants("exhaustive")
 def test_migration_preserves_tenant_rows_and_marks_them_opened(
     env: ServerEnvironment, admin: Admin
 ) -> None:
@@ -90,6 +92,7 @@ def test_migration_preserves_tenant_rows_and_marks_them_opened(
     assert [admin.tenants.snapshot(row.uid) for row in before] == held
 
 
+@pytest.mark.variants("exhaustive")
 def test_migration_preserves_every_stored_value(env: ServerEnvironment, admin: Admin) -> None:
     def values() -> list[dict[str, object]]:
         query = "SELECT to_jsonb(r) FROM {}.{} r ORDER BY uid"
@@ -105,6 +108,7 @@ def test_migration_preserves_every_stored_value(env: ServerEnvironment, admin: A
         assert not new.get("had_function_grants")
 
 
+@pytest.mark.variants("exhaustive")
 def test_concurrent_and_repeated_migrations_are_idempotent(
     env: ServerEnvironment, admin: Admin, sessions: ExitStack
 ) -> None:
@@ -117,6 +121,7 @@ def test_concurrent_and_repeated_migrations_are_idempotent(
     assert (contents(env), admin.registry.info()) == (migrated, CURRENT)
 
 
+@pytest.mark.variants("exhaustive")
 def test_failed_migration_is_rolled_back(env: ServerEnvironment, admin: Admin) -> None:
     env.sql("ALTER TABLE {}.meta ADD CONSTRAINT old CHECK (false) NOT VALID", env.schema)
     before = contents(env)
@@ -137,6 +142,7 @@ def backup(env: ServerEnvironment) -> Iterator[None]:
         yield
 
 
+@pytest.mark.exhaustive
 def test_migration_does_not_wait_for_backup_lock(env: ServerEnvironment, admin: Admin) -> None:
     with backup(env):
         blocked = error_of(admin.registry.migrate)
@@ -150,6 +156,7 @@ def test_migration_does_not_wait_for_backup_lock(env: ServerEnvironment, admin: 
     assert admin.registry.info() == CURRENT
 
 
+@pytest.mark.variants("exhaustive")
 def test_newer_registry_is_unchanged(env: ServerEnvironment, admin: Admin) -> None:
     env.sql("UPDATE {}.meta SET schema_version = 9, min_code = 8", env.schema)
     before = contents(env)
@@ -158,6 +165,7 @@ def test_newer_registry_is_unchanged(env: ServerEnvironment, admin: Admin) -> No
     assert contents(env) == before
 
 
+@pytest.mark.variants("exhaustive")
 def test_non_owner_gets_working_migration_statements(
     env: ServerEnvironment,
 ) -> None:
@@ -192,6 +200,7 @@ def test_legacy_controller_works_on_migrated_registry(
     )
 
 
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("begun", ["a row", "a role"])
 def test_provisioning_started_by_legacy_controller_is_completed(
     env: ServerEnvironment, admin: Admin, begun: str

@@ -1,0 +1,40 @@
+"""Which tests pytest selects."""
+
+import pytest
+
+from tests.support.tables import rows
+
+SUITE = """
+import pytest
+
+def test_quick(): pass
+
+@pytest.mark.exhaustive
+@pytest.mark.variants("release", keep="new")
+@pytest.mark.parametrize("case", ["old", "new"])
+def test_slow(case): pass
+"""
+
+
+@rows(
+    ("arguments", "expected"),
+    {
+        "nothing": ([], ["quick"]),
+        "directory": (["tests"], ["quick"]),
+        "other marker": (["-m", "not servers"], ["quick"]),
+        "file": (["tests/test_a.py"], ["quick", "slow[old]", "slow[new]"]),
+        "test": (["tests/test_a.py::test_slow[old]"], ["slow[old]"]),
+        "end-to-end file": (["tests/e2e/test_b.py"], ["cluster"]),
+        "end-to-end directory": (["tests/e2e"], []),
+        "end-to-end tier": (["-m", "e2e"], ["cluster"]),
+        "tier": (["-m", "exhaustive"], ["slow[old]", "slow[new]"]),
+        "CI": (["-m", "exhaustive", "--skip-release"], ["slow[new]"]),
+    },
+)
+def test_selection(pytester: pytest.Pytester, arguments, expected):
+    pytester.makeini("[pytest]\nmarkers =\n e2e\n exhaustive\n release\n variants")
+    cluster = "import pytest\n@pytest.mark.e2e\ndef test_cluster(): pass"
+    pytester.makepyfile(**{"tests/test_a": SUITE, "tests/e2e/test_b": cluster})
+    options = ("--disable-plugin-autoload", "--assert=plain", "-p", "tests.support.tiers")
+    items, _ = pytester.inline_genitems(*options, *arguments)
+    assert [each.name.removeprefix("test_") for each in items] == expected
