@@ -1,4 +1,4 @@
-"""Describe what a login's tables and views also need, with the entries to add to its spec."""
+"""Describe what a login's tables, views and functions also need, with the entries to add."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from hooks.clients import Privileges
-from hooks.clients.postgres.privileges.access import Level
+from hooks.clients.postgres.privileges.access import Access, Level
 from hooks.clients.postgres.privileges.catalog import MAX_GRANTED_FUNCTIONS
 from hooks.clients.postgres.privileges.model import FunctionName, Need, ObjectGroup, quote
 from hooks.login import drift
@@ -26,9 +26,9 @@ def missing_for_types(found: Privileges) -> Iterator[Difference]:
         yield Difference(f"schema {quote(schema)} (add the entry {entry})")
 
 
-def missing_for(found: Privileges, *, views: bool) -> list[Difference]:
-    """Return what the role lacks for its views, or for its tables."""
-    lacking = [each for each in _needs(found) if each.privileges and each.is_for_view == views]
+def missing_for(found: Privileges, origin: str) -> list[Difference]:
+    """Return what the role lacks for its `tables`, `views` or `functions`."""
+    lacking = [each for each in _needs(found) if each.privileges and each.origin == origin]
     is_suggested = bool(lacking and _function_grants(found))
     return [_missing(found, each, is_suggested=is_suggested) for each in lacking]
 
@@ -48,11 +48,30 @@ def _missing(found: Privileges, need: Need, *, is_suggested: bool) -> Difference
         if is_listed or (is_suggested and not is_system_schema(need.schema)):
             return Difference(description)
         return _manual_grant(found, need.routine, description)
+    fix = _least_entry(found.access, need, drift.MAX_LENGTH - len(f"{description} ()"))
+    return Difference(f"{description} ({fix})" if fix else description)
+
+
+def _least_entry(access: Access, need: Need, max_length: int) -> str:
+    """Advise the narrowest entry for a relation; nothing if it is listed, as `missing` reports."""
     level: Level = "ReadOnly" if need.privileges == ("SELECT",) else "ReadWrite"
-    if found.access.covers(need.schema, need.name, level):  # `missing` has the fix
-        return Difference(description)
-    entry = f"{{schema: {_yaml(need.schema)}, tables: [{_yaml(need.name)}], access: {level}}}"
-    return Difference(f"{description} (add the entry {entry})")
+    if access.covers(need.schema, need.name, level):
+        return ""
+    schema, table = _yaml(need.schema), _yaml(need.name)
+    listed = access.listed_columns(need.schema, need.name)
+    if level == "ReadWrite" and listed:
+        return "only a ReadWrite entry gives that, which would expose the table's unlisted columns"
+    if level == "ReadWrite" or (need.columns is None and not listed):
+        return f"add the entry {{schema: {schema}, tables: [{table}], access: {level}}}"
+    if need.columns == ():
+        return "list any one of its columns in spec.columnGrants"
+    names = [_yaml(each) for each in need.columns or () if each not in listed]
+    if need.columns and not names:
+        return ""
+    entry = f"{{schema: {schema}, table: {table}, columns: [{', '.join(names)}]}}"
+    fix = f"add to spec.columnGrants: {entry}"
+    fits = 0 < len(names) <= MAX_NAMES and len(fix) <= max_length
+    return fix if fits else "list the columns that it reads in spec.columnGrants"
 
 
 def _manual_grant(found: Privileges, routine: ObjectGroup, description: str) -> Difference:

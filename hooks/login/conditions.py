@@ -22,8 +22,8 @@ schema without `allTables`, and the manual grants of `EXECUTE` that are kept.
 - `ExcessPrivileges` (`False`): the role can do more, or owns large objects. It may lack privileges
   too.
 - `MissingPrivileges` (`False`): the role can do less, a listed object does not exist, or the role
-  cannot use what its tables and views need: a function, the schema of an extension type, or a base
-  table.
+  cannot use what its tables, views and functions need: a function, the schema of an extension type,
+  or a table.
 - `NotVerified` (`Unknown`): the catalog could not be read, for example with no free connection.
 """
 
@@ -110,8 +110,8 @@ def _other_problems(found: Privileges) -> Iterator[str]:
             "cannot use the operators of extension types in its tables, so comparisons can fail or"
             f" return wrong rows, without USAGE on {drift.describe(for_types)}"
         )
-    for noun in ("tables", "views"):
-        if lacking := advice.missing_for(found, views=noun == "views"):
+    for noun in ("tables", "views", "functions"):
+        if lacking := advice.missing_for(found, noun):
             yield f"cannot fully use its {noun} without {drift.describe(lacking)}"
 
 

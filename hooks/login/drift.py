@@ -112,13 +112,15 @@ def large_objects(found: Privileges) -> Iterator[str]:
         transfer = (
             "DO $$ DECLARE o pg_catalog.oid; BEGIN SET search_path = pg_catalog;"
             f" FOR o IN SELECT oid {owned} LOOP EXECUTE"
-            f" format('ALTER LARGE OBJECT %s OWNER TO {quote(found.owner)}', o); COMMIT;"
-            " END LOOP; END $$"
+            f" format('ALTER LARGE OBJECT %s OWNER TO {quote(found.owner)}', o); EXECUTE"
+            f" format('GRANT SELECT, UPDATE ON LARGE OBJECT %s TO {quote(found.role)}', o);"
+            " COMMIT; END LOOP; END $$"
         )
         delete = f"SET ROLE NONE; SELECT lo_unlink(oid) {owned}"
         yield (
             f"The large objects of role {role!r} make the owner's pg_dump fail, and block the"
-            f" deletion of this login: give them to the owner{_advice(Difference('', transfer))};"
+            " deletion of this login: give them to the owner, after which the login can still read"
+            f" and write them, but not unlink them{_advice(Difference('', transfer))};"
             f" or delete them{_advice(Difference('', delete, role))}"
         )
 

@@ -123,3 +123,19 @@ def test_more_listed_columns_than_access_control_lists_are_supported(env):
     listed = [columns("public", table, *names) for table, names in tables.items()]
     env.create_ready_login(access="Custom", grants=NO_TABLE, columnGrants=listed)
     assert (sync(env)[:2], allowed(env, "TABLE t24")) == (IN_SYNC, ["TABLE t24"])
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+def test_listed_columns_stay_readable_while_a_locked_table_delays_the_narrowing(env):
+    env.as_owner("CREATE SCHEMA app", USERS, "CREATE TABLE app.busy ()")
+    env.create_ready_login()
+    env.edit_login("reader", access="Custom", grants=NO_TABLE, columnGrants=LISTED)
+    with env.session(env.login()) as migration:
+        migration.execute("BEGIN; LOCK TABLE app.busy")
+        env.sync_login()
+        assert usable(env) == [ID, NAME]
+
+    reasons = sync(env)[:2]
+    assert reasons == IN_SYNC
+    assert usable(env, "TABLE app.busy") == [ID, NAME]

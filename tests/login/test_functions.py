@@ -230,3 +230,15 @@ def test_function_of_an_extension_is_reported_only_if_the_login_cannot_execute_i
     assert (sync(env)[:2], allowed(env, call)) == (MISSING, [])
     follow(env, match_of(env))
     assert (sync(env)[:2], allowed(env, call)) == (IN_SYNC, [call])
+
+
+def test_absent_name_that_looks_like_sql_or_a_pattern_has_a_hint(env):
+    listed = [functions("public", "f(int)", "public.f", "*", "later")]
+    env.create_ready_login(access="Custom", grants=[empty_entry("public")], functionGrants=listed)
+
+    assert match_of(env).partition("do not exist: ")[2].split("; ") == [
+        'function "public"."f(int)" (list the name alone, without arguments)',
+        'function "public"."public.f" (list the name alone, without a qualifier)',
+        'function "public"."*" (list each name: there are no wildcards)',
+        'function "public"."later"',
+    ]

@@ -10,7 +10,9 @@ from tests.support.accounts.privileges import (
     DENIED,
     EXCESS,
     IN_SYNC,
+    allowed,
     attempt,
+    entry,
     match_of,
     owner_can_dump,
     sync,
@@ -47,6 +49,21 @@ def test_each_fix_repairs_the_dump_and_the_deletion(env):
     env.postgres.sql(fixes(env)[0].encode(), database=env.name)
     assert (sync(env)[:2], owner_can_dump(env), count(env)) == (IN_SYNC, True, 6)
     env.delete_login()
+
+
+@pytest.mark.exhaustive
+def test_login_can_read_and_write_but_not_unlink_its_transferred_objects(env):
+    env.create_ready_login(access="Custom", grants=[entry("public")])
+    Account(env, "reader").start()
+    attempt(env, "SELECT lo_from_bytea(7, 'x')")
+    sync(env)
+
+    env.postgres.sql(fixes(env)[0].encode(), database=env.name)
+    reasons = sync(env)[:2]
+
+    assert reasons == IN_SYNC
+    kept = ["SELECT lo_get(7)", "SELECT lo_put(7, 0, 'y')"]
+    assert allowed(env, *kept, "SELECT lo_unlink(7)") == kept
 
 
 @pytest.mark.exhaustive

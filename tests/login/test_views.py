@@ -18,8 +18,12 @@ from tests.support.accounts.privileges import (
     IN_SYNC,
     MISSING,
     advised_functions,
+    allowed,
     attempt,
+    columns,
+    empty_entry,
     entry,
+    functions,
     match_of,
     set_access,
     sync,
@@ -136,6 +140,12 @@ def advised_entries(message):
     return [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})\)", message)]
 
 
+def advised_columns(message):
+    entries = re.findall(r"spec\.columnGrants: (\{.*?})\)", message)
+    chosen = [columns("hidden", "t", "b")] if "any one of its columns" in message else []
+    return [*map(yaml.safe_load, entries), *chosen]
+
+
 def is_denied(env, statements):
     with env.session(env.credentials_of("reader")) as session:
         outcomes = {try_sql(session, each) for each in statements}
@@ -162,7 +172,10 @@ def compare_with_queries(env, cases, access, statements):
         assert (name, found, is_denied(env, statements)) == (name, expected, bool(expected))
         if expected:
             set_access(
-                env, grants + advised_entries(needs), functionGrants=advised_functions(needs)
+                env,
+                grants + advised_entries(needs),
+                functionGrants=advised_functions(needs),
+                columnGrants=advised_columns(needs),
             )
             fixed = ("its views" in match_of(env), is_denied(env, statements))
             assert (name, fixed) == (name, (False, False))
@@ -201,6 +214,33 @@ def test_base_table_is_reported_and_not_granted(env):
     assert (env.sync_login(), env.effects) == (env.sync_login(), [])
     assert set_access(env, [entry("app"), *advised_entries(match_of(env))])[:2] == IN_SYNC
     assert (sync_failure(env), attempt(env, "TABLE app.v")) == (None, "yes")
+
+
+def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
+    env.as_owner(
+        f"CREATE TABLE t (a int, b int, c int); CREATE VIEW v {INVOKER} SELECT a, b FROM t"
+    )
+    grants, listed = [entry("public", "v")], [columns("public", "t", "a")]
+    env.create_ready_login(access="Custom", grants=grants, columnGrants=listed)
+    advised = advised_columns(match_of(env))
+    assert advised == [columns("public", "t", "b")]
+
+    reasons = set_access(env, grants, columnGrants=listed + advised)[:2]
+    assert reasons == IN_SYNC
+    assert allowed(env, "TABLE v", "SELECT c FROM t") == ["TABLE v"]
+
+
+@pytest.mark.matrix(since=14)
+def test_table_that_a_listed_function_reads_is_reported(env):
+    env.as_owner(f"CREATE TABLE t (a int, b int); {FUNCTION} BEGIN ATOMIC SELECT a FROM t; END")
+    grants, listed = [empty_entry("public")], [functions("public", "f")]
+    env.create_ready_login(access="Custom", grants=grants, functionGrants=listed)
+    message = match_of(env)
+    assert "its functions without SELECT on table public.t for routine public.f()" in message
+
+    result = set_access(env, grants, functionGrants=listed, columnGrants=advised_columns(message))
+    assert result[:2] == IN_SYNC
+    assert allowed(env, "SELECT f()", "SELECT b FROM t") == ["SELECT f()"]
 
 
 @pytest.mark.exhaustive

@@ -103,6 +103,11 @@ class Access:
         """Return whether an entry gives EXECUTE on the routines of this name."""
         return any(entry.schema == schema and name in entry.functions for entry in self.functions)
 
+    def listed_columns(self, schema: str, table: str) -> set[str]:
+        """Return the columns of a table on which the entries give SELECT."""
+        entries = (each for each in self.columns if (each.schema, each.table) == (schema, table))
+        return {name for entry in entries for name in entry.columns}
+
     def covers(self, schema: str, table: str, level: Level) -> bool:
         """Return whether an entry gives at least this level on a table."""
         return any(

@@ -149,12 +149,21 @@ def _absent(access: Access, present: set[str], functions: set[str]) -> Iterator[
     for path in _listed_paths(access):
         for length, kind in enumerate(("schema", "table", "column")[: len(path)], start=1):
             if _key(*path[:length]) not in present:
-                yield f"{kind} {'.'.join(map(quote, path[:length]))}"
+                yield f"{kind} {'.'.join(map(quote, path[:length]))}{_hint(path[length - 1])}"
                 break
     for entry in access.functions:
         for name in entry.functions:
             if _key(entry.schema) in present and _key(entry.schema, name) not in functions:
-                yield f"function {quote(entry.schema)}.{quote(name)}"
+                yield f"function {quote(entry.schema)}.{quote(name)}{_hint(name)}"
+
+
+def _hint(name: str) -> str:
+    """Explain an absent name that was probably meant as SQL syntax or as a pattern."""
+    if name.endswith(")"):
+        return " (list the name alone, without arguments)"
+    if "*" in name:
+        return " (list each name: there are no wildcards)"
+    return " (list the name alone, without a qualifier)" if "." in name else ""
 
 
 def _listed_paths(access: Access) -> Iterator[tuple[str, ...]]:

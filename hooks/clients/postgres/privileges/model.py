@@ -111,16 +111,18 @@ class FunctionName(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """An object that a listed table or view uses with the login's privileges.
+    """An object that a listed table, view or function uses with the login's privileges.
 
     Attributes:
         kind: such as `table`, `view` or `routine`.
         identity: its name in SQL, quoted and qualified; `schema` and `name` are not quoted.
         privileges: those that the login lacks. Only a SECURITY DEFINER routine can have none.
         needed_by: one of the objects that use it directly, such as `view app.v`.
-        is_for_view: the walk through the listed views found it, or a view uses it directly.
+        origin: the kind of listed objects that need it, directly or not.
         is_system: it is part of PostgreSQL.
         routine: a group of only this routine; None for a relation.
+        columns: those of a relation that are read and that the login lacks, not quoted. It is
+            empty if any one column is enough, and None if the login needs and lacks them all.
     """
 
     kind: str
@@ -129,9 +131,10 @@ class Need:
     name: str
     privileges: tuple[str, ...]
     needed_by: str
-    is_for_view: bool
+    origin: Literal["tables", "views", "functions"]
     is_system: bool
     routine: ObjectGroup | None
+    columns: tuple[str, ...] | None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
-"""Read what a role's tables and views use with its privileges, in one statement.
+"""Read what a role's tables, views and functions use with its privileges, in one statement.
 
-`views` follows the listed views down to what they use, and `routines` follows routines up to the
-relations that call them. They meet at the relations that are listed or lie below a listed view.
+`views` follows the listed views and functions down to what they use, and `routines` follows
+routines up to the relations that call them. They meet at the relations that either walk reaches.
 """
 
 # ruff: noqa: S608  the statements are composed of constants
@@ -23,11 +23,11 @@ _FEW_RELATIONS = 1000
 
 # The views need no walk unless access is Custom: a level covers every view and base relation.
 _TO_FOLLOW = """(
-    SELECT CASE WHEN any_called OR views IS NOT NULL AND {any_needs_more}
-        THEN json_build_object('views', coalesce(views, '{{}}'), 'relations', (
+    SELECT CASE WHEN any_called OR bodies <> '{{}}' OR views IS NOT NULL AND {any_needs_more}
+        THEN json_build_object('views', coalesce(views, '{{}}'), 'bodies', bodies, 'relations', (
             SELECT CASE WHEN count(*) < {few} THEN coalesce(array_agg(oid), '{{}}')::text END
             FROM (SELECT oid FROM relations WHERE level > 0 OR key IS NOT NULL LIMIT {few}) r)) END
-    FROM (SELECT {any_called} OFFSET 0) c (any_called), (
+    FROM (SELECT {any_called}, {bodies}::text OFFSET 0) c (any_called, bodies), (
         SELECT json_object_agg(oid, level = 2) FROM (
             SELECT oid, level FROM relations
             WHERE %(everywhere)s::int = 0 AND relkind = 'v' AND expected
@@ -66,12 +66,12 @@ _QUERY = """
         UNION ALL
         SELECT relation, commands, NULL FROM (SELECT DISTINCT relation FROM calls) r,
             LATERAL ({listed_commands} OFFSET 0) l (commands)
-    ), needed (oid, privilege, needed_by, is_for_view) AS (
-        SELECT oid, privilege, needed_by, true FROM bounded WHERE needed_by IS NOT NULL
+    ), needed (oid, privilege, needed_by, origin) AS (
+        SELECT oid, privilege, needed_by, origin FROM bounded WHERE needed_by IS NOT NULL
         UNION ALL
         SELECT routine, 'EXECUTE', concat_ws(' ', part,
             CASE relkind WHEN 'v' THEN 'view' WHEN 'f' THEN 'foreign table' ELSE 'table' END,
-            holder::regclass), relkind = 'v'
+            holder::regclass), CASE relkind WHEN 'v' THEN 'views' ELSE 'tables' END
         FROM db, calls JOIN uses USING (relation), LATERAL (
             SELECT relkind, relowner, relrowsecurity, relforcerowsecurity FROM pg_class
             WHERE oid = holder AND relkind <> 'm' OFFSET 0) c,
@@ -89,10 +89,11 @@ _QUERY = """
             (SELECT nspname FROM pg_namespace WHERE oid = to_regnamespace(schema)) AS schema,
             coalesce(proname, (SELECT relname FROM pg_class WHERE oid = n.oid)) AS name,
             CASE WHEN is_granted THEN '{{}}' ELSE privileges END AS privileges,
-            needed_by, is_for_view, n.oid < %(first)s::oid AS is_system, routine
+            needed_by, origin, n.oid < %(first)s::oid AS is_system, routine,
+            {columns} AS columns
         FROM (
-            SELECT oid, privilege = 'EXECUTE' AS is_routine, bool_or(is_for_view) AS is_for_view,
-                coalesce(min(needed_by) FILTER (WHERE is_for_view), min(needed_by)) AS needed_by,
+            SELECT oid, privilege = 'EXECUTE' AS is_routine, max(origin) AS origin,
+                (array_agg(needed_by ORDER BY origin DESC, needed_by))[1] AS needed_by,
                 array_agg(DISTINCT privilege) AS privileges
             FROM needed GROUP BY 1, 2) n LEFT JOIN LATERAL ({routine} OFFSET 0) r ON true,
             pg_identify_object(
@@ -100,6 +101,19 @@ _QUERY = """
         WHERE identity IS NOT NULL
         ORDER BY is_granted IS TRUE, (is_granted AND is_visible) IS TRUE, identity COLLATE "C"
         LIMIT %(needs)s) d)
+"""
+
+# See `Need.columns`. As in `views`, a column's number is `attnum` plus 7, and 7 is the whole row.
+_COLUMNS = """(
+    SELECT CASE WHEN bool_or(attnum > 0 AND NOT is_lacking)
+        THEN coalesce(array_agg(attname ORDER BY attnum) FILTER (WHERE is_lacking), '{}') END
+    FROM (SELECT ARRAY(SELECT DISTINCT unnest(columns) FROM bounded WHERE oid = n.oid) OFFSET 0)
+            b (numbers),
+        pg_attribute, LATERAL (
+            SELECT (attnum + 7 = ANY(numbers) OR attnum > 0 AND 7 = ANY(numbers))
+                AND NOT has_column_privilege(%(role)s::name, attrelid, attnum, 'SELECT')
+        ) l (is_lacking)
+    WHERE NOT is_routine AND type <> 'sequence' AND attrelid = n.oid AND NOT attisdropped)
 """
 
 _ROUTINE = f"""
@@ -120,6 +134,7 @@ def to_follow(connection: PostgresConnection) -> str:
     return _TO_FOLLOW.format(
         any_called=routines.ANY_CALLED,
         any_needs_more=views.any_needs_more(connection),
+        bodies=views.listed_bodies(connection, MAX_DEPENDENCIES + 1),
         limit=MAX_DEPENDENCIES + 1,
         few=_FEW_RELATIONS,
     )
@@ -136,6 +151,7 @@ def read(
         values: the parameters of the statement in `objects`.
         listed: `views` has, by the OID of each, whether the role should also write to it.
             `relations` is an array literal with the OIDs of all, or None if there are many.
+            `bodies` is an array literal with the OIDs of the routines to follow.
 
     Raises:
         Blocked: the views use too many objects, and nothing is missing on the first of them.
@@ -145,6 +161,7 @@ def read(
         reached=views.reached(connection),
         listed_commands=_LISTED_COMMANDS,
         routine=_ROUTINE,
+        columns=_COLUMNS,
     )
     limit = MAX_DEPENDENCIES + 1
     own = {"views": json.dumps(listed["views"]), "limit": limit, "needs": _MAX_NEEDS}
@@ -164,4 +181,5 @@ def _need(found: dict[str, Any]) -> Need:
         names, grants = tuple(routine.pop("names")), routine.pop("grants")
         grants = tuple(Grant(*each) for each in grants)
         routine = ObjectGroup("ROUTINE", names, included=frozenset(), grants=grants, **routine)
-    return Need(**found | {"privileges": tuple(found["privileges"])}, routine=routine)
+    arrays = {key: tuple(value) for key, value in found.items() if isinstance(value, list)}
+    return Need(**found | arrays, routine=routine)

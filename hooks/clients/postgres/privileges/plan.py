@@ -23,7 +23,7 @@ Planner = Callable[[Privileges, ObjectGroup, str], Iterator[str]]
 
 
 class Step(NamedTuple):
-    """A statement, and the table to lock while it runs; empty if there is none."""
+    """The SQL of one transaction, and the table to lock while it runs; empty if there is none."""
 
     table_to_lock: str
     statement: str
@@ -97,7 +97,8 @@ def revoke_excess(*, only: frozenset[DefaultPrivilege] | None = None) -> Planner
         allowed = _allowed(found, group)
         grants = [grant for grant in _revocable(found, group) if is_selected(group, grant)]
         if excess := {grant.privilege for grant in grants} - allowed:
-            yield group.revoke(excess, name, found.role)
+            kept = _grant_listed_columns(found, group, name) if "SELECT" in excess else ()
+            yield "; ".join([group.revoke(excess, name, found.role), *kept])
         if options := {grant.privilege for grant in grants if grant.is_grantable} & allowed:
             yield group.revoke(options, name, found.role, option_only=True)
 
@@ -112,6 +113,17 @@ def revoke_all() -> Planner:
             yield group.revoke(privileges, name, found.role)
 
     return plan
+
+
+def _grant_listed_columns(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+    """Yield the grants that keep listed columns readable when their table loses SELECT.
+
+    Columns that have the privilege are included, because the REVOKE on the table erases it.
+    """
+    if found.access.columns and (group.kind, group.scope, group.column) == ("TABLE", "object", ""):
+        for each in found.groups:
+            if each.column and each.is_expected and each.is_managed and name in each.names:
+                yield each.grant(["SELECT"], name, found.role)
 
 
 def _is_outside_spec(found: Privileges, group: ObjectGroup) -> bool:

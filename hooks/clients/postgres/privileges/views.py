@@ -1,4 +1,4 @@
-"""SQL for the privileges that a role lacks on the objects that its views use.
+"""SQL for the privileges that a role lacks on the objects that its views and functions use.
 
 PostgreSQL checks a view's base relations against the view's owner. These are checked against the
 role that runs the query instead, however deeply they are nested:
@@ -36,24 +36,36 @@ _ANY_NEEDS_MORE = """(
                 = ('pg_class'::regclass::oid, seqrelid, 'pg_rewrite'::regclass::oid) LIMIT 1) d))
 """
 
+_LISTED_BODIES = """ARRAY(
+    SELECT oid FROM listed_routines l WHERE EXISTS (
+        SELECT FROM pg_proc p WHERE p.oid = l.oid AND {body} IS NOT NULL AND NOT prosecdef OFFSET 0)
+    ORDER BY oid LIMIT {limit})
+"""
+
 # A row of `reached` is one privilege on one object. `checked_as` is the owner of the view that
 # needs it, or null if the role itself does. `needed_by` is set only if the role lacks it, or for a
-# notable routine. So UNION visits a shared object once.
+# notable routine, and so are the `columns` that are read. So UNION visits a shared object once for
+# each `origin`, which is the kind of listed object at which the walk started.
 _REACHED = """
     operations (privilege, acl_bit, rule_event, trigger_bit, policy_command,
         updatable_bit) AS (
         VALUES ('SELECT', 2, '1'::"char", 0, 'r'::"char", 0), ('UPDATE', 4, '2', 16, 'w', 4),
             ('INSERT', 1, '3', 4, 'a', 8), ('DELETE', 8, '4', 8, 'd', 16)
-    ), reached (oid, privilege, checked_as, needed_by) AS (
-        SELECT key::oid, privilege, NULL::oid, NULL::text COLLATE "C"
+    ), reached (oid, privilege, checked_as, needed_by, columns, origin) AS (
+        SELECT key::oid, privilege, NULL::oid, NULL::text COLLATE "C", NULL::int[], 'views'
         FROM json_each_text(%(views)s::json), operations WHERE value::bool OR privilege = 'SELECT'
         UNION
+        SELECT unnest(%(bodies)s::oid[]), 'EXECUTE', NULL, NULL, NULL, 'functions'
+        UNION
         SELECT used.oid, used.privilege, CASE WHEN NOT used.is_checked THEN code.owner END,
-            CASE WHEN used.is_checked AND (NOT {is_granted}
-                OR used.privilege = 'EXECUTE' AND used.oid IN (TABLE notable)) THEN code.name END
+            CASE WHEN is_needed THEN code.name END,
+            CASE WHEN is_needed AND used.privilege = 'SELECT' THEN used.columns END, r.origin
         FROM reached r LEFT JOIN operations o USING (privilege),
             LATERAL ({code} OFFSET 0) code (name, tree, is_invoker, is_forwarded, owner),
-            LATERAL ({used} OFFSET 0) used (oid, privilege, is_checked, columns)
+            LATERAL ({used} OFFSET 0) used (oid, privilege, is_checked, columns),
+            LATERAL (SELECT used.is_checked AND (NOT {is_granted}
+                OR used.privilege = 'EXECUTE' AND used.oid IN (TABLE notable))
+                OFFSET 0) n (is_needed)
     )
 """
 
@@ -140,6 +152,11 @@ _IS_GRANTED = """CASE
 def any_needs_more(connection: PostgresConnection) -> str:
     """Return an SQL condition that is false if no view needs more than EXECUTE on its routines."""
     return _format(_ANY_NEEDS_MORE, connection)
+
+
+def listed_bodies(connection: PostgresConnection, limit: int) -> str:
+    """Return SQL for the OIDs of the listed routines whose bodies `reached` can follow."""
+    return _format(_LISTED_BODIES, connection, limit=str(limit))
 
 
 def reached(connection: PostgresConnection) -> str:
