@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from hooks import __version__
 from hooks.commands import EXIT_FAILURE, kinds, print_errors
 from hooks.commands.kinds import CliKind
-from hooks.plugin import adopt, arguments, in_pod, pause, sync, why
+from hooks.plugin import adopt, arguments, in_pod, kuberc, pause, sync, why
 from hooks.plugin.check import command as check
 from hooks.plugin.data import dump, psql, restore
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
@@ -135,7 +135,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         sys.stdout.reconfigure(errors="backslashreplace")
     command, given = _parse(list(sys.argv[1:] if argv is None else argv))
     try:
-        return command.run(Kubectl.of(given), given)
+        with kuberc.without_defaults():
+            return command.run(Kubectl.of(given), given)
     except Usage as error:
         return print_errors(str(error))
     except Failure as error:

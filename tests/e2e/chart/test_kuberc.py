@@ -1,0 +1,52 @@
+"""The plugin's kubectl ignores the defaults of a kuberc, and keeps the rest of it."""
+
+# ruff: noqa: TID251  kubectl's variable
+import os
+from pathlib import Path
+
+import pytest
+import yaml
+
+from hooks.plugin import kuberc
+from hooks.plugin.kubectl import Kubectl
+from tests.support.tools.programs import program
+
+BETA = {"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference"}
+ALPHA = BETA | {"apiVersion": "kubectl.config.k8s.io/v1alpha1"}
+AS_JSON = [{"name": "output", "default": "json"}]
+DEFAULTS = BETA | {"defaults": [{"command": "version", "options": AS_JSON}]}
+OVERRIDES = ALPHA | {"overrides": [{"command": "version", "flags": AS_JSON}]}
+
+
+@pytest.fixture
+def file(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(program("kubectl").parent))
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("KUBERC", raising=False)
+    (tmp_path / ".kube").mkdir()
+    return tmp_path / ".kube" / "kuberc"
+
+
+def has_defaults():
+    return Kubectl().run("version", "--client").startswith("{")
+
+
+@pytest.mark.parametrize("documents", [[DEFAULTS], [OVERRIDES], [DEFAULTS, OVERRIDES]])
+def test_defaults_are_ignored(file, documents):
+    file.write_text(yaml.safe_dump_all(documents), encoding="utf-8-sig", newline="\r\n")
+    with kuberc.without_defaults():
+        assert not has_defaults()
+    assert has_defaults()
+
+
+def test_policy_is_kept(file):
+    policy = {"credentialPluginPolicy": "Allowlist", "credentialPluginAllowlist": [{"name": "aws"}]}
+    file.write_text(yaml.safe_dump(DEFAULTS | policy))
+    with kuberc.without_defaults():
+        assert yaml.safe_load(Path(os.environ["KUBERC"]).read_text()) == BETA | policy
+
+
+def test_file_that_cannot_be_parsed_stays_in_force(file):
+    file.write_text("credentialPluginPolicy: [")
+    with kuberc.without_defaults():
+        assert "KUBERC" not in os.environ
