@@ -19,12 +19,10 @@ def policy_files() -> dict[Path, str]:
     keys = {kind: sorted(texts) for kind, texts in annotations_by_kind().items()}
     # Only the kinds with a CRD are matched: the policy must not run for every Secret.
     crds = [path for kind in keys for path in _CRDS.rglob(f"{kind.lower()}s.*.yaml")]
-    patterns = {each.key: each.patterns for each in RECREATIONS}
     text = Template(_TEMPLATE.read_text(encoding="utf-8")).substitute(
         notice="Written by make docs from docgen/admission.yaml. Do not edit.",
         rules=indent("\n".join(_rule(path.stem) for path in crds), " " * 6).lstrip(),
         keys=indent(json.dumps(keys, indent=2), " " * 8).lstrip(),
-        recreating=indent(json.dumps(patterns, indent=2), " " * 8).lstrip(),
         recreations=indent("\n".join(map(_validation, RECREATIONS)), " " * 4).lstrip(),
     )
     chart = ROOT / "charts" / "database-hooks-crds" / "files"
@@ -33,8 +31,16 @@ def policy_files() -> dict[Path, str]:
 
 def _validation(recreation: Recreation) -> str:
     message = indent(fill(recreation.warning, 90, break_on_hyphens=False), " " * 4)
+    value = f"metadata.?{recreation.kind}s[?'{recreation.key}'].orValue('')"
     return (
-        f"- expression: \"!('{recreation.key}' in variables.recreated)\"\n  message: >-\n{message}"
+        "- expression: >-\n"
+        "    !variables.isAccount\n"
+        f"    || !object.{value}\n"
+        f"    .matches('{recreation.pattern}')\n"
+        "    || oldObject != null\n"
+        f"    && oldObject.{value}\n"
+        f"    == object.{value}\n"
+        f"  message: >-\n{message}"
     )
 
 

@@ -52,17 +52,8 @@ spec:
       expression: variables.ours.filter(key, key in variables.known)
     - name: unknown
       expression: variables.ours.filter(key, !(key in variables.known))
-    # For each annotation, the patterns that its value must all match.
-    - name: recreating
-      expression: |-
-        $recreating
-    - name: recreated
-      expression: >-
-        !(request.kind.kind in ['PostgreSQLTenant', 'PostgreSQLLogin']) ? [] :
-        variables.recreating.filter(key,
-        variables.recreating[key].all(pattern,
-        object.metadata.?annotations[?key].orValue('').matches(pattern))
-        && object.metadata.annotations[key] != variables.before[?key].orValue(''))
+    - name: isAccount
+      expression: request.kind.kind in ['PostgreSQLTenant', 'PostgreSQLLogin']
   # The API server uses message if the result of messageExpression is too long.
   validations:
     - expression: size(variables.wrongPrefix) == 0

@@ -123,31 +123,8 @@ spec:
       expression: variables.ours.filter(key, key in variables.known)
     - name: unknown
       expression: variables.ours.filter(key, !(key in variables.known))
-    # For each annotation, the patterns that its value must all match.
-    - name: recreating
-      expression: |-
-        {
-          "helm.sh/hook": [
-            "(?i)(pre|post)-|test"
-          ],
-          "argocd.argoproj.io/hook": [
-            "Sync|Delete"
-          ],
-          "argocd.argoproj.io/sync-options": [
-            "Force=true",
-            "Replace=true"
-          ],
-          "kustomize.toolkit.fluxcd.io/force": [
-            "(?i)^enabled$"
-          ]
-        }
-    - name: recreated
-      expression: >-
-        !(request.kind.kind in ['PostgreSQLTenant', 'PostgreSQLLogin']) ? [] :
-        variables.recreating.filter(key,
-        variables.recreating[key].all(pattern,
-        object.metadata.?annotations[?key].orValue('').matches(pattern))
-        && object.metadata.annotations[key] != variables.before[?key].orValue(''))
+    - name: isAccount
+      expression: request.kind.kind in ['PostgreSQLTenant', 'PostgreSQLLogin']
   # The API server uses message if the result of messageExpression is too long.
   validations:
     - expression: size(variables.wrongPrefix) == 0
@@ -165,24 +142,59 @@ spec:
       messageExpression: >-
         variables.unknown.map(key, 'annotation ' + key + ' is unknown').join('; ')
         + ': a ' + request.kind.kind + ' has ' + variables.names.join(', ')
-    - expression: "!('helm.sh/hook' in variables.recreated)"
+    - expression: >-
+        !variables.isAccount
+        || !object.metadata.?annotations[?'helm.sh/hook'].orValue('')
+        .matches('(?i)(pre|post)-|test')
+        || oldObject != null
+        && oldObject.metadata.?annotations[?'helm.sh/hook'].orValue('')
+        == object.metadata.?annotations[?'helm.sh/hook'].orValue('')
       message: >-
         annotation helm.sh/hook makes Helm, Flux and Argo CD recreate this object, despite
         helm.sh/resource-policy, and a recreated object does not get its database or role back:
         unless that is intended, see docs/guides/charts.md#run-migrations
-    - expression: "!('argocd.argoproj.io/hook' in variables.recreated)"
+    - expression: >-
+        !variables.isAccount
+        || !object.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
+        .matches('Sync|Delete')
+        || oldObject != null
+        && oldObject.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
+        == object.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
       message: >-
         annotation argocd.argoproj.io/hook makes Argo CD recreate this object, and a recreated
         object does not get its database or role back: unless that is intended, see
         docs/guides/charts.md#run-migrations
-    - expression: "!('argocd.argoproj.io/sync-options' in variables.recreated)"
+    - expression: >-
+        !variables.isAccount
+        || !object.metadata.?annotations[?'argocd.argoproj.io/sync-options'].orValue('')
+        .matches('Force=true')
+        || oldObject != null
+        && oldObject.metadata.?annotations[?'argocd.argoproj.io/sync-options'].orValue('')
+        == object.metadata.?annotations[?'argocd.argoproj.io/sync-options'].orValue('')
       message: >-
-        annotation argocd.argoproj.io/sync-options with Force and Replace makes Argo CD recreate
-        this object, and a recreated object does not get its database or role back: unless that is
-        intended, see docs/guides/charts.md#run-migrations
-    - expression: "!('kustomize.toolkit.fluxcd.io/force' in variables.recreated)"
+        annotation argocd.argoproj.io/sync-options with Force makes Argo CD recreate this object
+        if an edit is rejected or Replace is set, and a recreated object does not get its database
+        or role back: unless that is intended, see docs/guides/charts.md#run-migrations
+    - expression: >-
+        !variables.isAccount
+        || !object.metadata.?annotations[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
+        .matches('(?i)^enabled$')
+        || oldObject != null
+        && oldObject.metadata.?annotations[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
+        == object.metadata.?annotations[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
       message: >-
         annotation kustomize.toolkit.fluxcd.io/force makes Flux recreate this object if an edit is
+        rejected, and a recreated object does not get its database or role back: unless that is
+        intended, see docs/guides/charts.md#run-migrations
+    - expression: >-
+        !variables.isAccount
+        || !object.metadata.?labels[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
+        .matches('(?i)^enabled$')
+        || oldObject != null
+        && oldObject.metadata.?labels[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
+        == object.metadata.?labels[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
+      message: >-
+        label kustomize.toolkit.fluxcd.io/force makes Flux recreate this object if an edit is
         rejected, and a recreated object does not get its database or role back: unless that is
         intended, see docs/guides/charts.md#run-migrations
 ---

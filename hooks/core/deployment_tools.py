@@ -1,4 +1,4 @@
-"""The annotations with which a deployment tool deletes an object and creates it again.
+"""The annotations and labels with which a deployment tool deletes an object and creates it again.
 
 A recreated Tenant or PostgreSQLLogin has a new UID, so it loses its database or its role. That is
 only reported, because a throwaway database is a valid use. The admission policy has the same table.
@@ -9,47 +9,53 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from typing import Any, Literal
 
 
 @dataclass(frozen=True, slots=True)
 class Recreation:
-    """An annotation that has this effect if all patterns, which CEL also reads, match its value."""
+    """A key that has this effect if the pattern, which CEL also reads, matches its value."""
 
     key: str
-    patterns: tuple[str, ...]
+    pattern: str
     effect: str
+    kind: Literal["annotation", "label"] = "annotation"
 
     @property
     def warning(self) -> str:
         """The message, for the status and for kubectl."""
         return (
-            f"annotation {self.key} {self.effect}, and a recreated object does not get its database"
-            " or role back: unless that is intended, see docs/guides/charts.md#run-migrations"
+            f"{self.kind} {self.key} {self.effect}, and a recreated object does not get its"
+            " database or role back: unless that is intended, see"
+            " docs/guides/charts.md#run-migrations"
         )
 
 
+_FLUX = (
+    "kustomize.toolkit.fluxcd.io/force",
+    "(?i)^enabled$",
+    "makes Flux recreate this object if an edit is rejected",
+)
 RECREATIONS = (
     Recreation(
         "helm.sh/hook",
-        ("(?i)(pre|post)-|test",),
+        "(?i)(pre|post)-|test",
         "makes Helm, Flux and Argo CD recreate this object, despite helm.sh/resource-policy",
     ),
-    Recreation("argocd.argoproj.io/hook", ("Sync|Delete",), "makes Argo CD recreate this object"),
+    Recreation("argocd.argoproj.io/hook", "Sync|Delete", "makes Argo CD recreate this object"),
     Recreation(
         "argocd.argoproj.io/sync-options",
-        ("Force=true", "Replace=true"),
-        "with Force and Replace makes Argo CD recreate this object",
+        "Force=true",
+        "with Force makes Argo CD recreate this object if an edit is rejected or Replace is set",
     ),
-    Recreation(
-        "kustomize.toolkit.fluxcd.io/force",
-        ("(?i)^enabled$",),
-        "makes Flux recreate this object if an edit is rejected",
-    ),
+    Recreation(*_FLUX),
+    Recreation(*_FLUX, kind="label"),
 )
 
 
-def warnings(annotations: Mapping[str, str]) -> Iterator[str]:
-    """Yield a warning for each annotation that has the object recreated."""
+def warnings(metadata: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a warning for each annotation and label that has the object recreated."""
     for each in RECREATIONS:
-        if all(re.search(pattern, annotations.get(each.key, "")) for pattern in each.patterns):
+        values = metadata.get(f"{each.kind}s")
+        if isinstance(values, Mapping) and re.search(each.pattern, str(values.get(each.key, ""))):
             yield each.warning

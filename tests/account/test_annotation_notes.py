@@ -8,7 +8,7 @@ from hooks.shared import manifests
 from hooks.tenant.options import TenantOptions
 from tests.support.accounts.controller import INSTANCES
 from tests.support.builders import merged
-from tests.support.deployment_tools import HARMLESS, RECREATING
+from tests.support.deployment_tools import HARMLESS, LABELS, RECREATING
 
 
 def annotated(annotations):
@@ -24,6 +24,11 @@ def test_only_annotations_that_recreate_an_object_are_reported(key, value):
     options = TenantOptions.of(annotated({key: value}))
     expected = [key] if (key, value) in RECREATING else []
     assert ([each.split()[1] for each in options.warnings], options.invalid) == (expected, set())
+
+
+def test_label_that_recreates_an_object_is_reported():
+    (warning,) = TenantOptions.of({"metadata": {"labels": LABELS}}).warnings
+    assert warning.startswith("label kustomize.toolkit.fluxcd.io/force makes Flux recreate")
 
 
 @pytest.mark.variants("exhaustive")

@@ -5,6 +5,7 @@ RECREATING = [
     ("helm.sh/hook", "test"),
     ("argocd.argoproj.io/hook", "PreSync"),
     ("argocd.argoproj.io/sync-options", "Replace=true,Force=true"),
+    ("argocd.argoproj.io/sync-options", "Force=true"),
     ("kustomize.toolkit.fluxcd.io/force", "Enabled"),
 ]
 HARMLESS = [
@@ -14,3 +15,5 @@ HARMLESS = [
     ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false,Replace=true"),
     ("kustomize.toolkit.fluxcd.io/force", "disabled"),
 ]
+LABELS = {"kustomize.toolkit.fluxcd.io/force": "enabled", "helm.sh/hook": "test"}
+"""Only Flux reads its key as a label too."""

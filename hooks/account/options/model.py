@@ -18,7 +18,6 @@ from hooks.account.options.setting_values import parse_settings
 from hooks.clients.postgres.values import Settings
 from hooks.core import deployment_tools, durations, messages
 from hooks.core.options import PREFIX, Options, option
-from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _SHORTEST_INTERVAL, _LONGEST_INTERVAL = 5, 3650 * 86400
@@ -63,7 +62,7 @@ class AccountOptions(Options):
     def of(cls, manifest: Manifest) -> Self:
         """Parse the annotations, and note those with which a deployment loses the account."""
         options = super(AccountOptions, cls).of(manifest)
-        recreated = deployment_tools.warnings(manifests.annotations(manifest))
+        recreated = deployment_tools.warnings(manifest.get("metadata") or {})
         return replace(options, notes=(*options.notes, *recreated))
 
     @property

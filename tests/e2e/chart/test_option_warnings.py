@@ -12,7 +12,7 @@ from hooks.initsql.spec import RECORD
 from hooks.initsql.status import STATE
 from tests.e2e.chart.released import COMMITS
 from tests.e2e.chart.rendering import CRD_CHART
-from tests.support.deployment_tools import HARMLESS, RECREATING
+from tests.support.deployment_tools import HARMLESS, LABELS, RECREATING
 from tests.support.docs.pages import DOCS, spans
 from tests.support.manifests.files import CRDS, SAMPLES, load
 from tests.support.server.process import until
@@ -100,10 +100,11 @@ class TestWarnings:
 
     @pytest.mark.parametrize("kind", KINDS[:3])
     def test_recreating_annotation_gets_the_warning_of_the_status(self, cluster, kind):
-        for key, value in RECREATING + HARMLESS:
+        annotated = ({"annotations": {key: value}} for key, value in RECREATING + HARMLESS)
+        for metadata in (*annotated, {"labels": LABELS}):
             given = json.loads(manifest(kind))
-            given["metadata"] = {"name": "recreated", "annotations": {key: value}}
-            expected = [*deployment_tools.warnings({key: value})] if kind in KINDS[1:] else []
+            given["metadata"] = {"name": "recreated", **metadata}
+            expected = [*deployment_tools.warnings(metadata)] if kind in KINDS[1:] else []
             assert warnings(cluster, *DRY_RUN, "-f", "-", stdin=json.dumps(given)) == expected
 
     def test_recreating_annotation_is_reported_when_it_is_set(self, cluster):
