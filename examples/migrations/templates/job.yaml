@@ -15,7 +15,8 @@ spec:
       containers:
         - name: migrate
           image: postgres:17
-          command: [psql, --command, {{ quote .Values.sql }}]
+          # Kubernetes expands $(NAME) in a command, and turns $$ into $.
+          command: [psql, --command, {{ .Values.sql | replace "$" "$$" | quote }}]
           envFrom:
             - secretRef:
                 name: {{ .Release.Name }}-database

@@ -1,6 +1,7 @@
 """Runs the Pod of a Job as a local process, because the cluster has no node."""
 
 import json
+import re
 import subprocess
 
 from hooks.shared import manifests
@@ -18,11 +19,16 @@ def run_job(operation, pod, directory):
         each["name"]: each["value"].replace(mount["mountPath"], str(directory))
         for each in container["env"]
     }
-    program, *arguments = container["command"]
+    program, *arguments = (_expanded(each, environment) for each in container["command"])
     subprocess.run([programs / program, *arguments], env=environment, check=True)
     succeeded = json.dumps({"status": {"phase": "Succeeded"}})
     target = ("pod", manifests.name(pod), "-n", namespace, "--subresource=status")
     operation.administrator.kubectl("patch", *target, "--type=merge", "--patch", succeeded)
+
+
+def _expanded(word, environment):
+    """Do what the kubelet does to a word of a command."""
+    return re.sub(r"\$\$|\$\((\w+)\)", lambda m: environment.get(m[1], m[0]) if m[1] else "$", word)
 
 
 def _secret_volumes(pod):

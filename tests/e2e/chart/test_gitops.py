@@ -10,7 +10,7 @@ import yaml
 
 from hooks.shared import manifests
 from metalocal.remote.cluster import KubeCluster
-from tests.e2e.chart import argocd
+from tests.e2e.chart import argocd, rendering
 from tests.e2e.chart.argocd import evaluate_health
 from tests.e2e.chart.jobs import run_job
 from tests.e2e.chart.released import HERE, INSTALLED, NAMESPACE
@@ -28,7 +28,7 @@ TEAM = ("--namespace", "team-a")
 RECIPE = ROOT / "examples" / "migrations"
 # Each migration fails unless the Tenant's edit precedes it, and the earlier data is there.
 MIGRATIONS = (
-    {"sql": "CREATE TABLE log AS SELECT 'installed' AS entry"},
+    {"sql": "DO $$ BEGIN CREATE TABLE log AS SELECT '$(PGUSER)' AS entry; END $$"},
     {"sql": "INSERT INTO log VALUES ('upgraded'::citext)", "extensions": ["citext"]},
     {"sql": "INSERT INTO log SELECT count(*) FROM log", "extensions": ["citext"]},
 )
@@ -160,7 +160,7 @@ class TestCurrentChart:
     @pytest.mark.parametrize("tool", ["helm", "argocd"])
     def test_migration_recipe_keeps_its_data(self, admin, operation, tmp_path, tool):
         """Helm is real. Argo CD is imitated, with its real health check."""
-        name, values = f"{tool}{secrets.token_hex(4)}", tmp_path / "values.yaml"
+        name, values = f"{tool}-{secrets.token_hex(4)}", tmp_path / "values.yaml"
         (command,) = commands("Run migrations")
         command = command.replace("orders", name).replace("examples/migrations", str(RECIPE))
 
@@ -184,8 +184,8 @@ class TestCurrentChart:
                 assert "Warning" not in released.result()
             assert evaluate_health(tenant)[0] == "Healthy"
             uids.add(manifests.uid(tenant))
-        entries = operation.installation.postgres.sql("TABLE log", database=name)
-        assert (len(uids), entries) == (1, [("installed",), ("upgraded",), ("2",)])
+        entries = operation.installation.postgres.sql("TABLE log", database=name.replace("-", "_"))
+        assert (len(uids), entries) == (1, [("$(PGUSER)",), ("upgraded",), ("2",)])
 
     def test_tenant_that_is_a_hook_is_recreated_with_a_warning(self, admin, operation, tmp_path):
         tenant, oids = build_tenant("hooked", deletionPolicy="Delete"), set()
@@ -224,6 +224,25 @@ class TestCurrentChart:
         )
         token = operation.secret(NAMESPACE, SECRETS[0])["token"]
         assert token not in admin.run("helm", "get", "all", RELEASE, "--revision=2", *HERE)
+
+
+@pytest.mark.parametrize(
+    ("release", "value", "expected"),
+    [
+        ("orders", "", None),
+        ("my-shop.eu", "", "my_shop_eu"),
+        ("2048", "", "db_2048"),
+        ("pg-app", "", "db_pg_app"),
+        ("postgres", "", "db_postgres"),
+        ("my-shop", "shop", "shop"),
+    ],
+)
+def test_migration_recipe_names_its_database(release, value, expected):
+    options = f"--set=database={value}", "--show-only=templates/tenant.yaml"
+    tenant = yaml.safe_load(rendering.run("helm", "template", release, RECIPE, *options))
+    assert manifests.name(tenant) == release
+    assert tenant["spec"].get("database") == expected
+    assert tenant["spec"].get("loginRole") == expected
 
 
 def test_syncs_survive_a_forced_upgrade_from_the_released_chart(admin, installation):
