@@ -30,6 +30,8 @@ _RECONCILERS = {
     "SecretStore": ("enable-secret-store-reconciler", "processSecretStore"),
 }
 """The flag and the Helm value that turn on each kind of store."""
+_ONLY_CONTROLLER = "installCRDs=false,webhook.create=false,certController.create=false"
+"""The first release owns the CRDs and the webhook configurations, whose names are fixed."""
 
 
 def _ignores(found: Workload, kind: str) -> bool:
@@ -61,7 +63,8 @@ def _select(kubectl: Kubectl, found: list[Workload], needs: Needs) -> Checked:
     problem = "; ".join(each.problem for each in limits)
     fix = (
         *(each.fix for each in limits),
-        f"if it belongs to another product, install one more instead: see {INSTALL_PAGE}",
+        f"if it belongs to another product, install one more instead, as in {INSTALL_PAGE}, but"
+        f" under another release name and namespace, and with --set {_ONLY_CONTROLLER}",
     )
     usable = [each for each in found if not all(_ignores(each, kind) for kind in store_kinds)]
     # Without the settings, the kind of store that it does handle may be the right one.

@@ -21,6 +21,20 @@ _SELECTOR = "target-label-selector"
 _LABEL, _VALUE = "app.kubernetes.io/name", "database-hooks"
 _SHIPPED: Manifest = {"metadata": {"name": "its controllers", "labels": {_LABEL: _VALUE}}}
 """Stands in for the Metacontroller objects before they are installed."""
+RELATED = {
+    "postgresqltenants": [("database.ddupan.top", "postgresqlinstances")],
+    "postgresqllogins": [("database.ddupan.top", "postgresqltenants")],
+    "druidingestions": [("", "configmaps"), ("", "services")],
+    "postgresclusters": [("", "configmaps"), ("", "pods"), ("batch", "jobs")],
+}
+"""The group and the resource of what the customize hook of each kind of parent can select."""
+_ALWAYS_WATCHED = (
+    ("", "namespaces"),
+    ("apiextensions.k8s.io", "customresourcedefinitions"),
+    ("metacontroller.k8s.io", "compositecontrollers"),
+    ("metacontroller.k8s.io", "controllerrevisions"),
+    ("metacontroller.k8s.io", "decoratorcontrollers"),
+)
 
 
 def parents(controller: Manifest) -> list[Manifest]:
@@ -135,7 +149,7 @@ def _check_permissions(kubectl: Kubectl, found: Workload, needs: Needs) -> Resul
 
 
 def _requests(found: Workload, controller: Manifest) -> Iterator[Access]:
-    """Yield what Metacontroller does with the parents and the children of a controller."""
+    """Yield the requests that Metacontroller makes to run a controller."""
 
     def of(rule: Manifest, *verbs: str, subresource: str = "") -> Iterator[Access]:
         group, resource = rule["apiVersion"].rpartition("/")[0], rule["resource"] + subresource
@@ -150,7 +164,9 @@ def _requests(found: Workload, controller: Manifest) -> Iterator[Access]:
         yield from of(child, "list", "watch", "create", "delete")
         if child.get("updateStrategy", {}).get("method") == "InPlace":
             yield from of(child, "update")
-    yield from of({"apiVersion": "v1", "resource": "namespaces"}, "list", "watch")
+    related = (each for rule in parents(controller) for each in RELATED.get(rule["resource"], ()))
+    for group, resource in (*_ALWAYS_WATCHED, *related):
+        yield from (Access(found.account, verb, group, resource) for verb in ("list", "watch"))
 
 
 METACONTROLLER = Dependency(

@@ -189,7 +189,7 @@ def _bound_in(kubectl: Kubectl, role: str, lacking: set[Access]) -> list[str]:
 def _reapply(kubectl: Kubectl, deployment: Workload) -> tuple[str, ...]:
     release = manifests.annotations(deployment.manifest).get("meta.helm.sh/release-name")
     if not release:
-        return (f"sync it from Git, or run {kubectl.command('apply', '-k', '../overlay')}",)
+        return (f"sync it from Git, or run {kubectl.command('apply', '-k')} on your overlay",)
     given = (each.partition("=") for each in kubectl.options)
     options = [f"{_HELM_OPTIONS[name]}={v}" for name, _, v in given if name in _HELM_OPTIONS]
     words = [release, "charts/database-hooks", "--namespace", deployment.namespace, *options]

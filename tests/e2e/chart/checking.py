@@ -10,7 +10,7 @@ import re
 from tests.support.cluster.installation import NAMESPACE, supply
 
 _CORE = ([""], ["secrets", "configmaps", "events", "serviceaccounts"], ["*"])
-NARROW_METACONTROLLER = (_CORE, (["metacontroller.k8s.io", "apiextensions.k8s.io"], ["*"], ["*"]))
+NARROW_METACONTROLLER = (_CORE, (["metacontroller.k8s.io"], ["*"], ["*"]))
 """The rules of a Metacontroller that was not given access to the objects of database-hooks."""
 WITHOUT_TOKENS = (
     _CORE,

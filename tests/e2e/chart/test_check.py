@@ -285,6 +285,7 @@ def test_narrowed_role_of_metacontroller_fails(admin, kubectl):
     deploy(admin, "metacontroller", account="narrow")
     failure = problems(kubectl, METACONTROLLER)["MetacontrollerPermissions"]
     assert (failure.state, f"  update {TENANTS}/status" in failure.fix) == ("failed", True)
+    assert "  watch customresourcedefinitions.apiextensions.k8s.io" in failure.fix
     grant(admin, "narrow", *NARROW_METACONTROLLER, *advised_rules(failure.fix))
     assert problems(kubectl, METACONTROLLER) == {}
     deploy(admin, "metacontroller")
