@@ -70,6 +70,8 @@ extraVolumes: []
 extraVolumeMounts: []
 
 networkPolicy:
+  # With false, every Pod can connect to the controller. Hooks still require the token.
+  enabled: true
   metacontrollerNamespace: metacontroller
 
 # ServiceMonitor, alerts and dashboard, for the Prometheus operator and Grafana.

@@ -15,6 +15,8 @@ spec:
       port: 8080
       targetPort: http
       protocol: TCP
+{{- /* With --reuse-values, an older release has no value. */}}
+{{- if ne (toString .Values.networkPolicy.enabled) "false" }}
 ---
 # Allows ingress only from Metacontroller and, if enabled, from the monitoring namespace.
 apiVersion: networking.k8s.io/v1
@@ -42,6 +44,7 @@ spec:
       ports:
         - port: http
           protocol: TCP
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -122,3 +122,9 @@ def test_schema_rejects_invalid_value(value: str) -> None:
     command = [str(program("helm")), "template", "x", str(CHART), "--set", value]
     ended = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (ended.returncode, "schema" in ended.stderr) == (1, True)
+
+
+@pytest.mark.parametrize(("value", "omitted"), [("null", set()), ("false", {"NetworkPolicy"})])
+def test_only_an_explicit_false_omits_the_network_policy(value, omitted):
+    kinds = {each["kind"] for each in templated(CHART, f"networkPolicy.enabled={value}")}
+    assert {"Service", "NetworkPolicy", "PodDisruptionBudget"} - kinds == omitted
