@@ -8,7 +8,7 @@ RUN python -m venv /venv \
     && /venv/bin/pip uninstall --yes pip
 # COPY keeps the checkout's modes, which its umask may have closed to the image's user.
 COPY hooks ./hooks
-RUN chmod -R u=rwX,go=rX hooks
+RUN python -m compileall -q --invalidation-mode checked-hash hooks && chmod -R u=rwX,go=rX hooks
 
 FROM python:3.13-slim-bookworm
 LABEL org.opencontainers.image.title="database-hooks" \
@@ -16,6 +16,9 @@ LABEL org.opencontainers.image.title="database-hooks" \
       org.opencontainers.image.licenses="Apache-2.0"
 # make-secrets runs openssl, which the base image includes for its CA certificates.
 RUN openssl version && groupadd --gid 65532 hooks && useradd --uid 65532 --gid 65532 --no-create-home hooks
+# The base image has no bytecode for the standard library, and the controller cannot write any.
+RUN python -m compileall -q -x '/(site-packages|test|idlelib)/' \
+    "$(python -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 # Owned by root, so that the controller cannot modify its own code.
 COPY --from=build /venv /venv
 WORKDIR /app

@@ -79,6 +79,6 @@ jobs:
       - run: .ci/trial
       - if: failure()
         run: |
-          kubectl get pods,pginstances,pgtenants --all-namespaces || true
+          kubectl get pods,pginstance,pgtenant --all-namespaces || true
           kubectl get events --all-namespaces --field-selector type=Warning
           kubectl hooks check

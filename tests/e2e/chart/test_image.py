@@ -123,3 +123,11 @@ def test_image_reports_missing_setting_and_exits(buildah):
 
 def test_code_is_read_only_for_runtime_user(buildah):
     assert inside(buildah, "find", "/app", "/venv", "-writable", "-o", "-user", "hooks") == (0, "")
+
+
+def test_start_compiles_no_module(buildah):
+    code, output = inside(buildah, "python", "-v", "-c", "import hooks.wiring")
+    loaded = [line for line in output.splitlines() if line.startswith("# code object from")]
+    assert code == 0, output
+    assert loaded
+    assert [line for line in loaded if line.endswith(".py")] == []
