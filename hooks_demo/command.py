@@ -35,6 +35,8 @@ POLL_SECONDS = 0.2
 QUIET_SECONDS = 3.0
 """With --once, a failure is final after this long without a change."""
 ONCE_SECONDS = 120.0
+LASTING_SECONDS = 5.0
+"""In a pipe, a state gets its message after this long: advice for a passing one would mislead."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -137,6 +139,7 @@ class View:
     demo: Demo
     console: Console
     _lines: dict[tuple[str, str], Line] = field(default_factory=dict)
+    _unexplained_since: dict[tuple[str, str], float] = field(default_factory=dict)
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
 
     def watch(self, stopped: threading.Event, *, once: bool) -> int:
@@ -176,6 +179,7 @@ class View:
         objects = self.demo.observe()
         lines = {(line.kind, line.name): line for line in map(Line.of, objects)}
         updated = [line for key, line in lines.items() if self._lines.get(key) != line]
+        moved = [new for key, new in lines.items() if _state(self._lines.get(key)) != _state(new)]
         deleted = self._lines.keys() - lines.keys()
         self._lines = lines
         logins = {(line.kind, line.name): command for line, command in self.demo.logins(objects)}
@@ -183,7 +187,8 @@ class View:
         self._logins = {key: command for key, command in known.items() if key in lines}
         shown = {} if once else logins  # their files are deleted on exit
         if live is None:
-            self._print(updated, deleted, shown)
+            self._print(moved, deleted, shown)
+            self._explain_lasting(updated, moved)
         elif updated or deleted or shown:
             self._print((), (), shown)
             rows = list(lines.values())
@@ -198,11 +203,22 @@ class View:
     ) -> None:
         """Print one line per change, and the new login commands."""
         for line in updated:
-            self.console.print(_format_line(line))
+            self.console.print(_state(line))
         for kind, name in sorted(deleted):
             self.console.print(f"{kind} {name}: deleted")
         for (_, name), command in logins.items():
             self.console.print(f"[green]log in[/green] to {name} with:\n  {escape(command)}")
+
+    def _explain_lasting(self, updated: Iterable[Line], moved: Sequence[Line]) -> None:
+        """Print the reason and the message of each object that has stayed not Ready."""
+        now, pending = time.monotonic(), self._unexplained_since
+        for line in updated:
+            key = line.kind, line.name
+            pending[key] = now if line in moved else pending.get(key, now)
+        for key in [key for key, since in pending.items() if now - since >= LASTING_SECONDS]:
+            del pending[key]
+            if (current := self._lines.get(key)) and current.ready not in ("", "True"):
+                self.console.print(_explained(current))
 
     def _screen(self, lines: Sequence[Line]) -> Screen:
         """Return the live view, with `hooks why` for a Tenant that is not Ready, if any."""
@@ -239,7 +255,7 @@ class View:
             self.console.print(f"[red]{escape(name)}[/red] {escape(problem)}")
         for line in self._lines.values():
             if line.ready != "True":
-                self.console.print(f"[red]not Ready[/red] {_format_line(line)}")
+                self.console.print(f"[red]not Ready[/red] {_explained(line)}")
         return 1
 
 
@@ -247,8 +263,12 @@ def _is_ready(line: Line) -> bool:
     return line.ready == "True"
 
 
-def _format_line(line: Line) -> str:
-    if not line.ready:
-        return escape(f"{line.kind} {line.name}: applied, no status yet")
-    text = f"{line.kind} {line.name}: {line.phase}, Ready={line.ready}"
-    return escape(text if line.ready == "True" else f"{text}, {line.reason}: {line.message}")
+def _state(line: Line | None) -> str:
+    if line is None:
+        return ""
+    state = f"{line.phase}, Ready={line.ready}" if line.ready else "applied, no status yet"
+    return escape(f"{line.kind} {line.name}: {state}")
+
+
+def _explained(line: Line) -> str:
+    return _state(line) + (escape(f", {line.reason}: {line.message}") if line.ready else "")

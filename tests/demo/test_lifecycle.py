@@ -143,6 +143,24 @@ def test_demo_once_reports_objects_that_cannot_become_ready(
     assert "spec.loginRole: Invalid value" in output.getvalue()
 
 
+def test_pipe_gets_the_message_of_a_state_only_once_it_has_lasted(live, tmp_path, monkeypatch):
+    (tmp_path / "tenant.yaml").write_text(yaml.safe_dump(tenant("waits", instanceRef="later")))
+    demo, output = Demo.of(live.sandbox, Files((tmp_path,))), io.StringIO()
+    demo.session.apply()
+    live.settle()
+    view = ui.View(demo, Console(file=output, soft_wrap=True))
+
+    monkeypatch.setattr(ui, "LASTING_SECONDS", float("inf"))
+    view._step(None, once=True)
+    assert "team-a/waits: " in output.getvalue()
+    assert "later does not exist" not in output.getvalue()
+
+    monkeypatch.setattr(ui, "LASTING_SECONDS", 0.0)
+    view._step(None, once=True)
+    view._step(None, once=True)
+    assert output.getvalue().count("later does not exist") == 1
+
+
 @pytest.mark.exhaustive
 def test_demo_once_logs_in_to_a_tenant_that_becomes_ready_after_an_observation(tmp_path) -> None:
     class ReconcilingView(ui.View):
