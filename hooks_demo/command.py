@@ -147,7 +147,7 @@ class View:
         started = changed_at = time.monotonic()
         with self._live() as live:
             while not stopped.wait(POLL_SECONDS):
-                if self._step(live, once=once):
+                if self.step(live, once=once):
                     changed_at = time.monotonic()
                 if not once:
                     continue
@@ -170,7 +170,7 @@ class View:
         with Live(console=self.console, auto_refresh=False) as live:
             yield live
 
-    def _step(self, live: Live | None, *, once: bool) -> bool:
+    def step(self, live: Live | None, *, once: bool) -> bool:
         """Reapply edited files and update the display; return whether anything changed."""
         edited = self.demo.session.files.changed()
         if edited:

@@ -151,21 +151,21 @@ def test_pipe_gets_the_message_of_a_state_only_once_it_has_lasted(live, tmp_path
     view = ui.View(demo, Console(file=output, soft_wrap=True))
 
     monkeypatch.setattr(ui, "LASTING_SECONDS", float("inf"))
-    view._step(None, once=True)
+    view.step(None, once=True)
     assert "team-a/waits: " in output.getvalue()
     assert "later does not exist" not in output.getvalue()
 
     monkeypatch.setattr(ui, "LASTING_SECONDS", 0.0)
-    view._step(None, once=True)
-    view._step(None, once=True)
+    view.step(None, once=True)
+    view.step(None, once=True)
     assert output.getvalue().count("later does not exist") == 1
 
 
 @pytest.mark.exhaustive
 def test_demo_once_logs_in_to_a_tenant_that_becomes_ready_after_an_observation(tmp_path) -> None:
     class ReconcilingView(ui.View):
-        def _step(self, *args, **options):
-            changed = super()._step(*args, **options)
+        def step(self, *args, **options):
+            changed = super().step(*args, **options)
             environment.settle()
             return changed
 

@@ -1,12 +1,14 @@
 """How `kubectl hooks check` reads NetworkPolicies, flags, selectors and Events."""
 
+import json
 import random
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.plugin.check import cluster, hook_requests, network, selectors
+from hooks.plugin.check import cluster, hook_requests, metacontroller, network, selectors
 from hooks.plugin.check.cluster import Workload
+from tests.support.docs.pages import ROOT
 
 
 def workload(namespace, name, **container):
@@ -142,3 +144,16 @@ def rejection(*, seen=1, synced=500, loaded=900, written=30, restarted=30, **cha
 )
 def test_event_counts_only_if_the_other_objects_agree(given, verdict):
     assert rejection(**given) == verdict
+
+
+def test_metacontroller_must_watch_what_the_recorded_customize_calls_select():
+    selected = {}
+    for file in (ROOT / "tests" / "fixtures" / "calls").glob("*-customize-*.json"):
+        call = json.loads(file.read_text())
+        selected[call["request"]["parent"]["kind"].lower() + "s"] = {
+            (rule["apiVersion"].rpartition("/")[0], rule["resource"])
+            for rule in call["answer"]["relatedResources"]
+        }
+    assert selected.keys() == metacontroller.RELATED.keys()
+    for parent, resources in selected.items():
+        assert resources <= set(metacontroller.RELATED[parent])

@@ -63,8 +63,10 @@ def _select(kubectl: Kubectl, found: list[Workload], needs: Needs) -> Checked:
     problem = "; ".join(each.problem for each in limits)
     fix = (
         *(each.fix for each in limits),
-        f"if it belongs to another product, install one more instead, as in {INSTALL_PAGE}, but"
-        f" under another release name and namespace, and with --set {_ONLY_CONTROLLER}",
+        (
+            f"if it belongs to another product, install one more instead, as in {INSTALL_PAGE}, but"
+            f" under another release name and namespace, and with --set {_ONLY_CONTROLLER}"
+        ),
     )
     usable = [each for each in found if not all(_ignores(each, kind) for kind in store_kinds)]
     # Without the settings, the kind of store that it does handle may be the right one.
