@@ -1,13 +1,15 @@
 """Another server takes over the address: a lagging standby, or a logical subscriber."""
 
+import psycopg
 import pytest
+import yaml
 
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import PostgresServer
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment, set_policy, try_sql
 from tests.support.accounts.rotation import Account
-from tests.support.docs.pages import sql_blocks
+from tests.support.docs.pages import fenced, page_with_heading, section, sql_blocks
 from tests.support.postgres.relay import Relay
 from tests.support.postgres.replication import REPLICATION_HBA, Copy, start_time
 from tests.support.server.process import until
@@ -68,6 +70,28 @@ def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
         assert start_times(env) == [start_time(standby)] * 2
         env.sync_login()
         assert all(map(Account.works, accounts, current))
+
+
+@pytest.mark.exhaustive
+def test_documented_statement_ends_a_leaked_session_on_a_replica(env, primary, tmp_path):
+    (recipe,) = fenced(section(page_with_heading("A read replica"), "A read replica"))
+    (keys,) = yaml.safe_load(recipe.text).values()
+    terminate = sql_blocks("After a leak")[0].replace("orders", env.name)
+    account = Account(env)
+    account.start()
+    with Copy(primary, tmp_path / "standby.log") as standby:
+        address = f"{standby.host}:{standby.port}"
+        account.annotate(secret_keys=keys.replace("replica.example.internal:5432", address))
+        uri = env.secret()["reader-uri"]
+        with psycopg.connect(uri, sslrootcert=standby.ca_file, autocommit=True) as leaked:
+            account.annotate(rotate_now="leak")
+            standby.catch_up()
+            assert try_sql(leaked, "TABLE pay") == "yes"
+
+            terminated = standby.sql(terminate.encode(), login=standby.admin)
+
+            assert terminated == [(True,)]
+            until(lambda: try_sql(leaked, "TABLE pay") != "yes")
 
 
 @pytest.mark.exhaustive
