@@ -139,6 +139,18 @@ def test_custom_login_keeps_its_schema_and_gains_its_sequence(sandbox: Sandbox) 
 
 
 @pytest.mark.exhaustive
+@pytest.mark.parametrize("sandbox", ["4ff770d0"], indirect=True)
+def test_login_that_had_function_grants_loses_them_with_the_field(sandbox: Sandbox) -> None:
+    live = DemoEnvironment(sandbox)
+    query = "SELECT has_function_privilege('orders_shop', 'api.place_order()', 'EXECUTE')"
+    shop = live.get(LOGINS, "team-a", "shop")
+    del shop["spec"]["functionGrants"]
+    sandbox.cluster.replace(shop)
+    live.settle(seconds=5)
+    assert sandbox.postgres.sql(query, database="orders") == [(False,)]
+
+
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("sandbox", ["9e25e0d7"], indirect=True)
 def test_recorded_role_setting_is_kept_and_can_be_reset(sandbox: Sandbox) -> None:
     live = DemoEnvironment(sandbox)
@@ -154,7 +166,7 @@ def test_recorded_role_setting_is_kept_and_can_be_reset(sandbox: Sandbox) -> Non
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
-    "sandbox", ["379ca2a", "da77a4e", "7d054369", "30f816c0", "9e25e0d7"], indirect=True
+    "sandbox", ["379ca2a", "da77a4e", "7d054369", "30f816c0", "9e25e0d7", "4ff770d0"], indirect=True
 )
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
     live, server = DemoEnvironment(sandbox), sandbox.postgres

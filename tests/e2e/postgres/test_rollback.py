@@ -225,3 +225,15 @@ def test_0_6_0_keeps_the_start_time_and_a_role_that_was_retired_again(env, accou
         assert manifests.condition(response, "Ready")["status"] == "True"
         assert response["status"]["serverStartTime"] == parent["status"]["serverStartTime"]
     assert (env.snapshot(), account.works(current), account.works(leaked)) == (before, True, False)
+
+
+def test_0_7_0_accepts_a_status_with_the_address_of_the_server(env, account, tmp_path):
+    call = hooks_of(env, "4ff770d0", tmp_path)
+    account.start()
+    before, parent = env.snapshot(), env.tenant()
+
+    response = call("sync", "tenant", parent, env.child())
+
+    assert "server" in parent["status"]
+    assert manifests.condition(response, "Ready")["status"] == "True"
+    assert env.snapshot() == before
