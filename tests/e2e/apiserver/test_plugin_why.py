@@ -50,6 +50,7 @@ def stopped(shared, tmp_path_factory):
     admin.kubectl("delete", "deployment", NAMESPACE, "-n", name)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("status", "cause"),
     [

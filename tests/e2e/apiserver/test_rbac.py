@@ -107,6 +107,7 @@ def test_granted_permissions_match_used_permissions(narrow: Operation) -> None:
     assert given(narrow) == set(PERMISSIONS) | OF_THE_FIRST_POD
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("permission", OF_A_TENANT, ids=str)
 def test_tenant_reports_missing_permission(narrow: Operation, permission: Permission) -> None:
     wanted = tenant()

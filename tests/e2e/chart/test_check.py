@@ -158,6 +158,7 @@ def test_what_may_not_be_read_is_not_checked(admin):
     assert ("Controller" in named(checks, "not checked"), next_step) == (True, "")
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("dependency", "old"), [(METACONTROLLER, "v4.17.1"), (EXTERNAL_SECRETS, "v0.16.2")]
 )
@@ -248,6 +249,7 @@ def test_metacontroller_must_select_every_controller(admin, kubectl):
     deploy(admin, "metacontroller")
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("flags", "store_kind"),
     [

@@ -162,6 +162,7 @@ def test_team_can_provision_with_its_own_permissions(running):
     assert (refused["subject"], "forbidden" in refused["message"]) == ("Created", True)
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_run_leaves_nothing(running, number):
     running.processes["external-secrets"].stop()  # so the Tenant cannot become Ready
@@ -256,6 +257,7 @@ def regenerate(running, secret):
     running.follow(empty["fix"][:2])
 
 
+@pytest.mark.variants("release")
 @pytest.mark.parametrize(
     ("secret", "cause", "quoted"),
     [

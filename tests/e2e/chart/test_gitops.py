@@ -279,6 +279,7 @@ def create_metacontroller(who, name, label):
     )
 
 
+@pytest.mark.variants("release")
 @METACONTROLLERS
 def test_rotation_restarts_metacontroller_and_survives_a_rollback(admin, installation, name, label):
     who = installation.administrator
