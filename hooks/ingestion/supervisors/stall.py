@@ -41,7 +41,8 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     """
     supervisor = facts.supervisor
     if supervisor is None:  # it was not read, is about to be updated, or no longer exists
-        return facts.stall if any(run.is_active for run in facts.runs) else ""
+        may_run = any(run.is_active and run.state != "Lost" for run in facts.runs)
+        return facts.stall if may_run else ""
     if supervisor.suspended:
         return ""
     if counts is None:
