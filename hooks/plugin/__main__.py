@@ -135,7 +135,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         sys.stdout.reconfigure(errors="backslashreplace")
     command, given = _parse(list(sys.argv[1:] if argv is None else argv))
     try:
-        with kuberc.without_defaults():
+        with kuberc.without_defaults() as given.kuberc:
             return command.run(Kubectl.of(given), given)
     except Usage as error:
         return print_errors(str(error))

@@ -35,10 +35,12 @@ class Kubectl:
 
     Attributes:
         is_detached: Ctrl-C does not reach it, so the outcome of a write is not lost.
+        kuberc: a file to use instead of the user's, which printed commands do not name.
     """
 
     options: tuple[str, ...] = ()
     is_detached: bool = False
+    kuberc: str = ""
 
     @classmethod
     def of(cls, arguments: Namespace) -> Kubectl:
@@ -46,7 +48,8 @@ class Kubectl:
         given = vars(arguments)
         values = [(name, given.get(dest)) for name, dest in _OPTIONS.items()]
         values += (("--as-group", each) for each in given.get("as_groups") or ())
-        return cls(tuple(f"{name}={value}" for name, value in values if value))
+        options = tuple(f"{name}={value}" for name, value in values if value)
+        return cls(options, kuberc=given.get("kuberc", ""))
 
     def run(self, *args: str, stdin: str = "") -> str:
         """Return the output of a command, or raise Failure with its error."""
@@ -79,7 +82,8 @@ class Kubectl:
 
     def argv(self, args: Sequence[str]) -> list[str]:
         """Return the words that run a command."""
-        return ["kubectl", *self.options, *args]
+        kuberc = [f"--kuberc={self.kuberc}"] if self.kuberc else []
+        return ["kubectl", *kuberc, *self.options, *args]
 
     def call(
         self,

@@ -134,12 +134,13 @@ def failure_of(stages):
 
 def test_command_of_the_guide_reaches_every_stage_and_leaves_nothing(running, tmp_path):
     """Also with interactive deletions, which Kubernetes recommends."""
-    (kuberc := tmp_path / "kuberc").write_text(
+    (tmp_path / ".kube").mkdir()
+    (tmp_path / ".kube" / "kuberc").write_text(
         "apiVersion: kubectl.config.k8s.io/v1beta1\nkind: Preference\n"
         "defaults: [{command: delete, options: [{name: interactive, default: 'true'}]}]"
     )
     command = commands("Provision a database", INSTALL)[-1]
-    printed = running.admin.run_shell(f"export KUBERC={kuberc}\n{command}")
+    printed = running.admin.run_shell(f"export HOME={tmp_path}\n{command}")
     assert re.findall(r"(?m)^ok +Provision (\w+): .*\d+\.\d s", printed) == STAGES
     assert ("not tried" in printed, running.leftovers()) == (False, [])
 

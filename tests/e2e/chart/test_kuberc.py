@@ -1,7 +1,5 @@
 """The plugin's kubectl ignores the defaults of a kuberc, and keeps the rest of it."""
 
-# ruff: noqa: TID251  kubectl's variable
-import os
 from pathlib import Path
 
 import pytest
@@ -27,26 +25,26 @@ def file(tmp_path, monkeypatch):
     return tmp_path / ".kube" / "kuberc"
 
 
-def has_defaults():
-    return Kubectl().run("version", "--client").startswith("{")
+def has_defaults(path=""):
+    return Kubectl(kuberc=path).run("version", "--client").startswith("{")
 
 
 @pytest.mark.parametrize("documents", [[DEFAULTS], [OVERRIDES], [DEFAULTS, OVERRIDES]])
 def test_defaults_are_ignored(file, documents):
     file.write_text(yaml.safe_dump_all(documents), encoding="utf-8-sig", newline="\r\n")
-    with kuberc.without_defaults():
-        assert not has_defaults()
+    with kuberc.without_defaults() as copy:
+        assert not has_defaults(copy)
     assert has_defaults()
 
 
 def test_policy_is_kept(file):
     policy = {"credentialPluginPolicy": "Allowlist", "credentialPluginAllowlist": [{"name": "aws"}]}
     file.write_text(yaml.safe_dump(DEFAULTS | policy))
-    with kuberc.without_defaults():
-        assert yaml.safe_load(Path(os.environ["KUBERC"]).read_text()) == BETA | policy
+    with kuberc.without_defaults() as copy:
+        assert yaml.safe_load(Path(copy).read_text()) == BETA | policy
 
 
 def test_file_that_cannot_be_parsed_stays_in_force(file):
     file.write_text("credentialPluginPolicy: [")
-    with kuberc.without_defaults():
-        assert "KUBERC" not in os.environ
+    with kuberc.without_defaults() as copy:
+        assert copy == ""
