@@ -36,5 +36,6 @@ def test_selection(pytester: pytest.Pytester, arguments, expected):
     cluster = "import pytest\n@pytest.mark.e2e\ndef test_cluster(): pass"
     pytester.makepyfile(**{"tests/test_a": SUITE, "tests/e2e/test_b": cluster})
     options = ("--disable-plugin-autoload", "--assert=plain", "-p", "tests.support.tiers")
-    items, _ = pytester.inline_genitems(*options, *arguments)
+    recorded = pytester.inline_run("--collect-only", *options, *arguments)
+    items = recorded.getcall("pytest_collection_finish").session.items
     assert [each.name.removeprefix("test_") for each in items] == expected

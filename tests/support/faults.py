@@ -65,6 +65,7 @@ READS = frozenset(
         "payload",
         "report",
         "supervisor",
+        "supervisor_rows",
         "supervisor_spec",
         "last_spec",
         "tasks",

@@ -36,7 +36,8 @@ APPLICATION = (
 
 def comparable(team, database):
     text = team.pg_dump(database, "--restrict-key=a").replace(database, "NAME")
-    return sorted(text.splitlines())
+    # pg_dump lists a policy's roles in the physical order of pg_authid.
+    return sorted(text.replace("TO NAME_reader, NAME ", "TO NAME, NAME_reader ").splitlines())
 
 
 def run_advice(team, output):
