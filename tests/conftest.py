@@ -77,6 +77,14 @@ def _cheap_openbao_servers():
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _no_kuberc():
+    """A developer's own must change neither kubectl nor the plugin."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("KUBERC", "off")
+        yield
+
+
 @pytest.fixture(scope="session")
 def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
     return Authority(tmp_path_factory.mktemp("authority"))

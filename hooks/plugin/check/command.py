@@ -68,7 +68,7 @@ class _Output:
 def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Print the results; the exit code is 1 if a check or a stage has failed."""
     instance = _instance(arguments.provision) if arguments.provision else None
-    bounded = BoundedKubectl(kubectl.options)
+    bounded = BoundedKubectl(kubectl.options, kuberc=kubectl.kuberc)
     outcome = installation.check(bounded, arguments.controller_namespace)
     output = _Output(arguments.output, outcome.results, has_stages=instance is not None)
     if instance and not output.exit_code() and (obstacle := _obstacle(bounded, instance, outcome)):
@@ -77,7 +77,8 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
         untried = _command(kubectl, arguments, instance, outcome) if outcome.has_postgresql else ""
         output.end(outcome.next_step, untried)
         return output.exit_code()
-    detached, found = BoundedKubectl(kubectl.options, is_detached=True), outcome.controller
+    detached = BoundedKubectl(kubectl.options, is_detached=True, kuberc=kubectl.kuberc)
+    found = outcome.controller
     pod = found and Controller(detached, found.namespace, found.name)
     trial = Trial(detached, pod, arguments.timeout, output.add)
     trial.run(instance.name, arguments.namespace or bounded.namespace())

@@ -140,7 +140,7 @@ def test_command_of_the_guide_reaches_every_stage_and_leaves_nothing(running, tm
         "defaults: [{command: delete, options: [{name: interactive, default: 'true'}]}]"
     )
     command = commands("Provision a database", INSTALL)[-1]
-    printed = running.admin.run_shell(f"export HOME={tmp_path}\n{command}")
+    printed = running.admin.run_shell(f"export HOME={tmp_path} KUBERC=\n{command}")
     assert re.findall(r"(?m)^ok +Provision (\w+): .*\d+\.\d s", printed) == STAGES
     assert ("not tried" in printed, running.leftovers()) == (False, [])
 
