@@ -49,7 +49,6 @@ def test_missing_secret_store_is_reported(env):
     assert found["next"][0] == "kubectl -n team-a get secretstore"
 
 
-@pytest.mark.exhaustive
 def test_missing_cluster_store_is_reported_with_the_role_of_the_settings(env):
     found = diagnosis(unprojected(env, "ClusterSecretStore"))
     assert found["secretStore"] == f"ClusterSecretStore {MISSING}"

@@ -48,7 +48,6 @@ def behind_proxy(
         yield lambda services: replace(services, credentials=behind.bind(services.deadline))
 
 
-@pytest.mark.exhaustive
 def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) -> None:
     env.make_tenant()
     env.openbao.seal()

@@ -61,7 +61,7 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
         assert account.next_interval().name == f"{env.name}_b"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations):
     account = Account(env)

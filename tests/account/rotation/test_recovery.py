@@ -26,7 +26,6 @@ def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
         assert account.next_interval().name == f"{account.role}_b"
 
 
-@pytest.mark.exhaustive
 def test_slot_is_recreated_after_restore_from_before_rotation(env):
     account = Account(env)
     current = account.start()

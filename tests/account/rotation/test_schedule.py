@@ -17,7 +17,6 @@ from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
 
 
-@pytest.mark.exhaustive
 @pytest.mark.custom
 def test_rotation_lifecycle_of_tenant_and_login(env):
     assert_lifecycle_of_both_kinds(env)
@@ -35,7 +34,6 @@ def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     assert (later.status, later.recheck, env.sync()) == (first.status, first.recheck, later)
 
 
-@pytest.mark.exhaustive
 def test_username_and_password_are_read_together_before_the_username_changes(env):
     env.wait(2 * INTERVAL)
     env.annotate(rotate_every="30d")
@@ -108,7 +106,6 @@ def test_pg_hba_must_admit_the_slots(env):
         env.set_hba_rules("host all all 127.0.0.1/32 scram-sha-256")
 
 
-@pytest.mark.exhaustive
 def test_settings_and_the_connection_limit_follow_the_original_role(env):
     account = Account(env)
     account.sql("""ALTER ROLE CURRENT_USER SET search_path = "$user", "A,""b", public""")
@@ -142,7 +139,6 @@ def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     assert account.reconcile().name == f"{env.name}_b"
 
 
-@pytest.mark.exhaustive
 def test_slot_without_default_role_is_repaired(env):
     account = Account(env)
     account.start()
@@ -150,7 +146,7 @@ def test_slot_without_default_role_is_repaired(env):
     assert account.works(account.reconcile())
 
 
-@pytest.mark.exhaustive
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(
     "change", ["ALTER ROLE %s NOLOGIN", "ALTER ROLE %s CREATEDB", "GRANT pg_read_all_data TO %s"]
 )
@@ -163,7 +159,6 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     assert (account.reconcile().name, env.reason()) == (f"{env.name}_b", "Ready")
 
 
-@pytest.mark.exhaustive
 @pytest.mark.custom(since=18)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
@@ -226,7 +221,6 @@ def test_retirement_waits_for_transaction_that_alters_role(env):
     assert account.reconcile().name == f"{env.name}_b"
 
 
-@pytest.mark.exhaustive
 def test_uncopyable_setting_does_not_stop_others(env):
     account = Account(env)
     account.rotate_twice()

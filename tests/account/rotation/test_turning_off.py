@@ -54,7 +54,7 @@ def test_revoked_password_is_not_republished(env):
     assert account.condition()[1].endswith("because its previous password was revoked")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     account = Account(env)
@@ -108,7 +108,7 @@ def test_slot_used_in_another_database_stays_disabled(env):
     assert (account.roles(), account.condition()) == ([env.name], (None, None))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("rotations", [1, 2])
 def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     account = Account(env)

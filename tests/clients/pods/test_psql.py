@@ -110,7 +110,6 @@ APPLIED = {
 }
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("script", APPLIED.values(), ids=APPLIED)
 def test_successful_script_is_applied_once(db: Database, script: str) -> None:
     db.run(script)
@@ -273,7 +272,6 @@ FAILED = {
 }
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize(("script", "expected"), FAILED.values(), ids=FAILED)
 def test_failure_reports_line_and_sqlstate_without_script_text(
     db: Database, script: str, expected: str
@@ -339,7 +337,6 @@ CONNECTS_IN_TRANSACTION = {
 }
 
 
-@pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("script", CONNECTS_IN_TRANSACTION.values(), ids=CONNECTS_IN_TRANSACTION)
 def test_connect_inside_transaction_is_rejected(db: Database, script: str) -> None:
     expected = r"\connect on line 3 is not allowed in a transaction or after SET application_name"

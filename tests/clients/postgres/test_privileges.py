@@ -181,7 +181,6 @@ def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
     assert try_sql(team.session(credentials_of(login)), "SELECT FROM early") == "yes"
 
 
-@pytest.mark.exhaustive
 def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
     migration = team.session(credentials_of(team.row))
     migration.execute("BEGIN")
@@ -294,7 +293,6 @@ def test_writer_cannot_block_downgrade_by_holding_locks(team: Team) -> None:
     assert try_sql(after, "SELECT FROM app.two") == "yes"
 
 
-@pytest.mark.exhaustive
 def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     team.app.execute(CREATE_OBJECTS)
     login, idle = team.reader("ReadWrite")

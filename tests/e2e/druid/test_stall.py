@@ -89,7 +89,9 @@ def test_offset_out_of_range_warns_until_a_reset(env, kafka, datasource, documen
 
 
 def test_quiet_topic_does_not_warn_through_rollovers(env, server, datasource, document):
-    document["spec"]["ioConfig"]["taskDuration"] = "PT1M"  # with less, every task fails at its start
+    document["spec"]["ioConfig"]["taskDuration"] = (
+        "PT1M"  # with less, every task fails at its start
+    )
     env.make(document, "kafka")
     until(
         lambda: env.sync() and list(server.tasks(datasource).values()).count("SUCCESS") >= 2,

@@ -125,3 +125,41 @@ def test_any_name_stays_text(name, role):
     acl, policy = (Entry(id_, "", "", statements=tuple(each)) for id_, each in found.items())
     assert list(map(str, privileges.grants_of(acl))) == [grant]
     assert list(privileges.policies([policy], {role: "new"})) == [f'{head} "new";']
+
+
+@rows(
+    ("name", "target", "is_replaced"),
+    {
+        "own": ("app", {"schemas": {"app": True}}, True),
+        "another role's": ("app", {"schemas": {"app": False}}, False),
+        "public": ("public", {}, False),
+        "of an extension": ("app", {"schemas": {"app": True}, "extensions": {"x": "app"}}, False),
+    },
+)
+def test_existing_schema_is_replaced_only_if_that_loses_nothing(name, target, is_replaced):
+    found = planned("SCHEMA", f"CREATE SCHEMA {name}", **target)
+    assert (f'DROP SCHEMA "{name}";' in found.before) is is_replaced
+    assert any(each.kind == "SCHEMA" for each in found.objects) is is_replaced
+
+
+def test_installed_extension_is_not_created_again():
+    statement = "CREATE EXTENSION IF NOT EXISTS postgis WITH SCHEMA public"
+    found = planned("EXTENSION", statement, extensions={"postgis": "public"})
+    assert [each.kind for each in found.objects] == ["RELATION"]
+
+
+@rows(
+    ("kind", "statement", "has_rows", "is_lost"),
+    {
+        "rows": ("TABLE DATA", "", True, True),
+        "no rows": ("TABLE DATA", "", False, False),
+        "revoke": ("ACL", "REVOKE ALL ON FUNCTION s.f() FROM PUBLIC", False, True),
+        "grant": ("ACL", "GRANT ALL ON FUNCTION s.f() TO reader", False, False),
+    },
+)
+def test_part_of_an_object_that_the_role_will_not_own(kind, statement, has_rows, is_lost):
+    entries = SOURCE, Entry("3", kind, "", ("2",), (statement,))
+    archive = Archive(entries, extension_rows=frozenset({"3"} if has_rows else ()))
+    found = plan.build(archive, TARGET, {"reader": "ReadOnly"}, {})
+    assert bool(found.losses) is is_lost
+    assert found.objects == []

@@ -158,7 +158,7 @@ def test_one_run_reports_everything_and_both_applications_of_an_owner_keep_worki
         use()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.variants("exhaustive")
 @rows(
     ("name", "attribute"),
     {"invalid-name": ("App-{}", "NOCREATEROLE"), "administrator": ("admin_{}", "CREATEROLE")},

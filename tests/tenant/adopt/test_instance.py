@@ -54,7 +54,6 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     assert (adopt(env, *APPLY)[0], adopt(env, *APPLY)[0]) == (0, 0)
 
 
-@pytest.mark.exhaustive
 def test_failing_objects_do_not_stop_the_others(env):
     name = env.name
     for suffix in ("a", "b", ""):

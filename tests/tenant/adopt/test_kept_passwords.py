@@ -79,7 +79,6 @@ def test_locked_role_gets_a_new_password_on_request(env, login):
     assert (account.works(account.reconcile()), account.works(before)) == (True, False)
 
 
-@pytest.mark.exhaustive
 def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
     reader = Account(env, "reader")
     before = reader.credentials()

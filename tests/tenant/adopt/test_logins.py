@@ -37,7 +37,6 @@ def follow_advice(env, message):
     return steps
 
 
-@pytest.mark.exhaustive
 @pytest.mark.custom(since=13)
 def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     before, credentials = role_of(env), env.credentials_of("reader")
