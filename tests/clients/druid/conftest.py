@@ -15,6 +15,7 @@ from hooks_demo.druid.server import DruidServer, User
 from hooks_demo.servers.certificates import Authority
 from tests.support.druid.contract import ADMIN, USERS, ContractServer
 from tests.support.druid.real.fixtures import RealDruid
+from tests.support.server.process import TEST_SECONDS
 
 
 class SimulatedDruid(ContractServer):
@@ -24,7 +25,7 @@ class SimulatedDruid(ContractServer):
         self._server = server
 
     def cluster(self, login: BasicAuth | None = ADMIN) -> Cluster:
-        return DruidClusters().bind(Deadline()).cluster(Router(self._server.url), login)
+        return DruidClusters().bind(Deadline(TEST_SECONDS)).cluster(Router(self._server.url), login)
 
     def until(self, condition: Callable[[], bool]) -> None:
         if condition():
@@ -48,7 +49,7 @@ def server() -> Iterator[DruidServer]:
 @pytest.fixture
 def cluster(server: DruidServer) -> Cluster:
     """A client of the default simulator, without credentials."""
-    return DruidClusters().bind(Deadline()).cluster(Router(server.url), None)
+    return DruidClusters().bind(Deadline(TEST_SECONDS)).cluster(Router(server.url), None)
 
 
 @pytest.fixture

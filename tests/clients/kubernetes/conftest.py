@@ -16,7 +16,7 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.http_server import HttpServer, Response
 from tests.support.api_server import TOKEN, Server
-from tests.support.server.process import kubeconfig
+from tests.support.server.process import TEST_SECONDS, kubeconfig
 
 CRDS = Path(__file__).parents[3] / "crds"
 
@@ -40,7 +40,7 @@ def server(cluster: MemoryCluster, authority: Authority) -> Iterator[Server]:
 
 @pytest.fixture
 def kubernetes(server: Server, tmp_path: Path) -> Kubernetes:
-    return connect(server.kubeconfig(tmp_path / "kubeconfig")).bind(Deadline())
+    return connect(server.kubeconfig(tmp_path / "kubeconfig")).bind(Deadline(TEST_SECONDS))
 
 
 @pytest.fixture
@@ -53,4 +53,4 @@ def bare() -> Iterator[HttpServer]:
 @pytest.fixture
 def beside(bare: HttpServer, tmp_path: Path) -> Kubernetes:
     """A client of the stub server."""
-    return connect(Path(kubeconfig(tmp_path, bare.url, token=TOKEN))).bind(Deadline())
+    return connect(Path(kubeconfig(tmp_path, bare.url, token=TOKEN))).bind(Deadline(TEST_SECONDS))

@@ -15,6 +15,7 @@ from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.http_server import HttpServer
 from tests.support.openbao import BASE, KV1_MOUNT, RULES, fault_proxy
+from tests.support.server.process import TEST_SECONDS
 
 
 @pytest.fixture(scope="session")
@@ -55,7 +56,7 @@ def openbao(server: OpenBaoServer, token_file: Path) -> OpenBao:
 
 @pytest.fixture
 def store(openbao: OpenBao) -> CredentialStore:
-    return openbao.bind(Deadline())
+    return openbao.bind(Deadline(TEST_SECONDS))
 
 
 @pytest.fixture
@@ -74,4 +75,4 @@ def proxy(server: OpenBaoServer) -> Iterator[HttpServer]:
 def fronted(proxy: HttpServer, token_file: Path) -> CredentialStore:
     """A client that connects through the proxy."""
     behind = OpenBao(address=proxy.url, mount=MOUNT, auth=TokenFile(token_file))
-    return behind.bind(Deadline())
+    return behind.bind(Deadline(TEST_SECONDS))

@@ -26,6 +26,8 @@ from metalocal.processes import free_port
 from tests.support.server.stubs import TOKEN, bearer, call
 
 ROOT = Path(__file__).parents[3]
+TEST_SECONDS = 120.0
+"""The deadline of a client that serves a whole test, which takes longer than one request."""
 
 
 def until(condition: Callable[[], object], *, seconds: float = 120.0) -> None:
