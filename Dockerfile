@@ -2,13 +2,15 @@
 FROM python:3.13-slim-bookworm AS build
 WORKDIR /app
 COPY requirements.txt .
+# With this, bytecode is validated by hash. A builder may round the files' times in COPY --from.
+ENV SOURCE_DATE_EPOCH=1
 # Install only wheels, verified by hash, so that no stage needs a compiler.
 RUN python -m venv /venv \
     && /venv/bin/pip install --no-cache-dir --require-hashes --only-binary :all: -r requirements.txt \
     && /venv/bin/pip uninstall --yes pip
 # COPY keeps the checkout's modes, which its umask may have closed to the image's user.
 COPY hooks ./hooks
-RUN python -m compileall -q --invalidation-mode checked-hash hooks && chmod -R u=rwX,go=rX hooks
+RUN python -m compileall -q hooks && chmod -R u=rwX,go=rX hooks
 
 FROM python:3.13-slim-bookworm
 LABEL org.opencontainers.image.title="database-hooks" \
