@@ -35,7 +35,7 @@ POLL_SECONDS = 0.2
 QUIET_SECONDS = 3.0
 """With --once, a failure is final after this long without a change."""
 ONCE_SECONDS = 120.0
-LASTING_SECONDS = 5.0
+LASTING_SECONDS = 20.0
 """In a pipe, a state gets its message after this long: advice for a passing one would mislead."""
 
 
