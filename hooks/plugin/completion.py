@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 
 from hooks.commands import kinds
 from hooks.commands.kinds import CliKind
+from hooks.plugin import kuberc
 from hooks.plugin.__main__ import COMMANDS, parsers, position_of_command
 from hooks.plugin.kubectl import Failure, Kubectl
 
@@ -80,7 +81,7 @@ def _scan(
 
 def _values(given: Namespace, action: Action) -> list[str]:
     if action.dest == "context":
-        return Kubectl.of(given).run("config", "get-contexts", "--output=name").split()
+        return _kubectl_words(given, "config", "get-contexts", "--output=name")
     if action.dest == "provision":
         return [f"{kinds.INSTANCE.short}/{name}" for name in _names(given, kinds.INSTANCE)]
     if action.dest in ("namespace", "controller_namespace"):
@@ -107,4 +108,9 @@ def _objects(
 def _names(given: Namespace, kind: CliKind) -> list[str]:
     namespace = [f"--namespace={given.namespace}"] if given.namespace else []
     args = ("get", kind.resource, *namespace, "--output=name", "--request-timeout=5s")
-    return [line.partition("/")[2] for line in Kubectl.of(given).run(*args).split()]
+    return [line.partition("/")[2] for line in _kubectl_words(given, *args)]
+
+
+def _kubectl_words(given: Namespace, *args: str) -> list[str]:
+    with kuberc.without_defaults() as given.kuberc:
+        return Kubectl.of(given).run(*args).split()

@@ -1,11 +1,12 @@
 """The plugin's kubectl ignores the defaults of a kuberc, and keeps the rest of it."""
 
+import os
 from pathlib import Path
 
 import pytest
 import yaml
 
-from hooks.plugin import kuberc
+from hooks.plugin import completion, kuberc
 from hooks.plugin.kubectl import Kubectl
 from tests.support.tools.programs import program
 
@@ -48,3 +49,14 @@ def test_file_that_cannot_be_parsed_stays_in_force(file):
     file.write_text("credentialPluginPolicy: [")
     with kuberc.without_defaults() as copy:
         assert copy == ""
+
+
+def test_completion_ignores_the_defaults(file, monkeypatch, capsys):
+    elsewhere = [{"name": "kubeconfig", "default": os.devnull}]
+    defaults = [{"command": "config get-contexts", "options": elsewhere}]
+    file.write_text(yaml.safe_dump(BETA | {"defaults": defaults}))
+    config = file.with_name("config")
+    config.write_text("contexts: [{name: staging, context: {}}]")
+    monkeypatch.setenv("KUBECONFIG", str(config))
+    completion.main(["why", "--context", ""])
+    assert capsys.readouterr().out.split() == ["staging", ":4"]
