@@ -156,6 +156,7 @@ def test_pod_lives_as_long_as_the_plugin(admin):
         name = admin.kubectl("get", "pods", *TEAM, "-o", "name").strip()
         # Outlast the Pod's first check of the heartbeat.
         admin.kubectl("exec", name, *TEAM, "--", "sleep", "95")
+        assert pods(admin) == ["Running"]
         os.killpg(process.pid, signal.SIGKILL)
     until(lambda: pods(admin) == ["Succeeded"], seconds=300)
     admin.kubectl("delete", "pods", *TEAM, "-l", "app.kubernetes.io/name=database-hooks-client")
