@@ -51,16 +51,18 @@ class Kubectl:
         options = tuple(f"{name}={value}" for name, value in values if value)
         return cls(options, kuberc=given.get("kuberc", ""))
 
-    def run(self, *args: str, stdin: str = "") -> str:
+    def run(self, *args: str, stdin: str = "", timeout: float | None = None) -> str:
         """Return the output of a command, or raise Failure with its error."""
-        result = self.call(args, stdin=stdin.encode(), stderr=subprocess.PIPE)
+        result = self.call(args, stdin=stdin.encode(), stderr=subprocess.PIPE, timeout=timeout)
         if result.returncode:
             raise Failure(result.stderr.decode(errors="replace").strip() or "kubectl failed")
         return result.stdout.decode()
 
-    def get(self, *args: str, stdin: str = "") -> list[Manifest]:
+    def get(self, *args: str, stdin: str = "", timeout: float | None = None) -> list[Manifest]:
         """Return the objects that `kubectl get` finds; a missing one is left out."""
-        printed = self.run("get", *args, "--ignore-not-found", "--output=json", stdin=stdin)
+        printed = self.run(
+            "get", *args, "--ignore-not-found", "--output=json", stdin=stdin, timeout=timeout
+        )
         found = json.loads(printed) if printed.strip() else {"items": []}
         return list(found.get("items", [found]))
 

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import threading
 from argparse import Namespace
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 
@@ -22,7 +22,7 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _CONTAINER, _WORK, _SECRET = "client", "/work", "/etc/database"
-_HEARTBEAT_SECONDS = 15
+_HEARTBEAT_SECONDS, _READ_SECONDS = 15, 10
 _MAIN = "while sleep 90 && rm alive; do :; done"
 """Ends the Pod once the plugin has stopped recreating that file."""
 _STATUS_SECONDS = 5
@@ -112,8 +112,9 @@ def started(kubectl: Kubectl, account: Account, arguments: Namespace) -> Iterato
             progress.stage("Starting a Pod")
             pod.create(wanted)
             pod.await_start(arguments.timeout)
-            with pod.kept_alive(), pod.explaining():
-                yield Workspace(lambda options: kubectl.argv(pod.exec_args(options)))
+            workspace = Workspace(lambda options: kubectl.argv(pod.exec_args(options)))
+            with pod.kept_alive(on_end=workspace.abort_upload), pod.explaining():
+                yield workspace
         finally:
             pod.delete()
 
@@ -175,20 +176,29 @@ class _Pod:
         raise Failure("\n  ".join([f"the Pod did not start within --timeout; {_GUIDE}", *lines]))
 
     @contextmanager
-    def kept_alive(self) -> Iterator[None]:
+    def kept_alive(self, on_end: Callable[[], None]) -> Iterator[None]:
+        """Send heartbeats, and call `on_end` if the Pod has ended, which kubectl may not notice."""
         stopped = threading.Event()
 
         def beat() -> None:
             while not stopped.wait(_HEARTBEAT_SECONDS):
                 with suppress(Failure):
-                    args = [*self.exec_args(), "touch", "alive"]
-                    self.kubectl.call(args, stderr=subprocess.DEVNULL, timeout=_HEARTBEAT_SECONDS)
+                    if not self._send_heartbeat() and problem(self._read(_READ_SECONDS)):
+                        on_end()
 
         threading.Thread(target=beat, daemon=True).start()
         try:
             yield
         finally:
             stopped.set()
+
+    def _send_heartbeat(self) -> bool:
+        args = [*self.exec_args(), "touch", "alive"]
+        try:
+            ended = self.kubectl.call(args, stderr=subprocess.DEVNULL, timeout=_HEARTBEAT_SECONDS)
+        except Failure:
+            return False
+        return ended.returncode == 0
 
     @contextmanager
     def explaining(self) -> Iterator[None]:
@@ -209,8 +219,8 @@ class _Pod:
             return f"the Pod's disk is full: {_MORE_SPACE}"
         return next(filter(None, (problem(self._read()) for _ in Waiter(seconds).polls())), "")
 
-    def _read(self) -> Manifest | None:
-        return next(iter(self.kubectl.get(*self._target)), None)
+    def _read(self, timeout: float | None = None) -> Manifest | None:
+        return next(iter(self.kubectl.get(*self._target, timeout=timeout)), None)
 
     def delete(self) -> None:
         try:

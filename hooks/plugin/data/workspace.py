@@ -52,6 +52,8 @@ _READ_RECEIPT = """
 if kill -0 "$(cat $0.pid)" 2>/dev/null; then echo running; exit; fi
 cat $0.code $0.sum && tail -c 16384 $0.errors
 """
+# `kubectl exec` can hang if its command ends with unread input.
+_RECEIVE = 'umask 077; cat >"$0" && sha256sum <"$0" || cat >/dev/null'
 _RECEIPT = re.compile(r"(\d+)\n([0-9a-f]{64}) +-\n(.*)", re.S)
 
 
@@ -82,6 +84,7 @@ class Workspace:
         """`enter` returns the words that precede a command, given options of `kubectl exec`."""
         self._enter = enter
         self._runs = (f"run{number}" for number in itertools.count())
+        self._upload: subprocess.Popen[bytes] | None = None
 
     def run(
         self, script: str, *args: str, write: Callable[[bytes], object] = lambda _: None
@@ -119,10 +122,9 @@ class Workspace:
     def upload(self, source: IO[bytes], name: str, stage: str = "") -> None:
         """Copy a stream to a file, and verify it. With a stage, show the progress."""
         digest, size, pipe = hashlib.sha256(), 0, subprocess.PIPE
-        command = self._command(
-            'umask 077; cat >"$0" && sha256sum <"$0"', name, options=["--stdin"]
-        )
+        command = self._command(_RECEIVE, name, options=["--stdin"])
         with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe) as process:
+            self._upload = process
             try:
                 with suppress(BrokenPipeError):  # the checksum then differs
                     for chunk in iter(partial(source.read, _CHUNK), b""):
@@ -135,6 +137,11 @@ class Workspace:
                 process.kill()
         if not output.startswith(digest.hexdigest().encode()):
             raise Disconnected(_printable(errors.decode(errors="replace")))
+
+    def abort_upload(self) -> None:
+        """From another thread, make a running upload raise Disconnected."""
+        if self._upload:
+            self._upload.kill()
 
     def save(self, name: str, lines: Sequence[str]) -> None:
         """Write lines to a file, in the encoding that `read` found."""

@@ -2,6 +2,7 @@
 
 import os
 import pty
+import shlex
 import signal
 import subprocess
 from contextlib import contextmanager
@@ -149,6 +150,14 @@ def test_interrupt_deletes_the_pod(admin):
         os.killpg(process.pid, signal.SIGINT)
         code = process.wait()
     assert code == 130
+
+
+def test_upload_ends_when_the_pod_is_evicted(admin):
+    volume = "--overrides=spec: {volumes: [{name: work, emptyDir: {sizeLimit: 1Mi}}]}"
+    endless = "while head -c 1M /dev/zero; do sleep 0.2; done"
+    command = shlex.join(["kubectl", "hooks", "psql", *ORDERS, volume])
+    printed = admin.run_shell(f"{endless} | {command} 2>&1 || true")
+    assert "the Pod cannot run (Evicted" in printed
 
 
 def test_pod_lives_as_long_as_the_plugin(admin):

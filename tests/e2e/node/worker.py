@@ -107,6 +107,7 @@ def _kubelet(identities: Identities) -> dict[str, Any]:
         "volumePluginDir": str(RUN / "volume-plugins"),
         # Never free disk space, because the images cannot be pulled again.
         "imageGCHighThresholdPercent": 100,
+        "volumeStatsAggPeriod": "10s",  # how soon a Pod with a full emptyDir is evicted
         "evictionHard": {
             "memory.available": "50Mi",
             "nodefs.available": "0%",
