@@ -22,6 +22,7 @@ from rich.live import Live
 from rich.markup import escape
 
 from hooks import shipped
+from hooks.core.errors import EffectError
 from hooks_demo import sandbox
 from hooks_demo.sandbox import Choices, Sandbox
 from hooks_demo.screen import Screen
@@ -35,6 +36,7 @@ POLL_SECONDS = 0.2
 QUIET_SECONDS = 3.0
 """With --once, a failure is final after this long without a change."""
 ONCE_SECONDS = 120.0
+"""With --once, the limit for everything else, including a dependency that is unavailable."""
 LASTING_SECONDS = 20.0
 """In a pipe, a state gets its message after this long: advice for a passing one would mislead."""
 
@@ -157,7 +159,8 @@ class View:
                     return self._verify_logins()
                 now = time.monotonic()
                 has_failed = self.demo.session.refused or "False" in states
-                settled = has_failed and now - changed_at > QUIET_SECONDS
+                is_retrying = EffectError.reason in {line.reason for line in self._lines.values()}
+                settled = has_failed and not is_retrying and now - changed_at > QUIET_SECONDS
                 if settled or now - started > ONCE_SECONDS:
                     return self._print_failures()
         return 1 if once else 0

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -141,6 +142,22 @@ def test_demo_once_reports_objects_that_cannot_become_ready(
     assert view.watch(threading.Event(), once=True) == 1
     assert "InstanceNotReady: PostgreSQLInstance nowhere does not exist" in output.getvalue()
     assert "spec.loginRole: Invalid value" in output.getvalue()
+
+
+@pytest.mark.parametrize(("reason", "code"), [("DependencyUnavailable", 0), ("Conflict", 1)])
+def test_demo_once_waits_for_an_unavailable_dependency(monkeypatch, reason, code):
+    monkeypatch.setattr(ui, "QUIET_SECONDS", 0.0)
+    failed = {"type": "Ready", "status": "False", "reason": reason}
+    ready = {"type": "Ready", "status": "True", "reason": "Ready"}
+    seen = (
+        [tenant("slow") | {"status": {"conditions": [each]}}] for each in (failed, failed, ready)
+    )
+    session = SimpleNamespace(
+        files=SimpleNamespace(changed=lambda: False), complete=True, refused={}
+    )
+    demo = SimpleNamespace(session=session, observe=lambda: next(seen), logins=lambda _: [])
+    view = ui.View(demo, Console(file=io.StringIO()))
+    assert view.watch(threading.Event(), once=True) == code
 
 
 def test_pipe_gets_the_message_of_a_state_only_once_it_has_lasted(live, tmp_path, monkeypatch):
