@@ -59,7 +59,7 @@ def _install(installation: InitSqlInstallation, address: str, token: str) -> Man
     admin = installation.admin
     admin.kubectl("apply", "--server-side", "-f", str(third_party.crds()[0]))
     admin.apply(kinds(managed=installation.managed))
-    admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
+    admin.await_crds()
     base = ROOT / "metacontroller/base"
     for path in (base / "namespace.yaml", base / "serviceaccount.yaml"):
         admin.kubectl("apply", "-f", str(path))

@@ -17,11 +17,11 @@ from hooks_demo.servers.certificates import Authority
 from tests.e2e.apiserver.init_sql_objects import kinds, postgres_cluster
 from tests.support.cluster import control_plane as control_planes
 from tests.support.cluster.control_plane import ControlPlane
+from tests.support.cluster.established import await_crds
 from tests.support.docs.pages import ROOT
 from tests.support.tools.programs import program
 
 CRD = "crd/postgresclusters.postgres-operator.crunchydata.com"
-ESTABLISHED = f"kubectl wait --for=condition=Established --timeout=30s {CRD}"
 
 
 @dataclass(frozen=True)
@@ -73,7 +73,7 @@ def operator(user: User) -> Iterator[None]:
     (stored,) = crd["spec"]["versions"]
     crd["spec"]["versions"].append(deepcopy(stored) | {"name": "v1", "storage": False})
     user.applies(crd)
-    assert user.run(ESTABLISHED)[0]
+    await_crds(user.control_plane.kubeconfig)
     cluster = postgres_cluster("hippo", managed=True)
     cluster["metadata"] |= {"namespace": "default", "finalizers": []}
     user.applies(cluster)
@@ -99,5 +99,7 @@ def test_operator_crd_is_not_replaced_or_deleted(user: User) -> None:
 
 
 def test_crd_is_created_when_absent(user: User) -> None:
-    succeeded, output = user.run(f"{suggested_command(user)} && {ESTABLISHED}")
+    succeeded, output = user.run(suggested_command(user))
     assert succeeded, output
+    await_crds(user.control_plane.kubeconfig)
+    assert user.sees(CRD)["status"]["acceptedNames"]["kind"] == "PostgresCluster"

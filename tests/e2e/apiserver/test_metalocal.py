@@ -114,7 +114,7 @@ def test_yaml_scalars_are_parsed_like_kubectl(shared: Operation) -> None:
     head = "apiVersion: example.com/v1\nkind: Anything\nmetadata: {name: typed}\n"
     admin = shared.administrator
     admin.apply(ANYTHING)
-    admin.kubectl("wait", "--for=condition=Established", "crd/anythings.example.com")
+    admin.await_crds()
     admin.kubectl("apply", "-f", "-", stdin=f"{head}spec:\n{fields}")
     stored = admin.get("anything", "typed")["spec"]
     admin.kubectl("delete", "crd/anythings.example.com")

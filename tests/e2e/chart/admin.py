@@ -8,6 +8,7 @@ from pathlib import Path
 
 import yaml
 
+from tests.support.cluster.established import await_crds
 from tests.support.manifests.files import Manifest
 from tests.support.tools.programs import program
 
@@ -37,4 +38,4 @@ class Admin:
 
     def established(self) -> None:
         """Wait until every kind is served."""
-        self.run("kubectl", "wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
+        await_crds(self.kubeconfig)

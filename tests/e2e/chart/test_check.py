@@ -410,7 +410,7 @@ def recreate(installation, saved):
         token = admin.kubectl("create", "token", name, "-n", NAMESPACE)
         (installation.directory / "token").write_text(token.strip())
     elif kind == "CustomResourceDefinition":
-        admin.kubectl("wait", "--for=condition=Established", "crd", name)
+        admin.await_crds()
     elif kind == "Deployment":
         await_pods(admin)
 

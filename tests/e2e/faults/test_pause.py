@@ -23,7 +23,7 @@ def operation(installation):
     """The installation with init SQL too."""
     admin = installation.administrator
     admin.apply(init_sql_objects.kinds(managed=False))
-    admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
+    admin.await_crds()
     admin.kubectl("apply", "-f", str(INIT_SQL / "rbac.yaml"), "-f", str(DECORATOR))
     patch = yaml.safe_dump(third_party.redirected(DECORATOR, installation.address))
     admin.kubectl("patch", "-f", str(DECORATOR), "--type=merge", "-p", patch)

@@ -38,7 +38,7 @@ def bootstrapped(installation: Installation, url: str) -> Iterator[None]:
     assert crds, "set FLUX_CRDS; see CONTRIBUTING.md"
     admin, directory = installation.administrator, installation.directory
     admin.kubectl("apply", "--server-side", "-f", str(crds))
-    admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
+    admin.await_crds()
     admin.kubectl("create", "namespace", NAMESPACE)
     storage, address = directory / "artifacts", f"127.0.0.1:{free_port()}"
     storage.mkdir()

@@ -114,7 +114,7 @@ def test_each_object_has_a_series_with_its_condition(
     }
     administrator = Administrator(ROOT, environment)
     administrator.kubectl("apply", "-k", "crds")
-    administrator.kubectl("wait", "crd", "--all", "--for=condition=Established")
+    administrator.await_crds()
     files = ("postgresqlinstance-minimal", "postgresqltenant-minimal", "druidingestion-sql")
     instance, tenant, ingestion = load(*(SAMPLES / f"{name}.yaml" for name in files))
     for manifest in (tenant, ingestion):

@@ -66,7 +66,7 @@ def install(node: Node, admin: Administrator, command: str) -> None:
         return
     node.tag(PAUSE, image)
     admin.kubectl("apply", "--server-side", "-f", _crds(name))
-    admin.kubectl("wait", "--for=condition=Established", "-f", _crds(name))
+    admin.await_crds()
     flags = re.findall(r"(?<=[{,])--[^,}]+", command)
     flags += ["--enable-vault-token-cache"] * ("vault.enableTokenCache=true" in command)
     admin.kubectl("create", "namespace", name)

@@ -18,6 +18,7 @@ from hooks.shared.manifests import Manifest
 from hooks_demo.servers.openbao import OpenBaoServer
 from tests.support.cluster import plugin
 from tests.support.cluster.control_plane import ControlPlane
+from tests.support.cluster.established import await_crds
 from tests.support.docs.pages import ROOT
 from tests.support.tools.programs import program
 
@@ -64,6 +65,10 @@ class Administrator:
     def apply_rejected(self, *objects: Manifest) -> str:
         """Apply objects that must be rejected, and return the error."""
         return self.is_refused("apply", "-f", "-", stdin=yaml.safe_dump_all(objects))
+
+    def await_crds(self) -> None:
+        """Wait until every kind is served."""
+        await_crds(self.environment["KUBECONFIG"])
 
     def await_service_account(self, namespace: str) -> None:
         """Wait for a new namespace's default ServiceAccount, without which Pods are refused."""

@@ -89,8 +89,7 @@ def supply(installation: Installation) -> None:
     """Set up the prerequisites that the guide lists."""
     for path in third_party.crds():
         installation.administrator.kubectl("apply", "--server-side", "-f", str(path))
-    args = ("--for=condition=Established", "crd", "--all", "--timeout=30s")
-    installation.administrator.kubectl("wait", *args)
+    installation.administrator.await_crds()
     prepare_servers(installation)
 
 
@@ -111,7 +110,7 @@ def install(installation: Installation) -> None:
     """Run the installation steps of the guide."""
     admin = installation.administrator
     admin.run_shell(_command("kubectl apply -k crds"))
-    admin.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=30s")
+    admin.await_crds()
     admin.run_shell(_command(f"kubectl apply -k {OVERLAY}"))
     create = _command(f"create secret generic {ADMIN_SECRET}")
     name = installation.postgres.admin.name
