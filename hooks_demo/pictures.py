@@ -32,11 +32,16 @@ def main() -> None:
         tempfile.TemporaryDirectory(prefix="database-hooks-") as directory,
         sandbox.started(Path(directory)) as running,
     ):
-        demo = Demo.of(running, Files((SAMPLES, Path(directory) / "mistakes")))
-        view = View(demo, Console(file=io.StringIO()))
-        view.watch(threading.Event(), once=True)
+        mistakes = Path(directory) / "mistakes"
+        mistakes.mkdir()
+        demo = Demo.of(running, Files((SAMPLES, mistakes)))
+        printed = io.StringIO()
+        view = View(demo, Console(file=printed))
+        if view.watch(threading.Event(), once=True):
+            raise SystemExit(printed.getvalue())
         _save_svg("demo", "make demo", table(map(Line.of, demo.observe())), width=84)
-        _write_broken_tenant(Path(directory) / "mistakes")
+        _write_broken_tenant(mistakes)
+        demo.session.apply()
         view.watch(threading.Event(), once=True)
         output = _why(running, f"team-a/{BROKEN_TENANT[1]}")
         title = f"kubectl hooks why pgtenant/{BROKEN_TENANT[1]} -n team-a"
@@ -51,7 +56,6 @@ def _write_broken_tenant(directory: Path) -> None:
         "metadata": {"name": name, "namespace": "team-a"},
         "spec": {"instanceRef": "shared", "extensions": [extension]},
     }
-    directory.mkdir()
     (directory / "tenant.yaml").write_text(yaml.safe_dump(tenant))
 
 
