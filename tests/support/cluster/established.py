@@ -21,4 +21,4 @@ def await_crds(kubeconfig):
         crds = json.loads(subprocess.check_output(command))["items"]
         return all(manifests.condition(crd, "Established").get("status") == "True" for crd in crds)
 
-    until(are_established)
+    until(are_established, seconds=30)
