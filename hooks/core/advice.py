@@ -1,0 +1,31 @@
+"""Advice that sends an administrator into a database that a team can write to."""
+
+from __future__ import annotations
+
+_PAGE = "docs/operate/administration.md"
+CONNECT = f"{_PAGE}#connect-to-a-teams-database"
+KEEP_OBJECTS = f"{_PAGE}#keep-the-objects-of-a-role"
+HAND_OVER = f"{_PAGE}#give-an-administrators-objects-to-a-team"
+
+EXTENSION_RISK = (
+    "an extension's script can run code that was planted in the database, as the superuser"
+)
+HAND_OVER_RISK = (
+    "a new owner can make the previous owner's functions run its own code, with their privileges"
+    f" (see {HAND_OVER})"
+)
+
+
+def in_database(
+    database: str, statements: str, *, runner: str = "a superuser", risk: str = ""
+) -> str:
+    """Word the advice to run statements there, which end the text so that they are easy to copy.
+
+    Args:
+        database: where they must run.
+        statements: must work with only pg_catalog on the search path.
+        runner: who must run them.
+        risk: what a safe connection does not prevent.
+    """
+    advice = f"in database {database!r} (connect as in {CONNECT}), have {runner} run {statements}"
+    return f"if you accept that {risk}, then {advice}" if risk else advice
