@@ -18,6 +18,8 @@ from tests.support.tables import rows
 
 WAITING, QUIET, WORKING = Reading(None), Reading({}), Reading({"processed": 1})
 GARBAGE = Reading({"unparseable": 101})
+TOMBSTONE = Reading({"thrownAway": 1})
+AT_THE_END, BEYOND_THE_END = Reading({}, offset=3), Reading({}, offset=104)
 
 
 def roll_over(env, *readings, age=301):
@@ -42,7 +44,7 @@ def stalled(env):
     {
         "no slot": ([WAITING], 301, NO_WORKER),
         "unparseable": ([GARBAGE], 301, UNPARSEABLE),
-        "beyond the end": ([Reading({}, offset=104)], 301, OUT_OF_RANGE),
+        "beyond the end": ([BEYOND_THE_END], 301, OUT_OF_RANGE),
         "before the end": ([Reading({}, offset=-98)], 301, OUT_OF_RANGE),
         "two causes": ([GARBAGE, WAITING], 301, NO_WORKER),
         "new task": ([WAITING], 300, ""),
@@ -50,6 +52,10 @@ def stalled(env):
         "transaction markers": ([Reading({}, offset=-97)], 301, ""),
         "stray rows": ([Reading({"unparseable": 100})], 301, ""),
         "filtered": ([Reading({"thrownAway": 1}, offset=-500)], 301, ""),
+        "tombstone": ([Reading({"unparseable": 50_000, "thrownAway": 1})], 301, UNPARSEABLE),
+        "tombstone in another task": ([GARBAGE, TOMBSTONE], 301, UNPARSEABLE),
+        "most unparseable": ([Reading({"unparseable": 501, "thrownAway": 500})], 301, UNPARSEABLE),
+        "half filtered": ([Reading({"unparseable": 500, "thrownAway": 500})], 301, ""),
         "rows with errors": ([Reading({"processedWithError": 1, "unparseable": 500})], 301, ""),
         "one task works": ([WAITING, WORKING], 301, ""),
         "idle": ([], 301, ""),
@@ -73,7 +79,7 @@ def test_kinesis_has_no_offsets_to_compare(env, reading, expected):
 
 def test_rollovers_write_nothing(stalled):
     before = deepcopy(stalled.status())
-    for readings in ([], [WAITING], [QUIET]):
+    for readings in ([], [WAITING], [QUIET, WAITING]):
         roll_over(stalled, *readings, age=10)
     assert stalled.status() == before
 
@@ -100,6 +106,53 @@ def test_warning_ends(stalled, change):
     change(stalled)
     stalled.settle()
     assert stalled.warning() == ""
+
+
+@rows(
+    ("before", "after", "expected"),
+    {
+        "tasks start on a quiet topic": (WAITING, [QUIET, QUIET], ""),
+        "reset on a quiet topic": (BEYOND_THE_END, [AT_THE_END], ""),
+        "a record is read": (BEYOND_THE_END, [TOMBSTONE], ""),
+        "topic nears the offset": (BEYOND_THE_END, [Reading({}, offset=4)], OUT_OF_RANGE),
+        "one task is in range": (BEYOND_THE_END, [AT_THE_END, BEYOND_THE_END], OUT_OF_RANGE),
+        "no task to compare": (BEYOND_THE_END, [], OUT_OF_RANGE),
+        "nothing to parse": (GARBAGE, [AT_THE_END], UNPARSEABLE),
+        "tombstone comes first": (GARBAGE, [TOMBSTONE], UNPARSEABLE),
+        "records reach the filter": (GARBAGE, [Reading({"thrownAway": 101})], ""),
+    },
+)
+def test_warning_lasts_until_its_cause_is_seen_to_be_gone(env, before, after, expected):
+    run(env)
+    roll_over(env, before)
+    roll_over(env, *after, age=10)
+    assert env.warning() == expected
+
+
+@rows(
+    ("before", "state", "expected"),
+    {
+        "idle needs no worker": (WAITING, "IDLE", ""),
+        "idle beyond the end": (BEYOND_THE_END, "IDLE", OUT_OF_RANGE),
+        "completed needs no worker": (WAITING, "COMPLETED", ""),
+        "completed has read its range": (BEYOND_THE_END, "COMPLETED", ""),
+        "completed has skipped its records": (GARBAGE, "COMPLETED", UNPARSEABLE),
+    },
+)
+def test_warning_of_a_supervisor_that_needs_no_tasks(env, before, state, expected):
+    run(env)
+    roll_over(env, before)
+    env.druid.supervisors[CLICKS].state = state
+    roll_over(env)
+    assert env.warning() == expected
+
+
+def test_unknown_end_of_the_topic_does_not_end_the_warning(env):
+    run(env)
+    roll_over(env, BEYOND_THE_END)
+    env.druid.supervisors[CLICKS].partitions = []
+    env.sync()
+    assert env.warning() == OUT_OF_RANGE
 
 
 @rows("text", {"valid": with_duration("PT2H"), "invalid": "{"})
@@ -176,5 +229,5 @@ def test_any_shape_of_counts_and_offsets_is_read():
         tasks = damaged([{"id": "a", "startingOffsets": {"0": 1}}])
         active = streams.active_tasks({"activeTasks": tasks, "latestOffsets": damaged({"0": 9})})
         counts = reports.live_rows({"0": damaged({"a": WORKING.stats})})
-        assert {each.distance for each in active} <= {0, 2, 8, 10}
+        assert {each.distance for each in active} <= {None, 0, 2, 8, 10}
         assert {each.processed for each in counts.values()} <= {0, 1}

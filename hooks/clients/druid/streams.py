@@ -76,7 +76,7 @@ def active_tasks(status: Document) -> Iterator[ActiveTask]:
                 if isinstance(start, int) and isinstance(latest.get(key), int)
             )
             has_started = bool(task.get("startTime"))
-            yield ActiveTask(string(task.get("id")), has_started, max(distances, default=0))
+            yield ActiveTask(string(task.get("id")), has_started, max(distances, default=None))
 
 
 def _offsets(holder: object, field: str) -> Document:

@@ -272,12 +272,12 @@ class ActiveTask:
 
     Attributes:
         distance: the most records between its starting offset and the end of a partition, in
-            either direction; 0 if that is unknown, as always with Kinesis.
+            either direction; None if that is unknown, as always with Kinesis.
     """
 
     id: str
     has_started: bool
-    distance: int = 0
+    distance: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -311,6 +311,16 @@ class Supervisor:
     def is_starting(self) -> bool:
         """Whether it has not completed a run yet, in which it connects to its stream."""
         return (self.detailed_state or self.state) in _FIRST_RUN_STATES
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether it creates no tasks, because its stream is quiet and it has an idleConfig."""
+        return self.state == "IDLE"
+
+    @property
+    def is_completed(self) -> bool:
+        """Whether it is bounded, and has read its whole range of offsets."""
+        return self.state == "COMPLETED"
 
     @property
     def has_invalid_spec(self) -> bool:

@@ -6,16 +6,16 @@ stays positive on a quiet topic with transactions.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
-from hooks.clients.druid.values import ActiveTask, Rows
+from hooks.clients.druid.values import ActiveTask, Rows, Supervisor
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.timing import seconds_since
 
 MIN_AGE_SECONDS = 300.0
 """How long a new task may go without rows."""
 MIN_RECORDS = 100
-"""Up to this many are explained by stray rows, or by the markers of transactions."""
+"""Up to this many are explained by stray rows, tombstones or the markers of transactions."""
 
 _GUIDE = "docs/guides/druid.md#a-supervisor-that-ingests-nothing"
 NO_WORKER = (
@@ -23,7 +23,7 @@ NO_WORKER = (
     f" the worker affinity in the Druid console; see {_GUIDE}"
 )
 UNPARSEABLE = (
-    "no rows are ingested, because every record is unparseable, and is skipped: compare"
+    "no rows are ingested, because the records are unparseable, and are skipped: compare"
     f" inputFormat and timestampSpec with a record of the stream; see {_GUIDE}"
 )
 OUT_OF_RANGE = (
@@ -37,7 +37,7 @@ OUT_OF_RANGE = (
 def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     """Return why nothing is ingested; empty for no warning. `counts` is None if it was not read.
 
-    Without new evidence the previous warning stays, or each rollover of the tasks would end it.
+    A warning stays until its cause is seen to be gone, or each rollover of the tasks would end it.
     """
     supervisor = facts.supervisor
     if supervisor is None:  # it was not read, is about to be updated, or no longer exists
@@ -45,10 +45,11 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
         return facts.stall if may_run else ""
     if supervisor.suspended:
         return ""
+    previous = "" if _is_resolved(facts.stall, supervisor, counts or {}) else facts.stall
     if counts is None:
-        return facts.stall
+        return previous
     tasks = supervisor.active_tasks
-    if any(_has_rows(counts.get(task.id)) for task in tasks):
+    if _is_ingesting([counts[task.id] for task in tasks if task.id in counts]):
         return ""
     old = {
         task.id
@@ -58,13 +59,20 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     causes = {_cause(task, counts.get(task.id)) for task in tasks if task.id in old}
     # Druid lists the tasks in no fixed order, which must not change the status.
     return next(
-        (each for each in (NO_WORKER, UNPARSEABLE, OUT_OF_RANGE) if each in causes), facts.stall
+        (each for each in (NO_WORKER, UNPARSEABLE, OUT_OF_RANGE) if each in causes), previous
     )
 
 
-def _has_rows(rows: Rows | None) -> bool:
-    """Rows that were thrown away count, because filters do that on purpose."""
-    return rows is not None and rows.processed + rows.with_error + rows.thrown_away > 0
+def _is_ingesting(counts: Sequence[Rows]) -> bool:
+    """Return whether the tasks keep a row, or throw most records away, as a filter does.
+
+    Druid also counts an empty record, such as a Kafka tombstone, as thrown away. So a few of those
+    do not show that the input format is right.
+    """
+    if any(rows.processed or rows.with_error for rows in counts):
+        return True
+    thrown_away = sum(rows.thrown_away for rows in counts)
+    return thrown_away > MIN_RECORDS and thrown_away >= sum(rows.unparseable for rows in counts)
 
 
 def _cause(task: ActiveTask, rows: Rows | None) -> str:
@@ -72,4 +80,18 @@ def _cause(task: ActiveTask, rows: Rows | None) -> str:
         return "" if task.has_started else NO_WORKER
     if rows.unparseable > MIN_RECORDS:
         return UNPARSEABLE
-    return OUT_OF_RANGE if task.distance > MIN_RECORDS else ""
+    is_far_from_end = task.distance is not None and task.distance > MIN_RECORDS
+    return OUT_OF_RANGE if is_far_from_end and not rows.thrown_away else ""
+
+
+def _is_resolved(cause: str, supervisor: Supervisor, counts: Mapping[str, Rows]) -> bool:
+    """Return whether a cause is gone even if no row arrives. Only rows verify an input format."""
+    tasks = supervisor.active_tasks
+    are_all_running = bool(tasks) and all(task.id in counts for task in tasks)
+    if cause == NO_WORKER:
+        return are_all_running or supervisor.is_completed or (supervisor.is_idle and not tasks)
+    if cause == OUT_OF_RANGE:
+        # Near the end is not enough: a recreated topic grows towards the old offset.
+        in_range = (task.distance == 0 or counts[task.id].thrown_away for task in tasks)
+        return supervisor.is_completed or (are_all_running and all(in_range))
+    return False
