@@ -100,7 +100,9 @@ SUPERVISOR_STARTING = "SupervisorStarting"
 Overlord leader.
 """
 SUPERVISOR_RUNNING = "SupervisorRunning"
-"""The supervisor has connected to its stream, is healthy and matches the spec."""
+"""The supervisor has connected to its stream, is healthy and matches the spec. A bounded
+supervisor keeps this reason after it has finished; `status.supervisor.state` is then `COMPLETED`.
+"""
 SUPERVISOR_UNHEALTHY = "SupervisorUnhealthy"
 """Druid reports the supervisor as unhealthy, or lists errors before it has started. See `errors`
 and `detailedState` in `status.supervisor`. The usual causes are an unreachable stream, missing

@@ -165,7 +165,9 @@ def _met(facts: Facts, type_: str) -> Condition:
     if spec.suspend:
         message = f"supervisor {id_} is suspended as specified"
         return Condition(type_, "True", reasons.SUSPENDED, message)
-    return Condition(type_, "True", reasons.SUPERVISOR_RUNNING, f"supervisor {id_} is running")
+    is_completed = facts.supervisor is not None and facts.supervisor.is_completed
+    progress = "has completed its bounded range of offsets" if is_completed else "is running"
+    return Condition(type_, "True", reasons.SUPERVISOR_RUNNING, f"supervisor {id_} {progress}")
 
 
 def _warnings(facts: Facts) -> Iterator[str]:

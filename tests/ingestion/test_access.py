@@ -258,6 +258,16 @@ def test_secret_without_druid_keys_is_reported_as_not_found() -> None:
     assert find(SimulatedApi(secret(token=b"t"))) == missing
 
 
+def test_advice_for_a_secret_with_other_keys_makes_it_usable() -> None:
+    data = {"username": b"u", "password": b"p"}
+    fault = find(SimulatedApi(secret(**data)))
+    allowed = secret(allowed="team-a/load", **data)
+    found = find(SimulatedApi(allowed), auth=login(user="username", word="password"))
+    assert "set spec.auth.usernameKey and spec.auth.passwordKey" in fault.message
+    assert f"add team-a/load to its annotation {secrets.ALLOWED}" in fault.message
+    assert found.credentials == BasicAuth("u", "p")
+
+
 @pytest.mark.parametrize(
     ("tls", "ports_", "goes"),
     [

@@ -327,3 +327,12 @@ def test_termination_of_old_supervisor_is_retried(env: IngestionEnvironment) -> 
         env.sync()
         env.wait(100)
     assert list(env.druid.supervisors) == ["clicks_2"]
+
+
+def test_completed_bounded_supervisor_is_ready_and_not_called_running(env):
+    env.start(KAFKA, "kafka")
+    (supervisor,) = env.druid.supervisors.values()
+    supervisor.state = supervisor.detailed_state = "COMPLETED"
+    env.sync()
+    assert env.condition() == ("True", "SupervisorRunning")
+    assert env.message() == f"supervisor {supervisor.id} has completed its bounded range of offsets"

@@ -28,8 +28,13 @@ ALLOWED = "druid.apache.org/allowed-ingestions"
 `druid,team-b/load`
 """
 
-_DEFAULT_KEYS = (("OperatorUserName", "OperatorPassword"), ("ca.crt",))
-"""A Secret in the object's own namespace needs no annotation if it is read under these keys."""
+_DEFAULT_KEYS = {
+    ("OperatorUserName", "OperatorPassword"): "spec.auth.usernameKey and spec.auth.passwordKey",
+    ("ca.crt",): "spec.tls.caSecretRef.key",
+}
+"""A Secret in the object's own namespace needs no annotation if it is read under these keys. The
+values are the fields that select other keys.
+"""
 
 
 class _UnusableSecret(Exception):
@@ -133,7 +138,8 @@ def _read_allowed(
             return secret
         text = (
             f"{path}: there is no Secret {namespace}/{name} with {' and '.join(keys)}: create it,"
-            f" or correct {path}"
+            f" or correct {path}. If the Secret has other keys, set {_DEFAULT_KEYS[keys]}, and"
+            f" have its owner add {user} to its annotation {ALLOWED}"
         )
         raise _UnusableSecret(Fault(SECRET_NOT_FOUND, text))
     command = ("kubectl", "-n", namespace, "annotate", "secret", name, f"{ALLOWED}={user}")
