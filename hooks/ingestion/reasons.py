@@ -22,7 +22,7 @@ IMMUTABLE_FIELD = "ImmutableField"
 create a new DruidIngestion.
 """
 OTHER_CONTROLLER = "OtherController"
-"""druid-operator manages this object. See docs/guides/druid.md#migrate-from-druid-operator."""
+"""druid-operator manages this object. See docs/operate/druid-operator.md."""
 ROUTER_NOT_FOUND = "RouterNotFound"
 """No Service in the namespace has both Router labels, or its port is ambiguous. See
 docs/guides/druid.md#connect-to-druid.
@@ -61,7 +61,7 @@ retries with a backoff from five seconds to five minutes. The Overlord's log has
 """
 STREAM_CHANGE_NOT_ALLOWED = "StreamChangeNotAllowed"
 """Druid 34 and later do not allow changing the stream or type of a supervisor, because the stored
-offsets depend on them. See docs/guides/druid.md#change-the-topic-or-stream.
+offsets depend on them. See docs/operate/druid-streams.md#change-the-topic-or-stream.
 """
 ID_CONFLICT = "IdConflict"
 """The id is used by another DruidIngestion, a manually submitted task or supervisor, or a previous
@@ -70,7 +70,7 @@ annotation `druid.apache.org/adopt-id`.
 """
 PREVIOUS_RUN_FOUND = "PreviousRunFound"
 """The batch appends rows and ran before the cluster was rebuilt, so it was not submitted. See
-docs/guides/druid.md#after-a-cluster-rebuild.
+docs/operate/recover-druid-init-sql.md#batches-after-a-cluster-rebuild.
 """
 HADOOP_REMOVED = "HadoopRemoved"
 """This Druid has no Hadoop ingestion. Create a new object of type `native-batch` or `sql`."""
@@ -118,7 +118,7 @@ credentials and failing tasks.
 """
 OFFSETS_CONFLICT = "OffsetsConflict"
 """The supervisor's tasks fail to publish, because Druid stores the offsets of a previous topic or
-stream. See docs/guides/druid.md#change-the-topic-or-stream.
+stream. See docs/operate/druid-streams.md#if-you-have-already-edited-the-stream.
 """
 SUPERVISOR_LOST = "SupervisorLost"
 """The supervisor was terminated in Druid, or lost during a failed update. To recreate it, set

@@ -32,6 +32,7 @@ from tests.support.builders import merged
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.pages import (
+    DOCS,
     INGESTION,
     INIT_SQL,
     blocks,
@@ -89,8 +90,8 @@ def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, sh
     manifest = api.replace(merged(manifest, {"metadata": {"finalizers": [OTHER_FINALIZER]}}))
     status = {"taskId": "what-runs", "currentIngestionSpec.json": "{}"}
     manifest = api.replace_status(manifest | {"status": status})
-    title = "Migrate from druid-operator"
-    for block in (*metadata_commands(title, INGESTION), *commands(title, INGESTION)):
+    title, page = "Migrate from druid-operator", DOCS / "operate" / "druid-operator.md"
+    for block in (*metadata_commands(title, page), *commands(title, page)):
         shell.run_shell(block)
     now = live(api, manifest)
     assert (is_operator_managed(manifest), is_operator_managed(now)) == (True, False)

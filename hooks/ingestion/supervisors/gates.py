@@ -136,7 +136,7 @@ def offsets_warning(facts: Facts) -> str:
         return (
             f"{cause}, Druid discards those of added topics such as {min(found.added_topics)!r}, so"
             " each update, resume or scaling duplicates or skips their rows: return to that stream,"
-            " or see docs/guides/druid.md#add-topics-with-a-pattern"
+            " or see docs/operate/druid-streams.md#add-topics-with-a-pattern"
         )
     if facts.supervisor is not None and not facts.supervisor.topics:
         return f"{cause}, they may conflict with its topics, which it has not found yet"
