@@ -141,6 +141,11 @@ def restore(parser: ArgumentParser) -> None:
         action="store_true",
         help="accept the listed omissions, which change behaviour or lose rows",
     )
+    parser.add_argument(
+        "--allow-row-security-bypass",
+        action="store_true",
+        help="accept that policies stop applying to the listed roles, views and functions",
+    )
     _client(parser, "a pgtenant whose database is empty", ", and again for the syncs")
 
 

@@ -1,47 +1,16 @@
-"""Read what an archive contains, through pg_restore.
-
-Its table of contents does not quote names, so a name that is used in SQL always comes from the
-statements of an entry.
-"""
+"""Read what an archive contains, through pg_restore."""
 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
+from hooks.plugin.data.entries import CONTENT, NAME, Entry, complete, parse_contents, unquote
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure
 
-NAME = r'(?:(?:"[^"]*")+|\w+)'
-"""The pattern of an identifier."""
-PUBLIC = "public"
-"""No role can have this name, and it means PUBLIC even in quotes."""
-
-_BY_CATALOG = {
-    "826": "DEFAULT ACL",
-    "1259": "RELATION",
-    "1262": "DATABASE",
-    "2328": "FOREIGN DATA WRAPPER",
-    "2613": "LARGE OBJECT",
-    "2615": "SCHEMA",
-    "2995": "LARGE OBJECT",
-    "3079": "EXTENSION",
-    "3256": "POLICY",
-    "3466": "EVENT TRIGGER",
-    "6100": "SUBSCRIPTION",
-    "6104": "PUBLICATION",
-    "6237": "PUBLICATION TABLES IN SCHEMA",
-}
-_WITHOUT_CATALOG = re.compile(
-    "ACL|COMMENT|SECURITY LABEL|TABLE DATA|SEQUENCE SET|BLOBS|MATERIALIZED VIEW DATA|USER MAPPING"
-    "|STATISTICS DATA|DATABASE PROPERTIES|ENCODING|STDSTRINGS|SEARCHPATH"
-)
-_INSPECTED = ("ACL", "DEFAULT ACL", "EXTENSION", "POLICY", "PUBLICATION", "SCHEMA")
-_ENTRY = re.compile(r"^(\d+); (\d+) \d+ (.*)(?:\n;\tdepends on:(.*))?", re.M)
-_TOKEN = re.compile(r"""--.*|\\.*|"[^"]*"|'[^']*'|[^-\\"';]+|.""")
-_HEADING = re.compile(r"-- TOC entry (\d+) ")
+MAX_DEFINITIONS_MIB = 256
 _UNREADABLE = "cannot read the archive"
 _DAMAGED = (
     "the archive is damaged, or of a newer pg_dump than the image's; copy or dump it again, or"
@@ -53,29 +22,6 @@ for id; do
     if sed -n '/^INSERT /p; / FROM stdin;$/{n;p;}' rows | grep -qvx '\\\.'; then echo "$id"; fi
 done
 """
-_TABLESPACES = """pg_restore -s -f - archive | sed -n "s/^SET default_tablespace = [^'].*/x/p" """
-
-
-@dataclass(frozen=True, slots=True)
-class Entry:
-    """An entry of the table of contents.
-
-    Attributes:
-        kind: one that a restore treats specially; otherwise OBJECT, or PART if it creates none.
-        title: its type, schema, name and owner, for display.
-        parents: the IDs of what it depends on, which need not be in the archive.
-        statements: only for the kinds that a restore examines.
-    """
-
-    id: str
-    kind: str
-    title: str
-    parents: tuple[str, ...] = ()
-    statements: tuple[str, ...] = ()
-
-    def find(self, pattern: str) -> re.Match[str] | None:
-        """Return the first match at the start of a statement."""
-        return next(filter(None, (re.match(pattern, each) for each in self.statements)), None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,65 +53,37 @@ class Archive:
 def read(workspace: Workspace) -> Archive:
     """Verify and read the file `archive`."""
     workspace.run("pg_restore -f /dev/null archive").check(_DAMAGED)  # -l accepts truncated data
-    entries = parse_contents(workspace.read("pg_restore -lvC archive", problem=_UNREADABLE))
-    kinds = {each.kind for each in entries}
-    if "TABLE DATA" in kinds and not kinds & {"RELATION", "EXTENSION"}:
+    listed = parse_contents(workspace.read("pg_restore -lvC archive", problem=_UNREADABLE))
+    workspace.save("list", as_list(each for each in listed if each.kind not in CONTENT))
+    script = _definitions(workspace)
+    entries = complete(listed, script)
+    kinds, ids = {each.kind for each in entries}, {each.id for each in entries}
+    if "TABLE DATA" in kinds and not kinds & {"TABLE", "FOREIGN TABLE", "EXTENSION"}:
         raise Failure("the archive has rows but no tables: dump it again without --data-only")
-    workspace.save("list", as_list(each for each in entries if each.kind in _INSPECTED))
-    script = workspace.read("pg_restore -vC -L list -f - archive", problem=_UNREADABLE)
-    statements, ids = parse_script(script), {each.id for each in entries}
     encoding = re.search(r"^SET client_encoding = '(\w+)';", script, re.M)
-    foreign = [e.id for e in entries if e.kind == "TABLE DATA" and ids.isdisjoint(e.parents[:1])]
+    foreign = [e.id for e in entries if e.kind == "TABLE DATA" and e.part_of not in ids]
     with_rows = workspace.read(_WITH_ROWS, *foreign, problem=_UNREADABLE) if foreign else ""
     return Archive(
-        tuple(replace(each, statements=tuple(statements.get(each.id, ()))) for each in entries),
+        entries,
         encoding[1] if encoding else "UTF8",
         frozenset(with_rows.split()),
-        bool(workspace.read(_TABLESPACES, problem=_UNREADABLE)),
+        bool(re.search("^SET default_tablespace = [^']", script, re.M)),
     )
 
 
-def parse_contents(text: str) -> list[Entry]:
-    """Parse the output of `pg_restore --list --verbose`."""
-    return [
-        Entry(id_, _kind(catalog, title), title.strip(), tuple(parents.split()))
-        for id_, catalog, title, parents in _ENTRY.findall(text)
-    ]
+def _definitions(workspace: Workspace) -> str:
+    """Return the SQL of the file `list`. Function bodies can make it too long for `read`."""
+    output = bytearray()
 
+    def write(chunk: bytes) -> None:
+        output.extend(chunk)
+        if len(output) > MAX_DEFINITIONS_MIB * 2**20:
+            raise Failure(f"{_UNREADABLE}: its schema exceeds {MAX_DEFINITIONS_MIB} MiB of SQL")
 
-def _kind(catalog: str, title: str) -> str:
-    if catalog != "0":  # the title of a table in the schema DATA also starts with TABLE DATA
-        return _BY_CATALOG.get(catalog, "OBJECT")
-    return found[0] if (found := _WITHOUT_CATALOG.match(title)) else "PART"
-
-
-def parse_script(text: str) -> dict[str, list[str]]:
-    """Split verbose SQL without function bodies into statements, by the ID of their entry."""
-    found: dict[str, list[str]] = defaultdict(list)
-    entry, tokens = "", list[str]()
-    for token in (each[0] for each in _TOKEN.finditer(text)):
-        if heading := _HEADING.match(token):
-            entry = heading[1]
-        elif token == ";":  # noqa: S105  no password
-            statement, tokens = "".join(tokens).strip(), []
-            if not statement.startswith(("SET ", "RESET ", "SELECT pg_catalog.set_config(")):
-                found[entry].append(statement)
-        elif not token.startswith(("--", "\\")):
-            tokens.append(token)
-    return found
+    workspace.run("pg_restore -vC -L list -f - archive", write=write).check(_UNREADABLE)
+    return output.decode(errors="surrogateescape")
 
 
 def as_list(entries: Iterable[Entry]) -> list[str]:
     """Return the lines of a file for `pg_restore --use-list`."""
     return [f"{each.id};" for each in entries]
-
-
-def quote(name: str) -> str:
-    """Return a name as an SQL identifier."""
-    return '"' + name.replace('"', '""') + '"'
-
-
-def unquote(identifier: str) -> str:
-    """Return the name that an SQL identifier stands for."""
-    is_quoted = identifier.startswith('"')
-    return identifier[1:-1].replace('""', '"') if is_quoted else identifier.lower()

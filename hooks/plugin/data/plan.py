@@ -5,20 +5,22 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from hooks.plugin.data import privileges, settings
-from hooks.plugin.data.archive import NAME, PUBLIC, Archive, Entry, quote, unquote
+from hooks.plugin.data import privileges, row_security, settings
+from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
+from hooks.plugin.data.entries import NAME, PROPERTIES, PUBLIC, RELATIONS, Entry, quote, unquote
 from hooks.plugin.kubectl import Failure
 from hooks.plugin.report import printable
 
-_OF_DATABASE = ("DATABASE", "DATABASE PROPERTIES", "ENCODING", "STDSTRINGS", "SEARCHPATH")
+_OF_DATABASE = ("DATABASE", "DATABASE PROPERTIES")
 _OF_OBJECT = ("ACL", "COMMENT", "SECURITY LABEL", "TABLE DATA", "SEQUENCE SET")
 _ADMINISTRATIVE = (
     *("EVENT TRIGGER", "FOREIGN DATA WRAPPER", "PUBLICATION TABLES IN SCHEMA"),
     *("SUBSCRIPTION", "USER MAPPING"),  # with these two, a copy would use the source's passwords
 )
 _EXTENSION = rf"CREATE EXTENSION IF NOT EXISTS ({NAME}) WITH SCHEMA ({NAME})"
-_LOCKS = {"RELATION": 4, "OBJECT": 2, "SCHEMA": 1, "POLICY": 1, "COMMENT": 1}
+_LOCKS = dict.fromkeys(PROPERTIES, 0) | dict.fromkeys((*RELATIONS, "INDEX", "SEQUENCE"), 4)
+_LOCKS |= {"SCHEMA": 1, "POLICY": 1, "COMMENT": 1}
 """The most that an entry adds. A table has a row type, and a TOAST table with an index."""
 
 
@@ -28,6 +30,7 @@ class Plan:
 
     Attributes:
         losses: the omissions that change an application's behaviour or lose rows.
+        bypasses: how row security would stop applying, and the remedies.
         notes: the other omissions.
         locks: an estimate of how many it holds at its end.
     """
@@ -37,6 +40,7 @@ class Plan:
     after: list[str] = field(default_factory=list)
     last: list[Entry] = field(default_factory=list)
     losses: list[str] = field(default_factory=list)
+    bypasses: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     locks: int = 0
 
@@ -68,10 +72,13 @@ def build(
     translated = privileges.translate(grants, roles, logins, target)
     plan.before += translated.before
     plan.after += [*privileges.policies(policies.values(), roles), *translated.after]
+    known = {archive.owner, *mapped}.union(*map(privileges.named_roles, kept))
+    becoming = sorted(e for e in known - {"", "pg_database_owner"} if roles.get(e) == target.role)
+    plan.bypasses = row_security.bypasses(kept, becoming, archive.owner)
     plan.losses += settings.losses(archive, target)
     plan.notes += ["left out: the tablespaces"] * archive.has_tablespaces
     plan.notes += [*settings.notes(archive), *translated.notes]
-    plan.locks = sum(_LOCKS.get(each.kind, 0) for each in kept)
+    plan.locks = sum(_LOCKS.get(each.kind, 2) for each in kept)
     plan.locks += len({each.on for each in grants if each.on.startswith("LARGE OBJECT ")})
     return plan
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from hooks.plugin.data.archive import NAME, PUBLIC, Entry, quote, unquote
 from hooks.plugin.data.database import Database
+from hooks.plugin.data.entries import NAME, PUBLIC, Entry, quote, unquote
 from hooks.plugin.kubectl import Failure
 from hooks.plugin.report import printable
 
@@ -69,6 +69,15 @@ def grants_of(entry: Entry) -> Iterator[Grant]:
 def closes_to_public(entry: Entry) -> bool:
     """Return whether an ACL revokes from PUBLIC, other than to grant to it again."""
     return {each.verb for each in grants_of(entry) if each.role == PUBLIC} == {"REVOKE"}
+
+
+def named_roles(entry: Entry) -> set[str]:
+    """Return the owner of an entry, and the roles in its grants or its policy."""
+    if entry.kind in ("ACL", "DEFAULT ACL"):
+        matches = filter(None, map(_GRANT.fullmatch, entry.statements))
+        return {entry.owner, *(unquote(each[6]) for each in matches)}
+    listed = (each[3] or "" for each in map(_POLICY.fullmatch, entry.statements) if each)
+    return {entry.owner, *map(unquote, re.findall(NAME, " ".join(listed)))}
 
 
 def policies(entries: Iterable[Entry], roles: Mapping[str, str]) -> Iterator[str]:

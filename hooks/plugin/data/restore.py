@@ -11,7 +11,7 @@ from typing import IO
 
 from hooks.commands import EXIT_FAILURE, kinds
 from hooks.plugin import sync, sync_requests
-from hooks.plugin.data import account, archive, database, plan, pod, progress
+from hooks.plugin.data import account, archive, database, plan, pod, progress, row_security
 from hooks.plugin.data.workspace import Disconnected, Workspace
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import Reference
@@ -34,6 +34,7 @@ _STATEMENT_FAILED = 3
 """The exit code of psql after an error in SQL."""
 _QUIET = "SET client_min_messages = error;"
 _UNKNOWN = "the database is either still empty or completely restored, so repeat the command"
+_BYPASS = "row security stops applying to the following, as one role will own everything:"
 _GUIDE = "docs/guides/dump-restore.md"
 
 
@@ -50,7 +51,8 @@ def main(kubectl: Kubectl, arguments: Namespace) -> int:
             pod.started(kubectl, tenant, arguments) as at,
         ):
             mapped, may_skip = dict(arguments.role), arguments.skip_unrestorable
-            restore(at, file, _access(logins), mapped, may_skip=may_skip)
+            may_bypass = arguments.allow_row_security_bypass
+            restore(at, file, _access(logins), mapped, may_skip=may_skip, may_bypass=may_bypass)
             pending["ANALYZE"] = f"{psql} -- -c ANALYZE"
             pending["the sync"] = account.command(kubectl, "sync", *references)
             progress.note(f"Restored {arguments.file} into {tenant.reference}.")
@@ -71,6 +73,7 @@ def restore(
     mapped: Mapping[str, str],
     *,
     may_skip: bool = False,
+    may_bypass: bool = False,
 ) -> None:
     """Commit the archive, or raise Failure. The arguments are those of `plan.build`."""
     progress.stage("Checking the database")
@@ -83,7 +86,16 @@ def restore(
     target = database.read(workspace, contents.encoding)
     planned = plan.build(contents, target, logins, mapped)
     _check_plan(planned, target, may_skip=may_skip)
+    if planned.bypasses and not may_bypass:
+        heading = f"nothing was restored; pass {row_security.FLAG} to accept that {_BYPASS}"
+        raise Failure("\n  ".join([heading, *map(printable, planned.bypasses)]))
+    if planned.bypasses:
+        progress.note(f"warning: {_BYPASS}", *(f"  {each}" for each in planned.bypasses))
     progress.note(*(f"left out: {each}" for each in planned.losses), *planned.notes)
+    _commit(workspace, planned, contents)
+
+
+def _commit(workspace: Workspace, planned: plan.Plan, contents: archive.Archive) -> None:
     progress.stage("Restoring")
     workspace.save("before", [database.BEGIN, *planned.before])
     workspace.save("objects", archive.as_list(planned.objects))

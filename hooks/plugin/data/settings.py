@@ -6,8 +6,9 @@ import json
 import re
 from collections.abc import Iterator
 
-from hooks.plugin.data.archive import NAME, Archive, unquote
+from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
+from hooks.plugin.data.entries import NAME, unquote
 
 _SETTING = rf"ALTER (?:ROLE ({NAME}) IN )?DATABASE {NAME} SET ({NAME}) "
 _OPTION = re.compile(r"(\w+) = '([^']*)'")

@@ -59,6 +59,13 @@ class Team:
         variables["PGPASSWORD"] = server.superuser.password
         return subprocess.check_output(command, env=variables, text=True)
 
+    def bring(self, *statements, options=()):
+        """Dump a source in which the superuser has run these statements, and create the target."""
+        self.create(self.source)
+        self.env.as_superuser(*statements, database=self.source)
+        self.pg_dump(self.source, "-Fc", "-f", "a.dump", *options)
+        self.create(self.target)
+
     def rows(self, query, login=None):
         return self.env.postgres.sql(query, database=self.env.name, login=login or self.env.login())
 

@@ -7,8 +7,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hooks.plugin.data import plan, privileges
-from hooks.plugin.data.archive import Archive, Entry, parse_script, quote
+from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
+from hooks.plugin.data.entries import Entry, parse_script, quote
 from hooks.plugin.kubectl import Failure
 from tests.support.tables import rows
 
@@ -121,7 +122,7 @@ def test_any_name_stays_text(name, role):
     table = f"{quote(name)}.{quote(name)}"
     grant = f"GRANT SELECT({quote(name)}) ON TABLE {table} TO {quote(role)};"
     head = f"CREATE POLICY {quote(name)} ON {table} TO"
-    found = parse_script(f"-- TOC entry 1 (\n{grant}\n-- TOC entry 2 (\n{head} {quote(role)};\n")
+    found, _ = parse_script(f"-- TOC entry 1 (\n{grant}\n-- TOC entry 2 (\n{head} {quote(role)};\n")
     acl, policy = (Entry(id_, "", "", statements=tuple(each)) for id_, each in found.items())
     assert list(map(str, privileges.grants_of(acl))) == [grant]
     assert list(privileges.policies([policy], {role: "new"})) == [f'{head} "new";']

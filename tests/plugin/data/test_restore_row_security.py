@@ -1,0 +1,88 @@
+"""A restore never switches row security off silently."""
+
+from dataclasses import replace
+
+import pytest
+
+from hooks.plugin.data.entries import Entry
+from hooks.plugin.data.row_security import FLAG, bypasses
+from tests.support.tables import rows
+
+NOTES = (
+    "CREATE TABLE notes AS SELECT n % 2 = 0 AS published FROM generate_series(1, 6) n",
+    "ALTER TABLE notes ENABLE ROW LEVEL SECURITY",
+)
+VIEW_OF_ANOTHER_ROLE = (
+    *NOTES,
+    "CREATE POLICY visible ON notes USING (published); ALTER TABLE notes OWNER TO {me}",
+    "CREATE ROLE {aside}; GRANT SELECT ON notes TO {aside}",
+    "CREATE VIEW api AS TABLE notes; ALTER VIEW api OWNER TO {aside}",
+)
+
+
+@pytest.mark.matrix
+def test_view_of_another_role_stops_the_restore_and_the_remedy_hides_the_rows(team, env):
+    team.bring(*VIEW_OF_ANOTHER_ROLE, "CREATE MATERIALIZED VIEW cached AS TABLE api")
+
+    refused, contents = team.restore("--skip-unrestorable"), team.contents()
+    ended = team.restore(FLAG)
+    env.as_owner(refused.stderr.partition("run as the Tenant's role: ")[2])
+
+    assert "VIEW public.api, which reads TABLE public.notes" in refused.stderr
+    assert contents == []
+    assert "warning: row security stops applying" in ended.stderr
+    assert team.rows("TABLE api") == [(True,)] * 3
+    assert team.rows("TABLE cached") == [(True,)] * 3
+
+
+@pytest.mark.matrix
+def test_owner_of_only_the_database_stops_the_restore_unless_it_becomes_a_login(team):
+    team.bring(*NOTES, "CREATE POLICY visible ON notes TO {me} USING (published)")
+    application = team.login("app", access="ReadWrite")
+
+    refused = team.restore("--skip-unrestorable")
+    ended = team.restore(f"--role {team.source}={team.target}_app")
+
+    assert f"the role {team.source}, which becomes the Tenant's role" in refused.stderr
+    assert ended.returncode == 0, ended.stderr
+    assert team.rows("TABLE notes", application) == [(True,)] * 3
+
+
+@pytest.mark.exhaustive
+def test_view_that_reads_as_its_invoker_needs_no_flag(team):
+    team.bring(*VIEW_OF_ANOTHER_ROLE, "ALTER VIEW api SET (security_invoker)")
+    reader = team.login("reader")
+    team.restore()
+    assert team.rows("TABLE api", reader) == [(True,)] * 3
+
+
+TABLE = Entry("1", "TABLE", "", statements=("CREATE TABLE s.t ()",), owner="app")
+FORCED = replace(TABLE, statements=("ALTER TABLE ONLY s.t FORCE ROW LEVEL SECURITY",))
+VIEW = Entry("2", "VIEW", "", ("1",), owner="api")
+INVOKER = replace(VIEW, statements=("CREATE VIEW s.v WITH (security_invoker='true') AS",))
+DEFINER = Entry("3", "FUNCTION", "", statements=("LANGUAGE sql SECURITY DEFINER",), owner="api")
+
+
+@rows(
+    ("entries", "is_bypassed"),
+    {
+        "view": ([TABLE, VIEW], True),
+        "rule": ([TABLE, replace(VIEW, kind="RULE")], True),
+        "the owner's view": ([TABLE, replace(VIEW, owner="app")], False),
+        "view on another table": ([TABLE, replace(VIEW, parents=("7",))], False),
+        "forced": ([FORCED, VIEW, DEFINER], False),
+        "invoker": ([TABLE, INVOKER], False),
+        "materialized invoker": (
+            [TABLE, INVOKER, Entry("4", "MATERIALIZED VIEW", "", ("2",), owner="api")],
+            True,
+        ),
+        "definer": ([TABLE, DEFINER], True),
+        "the owner's definer": ([TABLE, replace(DEFINER, owner="app")], False),
+        "only in a string": ([TABLE, replace(DEFINER, statements=("' SECURITY DEFINER'",))], False),
+        "another role's table": ([replace(TABLE, owner="postgres")], True),
+        "pg_database_owner": ([replace(TABLE, owner="pg_database_owner")], False),
+    },
+)
+def test_bypass_needs_a_role_other_than_the_tables_owner(entries, is_bypassed):
+    enabled = Entry("9", "ROW SECURITY", "", part_of="1")
+    assert bool(bypasses([*entries, enabled], ["app"], "app")) is is_bypassed
