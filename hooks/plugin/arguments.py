@@ -157,7 +157,7 @@ def _client(parser: ArgumentParser, text: str, other_waits: str = "") -> None:
     parser.add_argument(
         "--image",
         type=not_empty,
-        default="postgres:18",
+        default="docker.io/library/postgres:18",
         help="the Pod's image (default: %(default)s)",
     )
     parser.add_argument(

@@ -90,7 +90,7 @@ def test_archive_without_tables_is_refused(team):
 
 @pytest.mark.exhaustive
 def test_lost_result_is_reported_as_unknown(team):
-    team.pods.transport = '[ -e sent ] || "$@"'
+    team.pods.transport = '"$@" >reply; [ -e sent ] || cat reply'
     ended = team.restore()
     assert "either still empty or completely restored" in ended.stderr
     assert team.contents() == COMPLETE
