@@ -35,7 +35,7 @@ $(STAMP): requirements-dev.txt
 		{ echo "Python 3.11 or later is needed; set PYTHON=/path/to/python3" >&2; exit 1; }
 	@$(PYTHON) -m hooks_demo.virtualenv $(VENV)
 	@echo "Installing the pinned requirements into $(VENV)"
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.txt
+	@$(BIN)/python -m hooks_demo.requirements
 	@touch $@
 
 venv: $(STAMP) ## Install the pinned requirements

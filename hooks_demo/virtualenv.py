@@ -6,27 +6,20 @@ standard library of Python 3.8.
 
 from __future__ import annotations
 
-import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+from hooks_demo.requirements import pinned
 from hooks_demo.servers.programs import NotDownloaded, programs
 
 VERSIONS = ("3.13", "3.12", "3.11", "3.14")
 """Those for which cel-expr-python has wheels. The first is that of the image, and is preferred."""
 
-_REQUIREMENTS = Path(__file__).parents[1] / "requirements-dev.txt"
 _NEEDED = "Python 3.11 to 3.14, with its module venv"
 # Debian packages ensurepip separately. A free-threaded build, which has a flag, lacks wheels too.
 _PROBE = "import ensurepip, sys; print('%d.%d' % sys.version_info[:2] + sys.abiflags)"
-
-
-def pinned(name: str) -> str:
-    """Return the lines of requirements-dev.txt that pin a package, with its hashes."""
-    entry = rf"^{re.escape(name)}==(?:.*\\\n)*.*\n"
-    return "".join(re.findall(entry, _REQUIREMENTS.read_text(), re.MULTILINE))
 
 
 def _output(*command: str | Path) -> str | None:

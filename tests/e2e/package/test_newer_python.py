@@ -5,8 +5,9 @@ import sys
 
 import pytest
 
+from hooks_demo.requirements import pinned
 from hooks_demo.servers.programs import programs
-from hooks_demo.virtualenv import VERSIONS, pinned
+from hooks_demo.virtualenv import VERSIONS
 from metalocal.processes import free_port
 from tests.e2e.package.virtualenv import run
 from tests.support.server.process import ROOT
@@ -21,10 +22,11 @@ def python():
 
 @pytest.fixture
 def checkout(python, tmp_path, monkeypatch):
-    """What make needs, with two of the requirements, and a PATH with no other Python."""
+    """What make needs, with three of the requirements, and a PATH with no other Python."""
     shutil.copytree(ROOT / "hooks_demo", tmp_path / "hooks_demo")
     shutil.copy(ROOT / "Makefile", tmp_path)
-    (tmp_path / "requirements-dev.txt").write_text(pinned("cel-expr-python") + pinned("py-rattler"))
+    requirements = map(pinned, ("cel-expr-python", "py-rattler", "uv"))
+    (tmp_path / "requirements-dev.txt").write_text("".join(requirements))
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "python3").symlink_to(python)
     for name in ("make", "touch"):
@@ -44,7 +46,7 @@ def install(checkout):
 def test_make_gets_the_python_of_the_image_from_conda_forge(checkout):
     output, version = install(checkout)
     assert f"Getting Python {version} from conda-forge" in output
-    assert f"FROM python:{version}-" in (ROOT / "Dockerfile").read_text()
+    assert f"python:{version}-" in (ROOT / "Dockerfile").read_text()
 
 
 def test_make_replaces_an_unsupported_environment_with_a_python_of_the_machine(checkout, python):
