@@ -12,9 +12,10 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
 
 from rich.console import Console
@@ -97,7 +98,7 @@ def main(arguments: argparse.Namespace) -> int:
                 _print_overview(running, console)
                 if not arguments.once:  # it deletes these files when it exits
                     _print_usage(running, console)
-                view = View(Demo.of(running, files), console)
+                view = View(Demo.of(running, files, _supply_printer(console)), console)
                 try:
                     return view.watch(stopped, once=arguments.once)
                 finally:
@@ -124,6 +125,14 @@ def _print_overview(running: Sandbox, console: Console) -> None:
         console.print("             PostgresClusters are skipped, because there is no node")
     console.print("  simulated  Metacontroller and External Secrets")
     console.print("All Instances use the local PostgreSQL.")
+
+
+def _supply_printer(console: Console) -> Callable[[str], None]:
+    @cache  # the Instance is supplied again after every edit
+    def print_once(name: str) -> None:
+        console.print(f"The files have no PostgreSQLInstance, so the demo supplies '{name}'.")
+
+    return print_once
 
 
 def _print_usage(running: Sandbox, console: Console) -> None:

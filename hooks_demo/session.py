@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import shlex
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from hooks.initsql.status import STATE
@@ -12,6 +12,8 @@ from hooks.initsql.status import ready as init_sql_ready
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.druids import INGESTION
+from hooks_demo.local import defaults
+from hooks_demo.local.fixture import lookup
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER, as_stored
 from hooks_demo.samples import INSTANCE, localized
 from hooks_demo.sandbox import NAMESPACE, Sandbox
@@ -69,6 +71,19 @@ def _is_invalid_instance(manifest: Manifest, cluster: Cluster) -> bool:
     return False
 
 
+def _default_instances(objects: list[Manifest], cluster: Cluster) -> list[Manifest]:
+    """Return the Instances that the Tenants refer to, unless the objects include an Instance."""
+    if any(each.get("kind") == INSTANCE for each in objects):
+        return []
+    named = {
+        name: defaults.instance(each, ())
+        for each in objects
+        if each.get("kind") == TENANT
+        and isinstance(name := lookup(each, "spec", "instanceRef"), str)
+    }
+    return [each for each in named.values() if not _is_invalid_instance(each, cluster)]
+
+
 def _is_for_other_tools(manifest: Manifest) -> bool:
     """Return whether this is a Kustomization, or a Job that only a GitOps tool can create."""
     is_generated = manifests.metadata(manifest).get("generateName") and not manifests.name(manifest)
@@ -95,13 +110,22 @@ class Demo:
     _announced: set[str] = field(default_factory=set)
 
     @classmethod
-    def of(cls, sandbox: Sandbox, files: Files) -> Demo:
-        """Create the demo for these files, without applying them yet."""
+    def of(
+        cls, sandbox: Sandbox, files: Files, on_supply: Callable[[str], None] | None = None
+    ) -> Demo:
+        """Create the demo for these files, without applying them yet.
+
+        With `on_supply`, files without an Instance get default ones, and it receives their names.
+        """
 
         def adapt(objects: list[Manifest]) -> list[Manifest]:
             objects = [as_stored(each) for each in objects if not _is_for_other_tools(each)]
             if sandbox.pods is None:
                 objects = [each for each in objects if each.get("kind") != POSTGRES_CLUSTER.kind]
+            if on_supply:
+                for instance in _default_instances(objects, sandbox.cluster):
+                    on_supply(manifests.name(instance))
+                    objects.append(instance)
             rejected = [each for each in objects if _is_invalid_instance(each, sandbox.cluster)]
             accepted = [each for each in objects if each not in rejected]
             adapted = [*localized(accepted, sandbox.local_server, NAMESPACE), *rejected]

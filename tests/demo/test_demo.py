@@ -20,6 +20,7 @@ from hooks.__main__ import main
 from hooks_demo.screen import Screen, table
 from hooks_demo.session import Line
 from hooks_demo.shipped import ROOT
+from tests.support.docs.pages import blocks
 from tests.support.server.process import children_of, until
 
 pytestmark = pytest.mark.servers
@@ -74,6 +75,16 @@ def test_once_makes_samples_ready_and_verifies_credentials(
     assert "logged in as orders_reader in database orders" in output
     assert "everything is Ready" in output
     assert f"{tempfile.gettempdir()}/database-hooks-" not in output  # it has been deleted
+
+
+def test_tenant_of_the_readme_gets_an_instance(tmp_path, capsys):
+    (block,) = blocks(ROOT / "README.md", "yaml")
+    (tmp_path / "tenant.yaml").write_text(block.text)
+    code = main(["demo", "--once", str(tmp_path)])
+    output = capsys.readouterr().out
+    assert code == 0, output
+    assert "The files have no PostgreSQLInstance, so the demo supplies 'shared'." in output
+    assert "logged in as orders in database orders" in output
 
 
 PUBLISHED = """

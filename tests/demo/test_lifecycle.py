@@ -29,6 +29,7 @@ from metalocal.files import Files
 from tests.support.accounts.controller import INSTANCES, TENANTS
 from tests.support.demo import TEAM, DemoEnvironment, shared, tenant
 from tests.support.server.process import children_of
+from tests.support.tables import rows
 
 pytestmark = pytest.mark.servers
 
@@ -158,6 +159,24 @@ def test_demo_once_waits_for_an_unavailable_dependency(monkeypatch, reason, code
     demo = SimpleNamespace(session=session, observe=lambda: next(seen), logins=lambda _: [])
     view = ui.View(demo, Console(file=io.StringIO()))
     assert view.watch(threading.Event(), once=True) == code
+
+
+@rows(
+    ("objects", "expected"),
+    {
+        "one for each name": (
+            [tenant(name, instanceRef=name[0]) for name in ("a", "a2", "b")],
+            ["a", "b"],
+        ),
+        "misspelt name": ([shared(), tenant("a", instanceRef="shard")], []),
+        "invalid name": ([tenant("a", instanceRef="No Name"), tenant("b", instanceRef=[])], []),
+        "no spec": ([tenant("a") | {"spec": None}], []),
+    },
+)
+def test_instances_are_supplied_only_to_files_without_one(live, objects, expected):
+    supplied = []
+    Demo.of(live.sandbox, Files(()), on_supply=supplied.append).session.fit(objects)
+    assert supplied == expected
 
 
 def test_pipe_gets_the_message_of_a_state_only_once_it_has_lasted(live, tmp_path, monkeypatch):
