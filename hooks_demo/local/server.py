@@ -14,7 +14,7 @@ from typing import cast
 
 import flask
 from werkzeug.exceptions import BadRequest, Forbidden, HTTPException, InternalServerError
-from werkzeug.serving import make_server
+from werkzeug.serving import WSGIRequestHandler, make_server
 
 from hooks import shipped
 from hooks.commands import print_errors, request_files
@@ -29,6 +29,17 @@ from hooks_demo.local.servers import Servers, temporary_servers
 
 _HOST = "127.0.0.1"
 _CURL_HINT = "send a file with --data-binary @FILE, because curl's -d removes its line breaks"
+
+
+class _RequestHandler(WSGIRequestHandler):
+    """Keeps Werkzeug's own format out of the log."""
+
+    def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
+        """Log nothing, because the application reports each request."""
+
+    def log_error(self, template: str, *values: object) -> None:
+        """Report a request that does not reach the application."""
+        report("error", template % values)
 
 
 def main(arguments: argparse.Namespace) -> int:
@@ -49,8 +60,9 @@ def main(arguments: argparse.Namespace) -> int:
 def _serve(listener: socket.socket, servers: Servers) -> None:
     servers.prepare(with_openbao=True)
     port, turn = listener.getsockname()[1], threading.Lock()
+    app = create_app(servers, turn)
     server = make_server(
-        _HOST, port, create_app(servers, turn), threaded=True, fd=listener.fileno()
+        _HOST, port, app, threaded=True, request_handler=_RequestHandler, fd=listener.fileno()
     )
     sample = shlex.quote(f"@{shipped.root() / 'samples' / 'postgresqltenant-minimal.yaml'}")
     print(  # noqa: T201  command output

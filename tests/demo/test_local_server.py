@@ -60,6 +60,15 @@ def test_curl_of_the_readme_gets_the_recorded_answer_and_logs_the_effects(server
     assert "effect: database created: database=orders" in server.log.read_text()
 
 
+def test_log_has_only_readable_lines(server):
+    before = len(server.log.read_text())
+    server.curl("/healthz")
+    server.curl("/missing")
+    server.curl("/healthz", "--request", "NOT HTTP")
+    lines = server.log.read_text()[before:].splitlines()
+    assert [line.partition(":")[0] for line in lines] == ["error", "error"]
+
+
 @pytest.mark.exhaustive
 def test_every_recorded_call_gets_its_answer(server):
     for path in sorted(CALLS.glob("*.call.json")):
