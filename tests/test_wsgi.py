@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import socket
 import subprocess
@@ -15,6 +16,7 @@ from hooks_demo.servers.certificates import Authority
 from tests.support.docs.pages import blocks
 from tests.support.server.process import ROOT, environ, kubeconfig
 from tests.support.server.stubs import bearer
+from tests.support.tables import rows
 
 pytestmark = pytest.mark.servers
 
@@ -55,6 +57,31 @@ def test_gunicorn_serves_hooks_with_tls_and_token(settings: dict[str, str], tmp_
             server.terminate()
             server.wait(60)
     assert statuses == [200, 401, 401]
+
+
+GUNICORN = "gunicorn hooks.wsgi:app --bind 127.0.0.1:0 --no-control-socket"
+FLASK = "flask --app hooks.wsgi run --port 0"
+
+
+@rows(
+    ("command", "kept", "problem"),
+    {
+        "gunicorn": (GUNICORN, "PATH", "hooks: HOOK_TOKEN_FILES: is required"),
+        "flask": (FLASK, "PATH", "hooks: OPENBAO_ADDRESS: is required"),
+        "no cluster": (FLASK, "(?!KUBECONFIG)", "hooks: Kubernetes"),
+    },
+)
+def test_server_exits_with_what_is_missing(settings, tmp_path, command, kept, problem):
+    env = {name: value for name, value in settings.items() if re.match(kept, name)}
+    env["HOME"] = str(tmp_path)
+    arguments = [sys.executable, "-m", *command.split()]
+    result = subprocess.run(
+        arguments, cwd=ROOT, env=env, capture_output=True, text=True, check=False
+    )
+    assert result.returncode == 4
+    assert problem in result.stderr
+    assert "run hooks serve --local" in result.stderr
+    assert "Traceback" not in result.stderr
 
 
 @pytest.mark.exhaustive
