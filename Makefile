@@ -6,8 +6,8 @@ VENV ?= .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.requirements-dev
 
-# Three workers keep two cores busy. Each collects all tests, and starts its own servers.
-WORKERS ?= 3
+# tests/support/workers.py derives the number from the available cores and memory.
+WORKERS ?= auto
 # Ends a test that hangs. The slowest one takes about a minute on an idle machine.
 TEST_SECONDS ?= 900
 PYTEST := $(BIN)/python -m pytest $(PYTEST_OPTIONS)
@@ -47,7 +47,6 @@ demo: $(STAMP) ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: re
 test: $(STAMP) ## Run the tests, with a real PostgreSQL and OpenBao
 	@$(PARALLEL) --durations 10 $(TESTS)
 
-test-unit: WORKERS = 2
 test-unit: $(STAMP) ## Run the tests that need no server
 	@$(PARALLEL) -m "not servers" $(TESTS)
 
