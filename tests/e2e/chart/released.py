@@ -4,7 +4,7 @@ Each folder in `installed` is named after a commit and has:
 
 *.tgz             its two charts, as `helm package` wrote them
 values.yaml       the values in its documentation
-every-value.yaml  all other values
+every-value.yaml  its other values
 overlay/          the overlay in its documentation, with components
 applied.yaml      the output of `kubectl kustomize` for that overlay, at that commit
 """
@@ -24,6 +24,8 @@ HERE = ("--namespace", NAMESPACE)
 KINDS = ("--set", "druid=true", "--set", "initSql=true")
 INSTALLED = Path(__file__).with_name("installed")
 COMMITS = sorted(INSTALLED.iterdir())
+PREVIOUS = INSTALLED / "cc36447"
+"""The latest release."""
 
 
 @dataclass(frozen=True)

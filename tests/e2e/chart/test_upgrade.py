@@ -8,6 +8,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,7 @@ from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from metalocal.processes import free_port
 from tests.e2e.chart.admin import Admin
-from tests.e2e.chart.released import COMMITS, HERE, NAMESPACE, Overlay, Release
+from tests.e2e.chart.released import COMMITS, HERE, NAMESPACE, PREVIOUS, Overlay, Release
 from tests.e2e.chart.rendering import CHART, identity
 from tests.support.cluster import pod
 from tests.support.cluster.administrator import administrator
@@ -27,17 +28,19 @@ from tests.support.cluster.control_plane import ControlPlane
 from tests.support.cluster.installation import Installation
 from tests.support.manifests.files import ROOT, SAMPLES, Manifest, load
 
-CLUSTER = "compositecontrollers,decoratorcontrollers,clusterroles,clusterrolebindings"
+CLUSTER = (
+    "compositecontrollers,decoratorcontrollers,clusterroles,clusterrolebindings,clustersecretstores"
+)
 NAMESPACED = (
     "deployments,services,serviceaccounts,secrets,configmaps,roles,rolebindings,networkpolicies,"
     "poddisruptionbudgets"
 )
 OURS = ("-l", "app.kubernetes.io/name=database-hooks")
 WAYS = ("values", "every-value", "overlay")
-CASES = [  # CI tries each way once, on another commit
-    pytest.param((commit, way), marks=() if row % len(WAYS) == column else pytest.mark.release)
-    for row, commit in enumerate(COMMITS)
-    for column, way in enumerate(WAYS)
+IN_CI = ((PREVIOUS, "every-value"), (PREVIOUS, "overlay"))
+CASES = [
+    pytest.param(case, marks=() if case in IN_CI else pytest.mark.release)
+    for case in product(COMMITS, WAYS)
 ]
 CERTIFICATES = {"every-value": "hook-tls", "overlay": "database-hooks-tls"}
 """The certificate's Secret, for installations that used HTTPS before it was generated."""
