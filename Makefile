@@ -53,7 +53,7 @@ test-unit: $(STAMP) ## Run the tests that need no server
 test-exhaustive: $(STAMP) ## Run the slow scenarios, and those for every fault, message or stored format
 	@$(PARALLEL) -m "(exhaustive or release) and not e2e" $(TESTS)
 
-test-release: ## Run the suites of .ci/run with every version, case and earlier release
+test-release: ## Run the suites of .ci/run with every test, version and earlier release
 	@.ci/run --release
 
 check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
@@ -83,7 +83,8 @@ e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
-		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant tests/plugin/data
+		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant \
+		tests/plugin/data tests/security
 
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser

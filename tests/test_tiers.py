@@ -2,7 +2,9 @@
 
 import pytest
 
+from tests.support.server.process import ROOT
 from tests.support.tables import rows
+from tests.support.tiers import read_list
 
 SUITE = """
 import pytest
@@ -29,13 +31,33 @@ def test_slow(case): pass
         "end-to-end tier": (["-m", "e2e"], ["cluster"]),
         "tier": (["-m", "exhaustive"], ["slow[old]", "slow[new]"]),
         "CI": (["-m", "exhaustive", "--skip-release"], ["slow[new]"]),
+        "listed function": (["tests/test_a.py", "--only=function.txt"], ["slow[old]", "slow[new]"]),
+        "listed file": (["-m", "not release", "--only=file.txt"], ["quick", "slow[new]"]),
+        "listed directory": (["-m", "not release", "--only=directory.txt"], ["cluster"]),
     },
 )
 def test_selection(pytester: pytest.Pytester, arguments, expected):
     pytester.makeini("[pytest]\nmarkers =\n e2e\n exhaustive\n release\n variants")
     cluster = "import pytest\n@pytest.mark.e2e\ndef test_cluster(): pass"
     pytester.makepyfile(**{"tests/test_a": SUITE, "tests/e2e/test_b": cluster})
+    pytester.maketxtfile(
+        function="# A heading\n\ntests/test_a.py::test_slow\ntests/test_a.py::test_q",
+        file="tests/test_a.py",
+        directory="tests/e2e",
+    )
     options = ("--disable-plugin-autoload", "--assert=plain", "-p", "tests.support.tiers")
     recorded = pytester.inline_run("--collect-only", *options, *arguments)
     items = recorded.getcall("pytest_collection_finish").session.items
     assert [each.name.removeprefix("test_") for each in items] == expected
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob(".ci/tests/*")), ids=lambda path: path.stem)
+def test_list_of_ci_names_existing_tests(path):
+    """Otherwise, a renamed test would leave CI unnoticed."""
+
+    def exists(entry):
+        name, _, function = entry.partition("::")
+        file = ROOT / name
+        return file.exists() and (not function or f"def {function}(" in file.read_text())
+
+    assert [each for each in read_list(path) if not exists(each)] == []

@@ -1,10 +1,12 @@
 """Selects tests by their tier, as CONTRIBUTING.md describes.
 
 By default, pytest runs the tests without a tier's marker, and all tests of a file that the command
-line names. An option -m that names such a marker replaces this default.
+line names. An option -m that names such a marker replaces this default. `.ci/run` narrows the
+slow suites with --only and the lists in .ci/tests.
 """
 
 import re
+from pathlib import Path
 
 import pytest
 
@@ -13,6 +15,17 @@ TIERS = ("e2e", "exhaustive", "release")
 
 def pytest_addoption(parser):
     parser.addoption("--skip-release", action="store_true", help="leave out the tier release")
+    parser.addoption("--only", type=Path, help="leave out the tests that this file does not list")
+
+
+def read_list(path):
+    """Return the directories, files and test functions that a file lists, one on each line."""
+    return {line.partition("#")[0].strip() for line in path.read_text().splitlines()} - {""}
+
+
+def _is_listed(item, listed):
+    file = item.path.relative_to(item.config.rootpath)
+    return bool(listed & {*map(str, file.parents), str(file), f"{file}::{item.originalname}"})
 
 
 @pytest.hookimpl(wrapper=True)
@@ -51,6 +64,9 @@ def pytest_collection_modifyitems(config, items):
         for each in items
         if each.path not in named and any(map(each.get_closest_marker, skipped))
     }
+    if config.option.only:
+        listed = read_list(config.option.only)
+        dropped |= {each for each in items if not _is_listed(each, listed)}
     config.hook.pytest_deselected(items=list(dropped))
     items[:] = [each for each in items if each not in dropped]
     if hasattr(config, "workerinput") and not config.option.matrix:

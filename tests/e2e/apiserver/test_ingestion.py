@@ -46,6 +46,7 @@ def test_sample_passes_server_dry_run(operation: Operation, name: str) -> None:
     assert output.endswith(" created (server dry run)\n")
 
 
+@pytest.mark.variants("release", keep="sql|kafka")
 @pytest.mark.parametrize("kind", BATCHES + STREAMS)
 def test_sample_becomes_ready_and_is_deleted(
     operation: Operation, server: DruidServer, kind: str

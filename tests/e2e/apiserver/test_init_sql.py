@@ -34,7 +34,11 @@ NO_FINALIZERS = ("--type=merge", "-p", '{"metadata":{"finalizers":null}}')
 MANAGER = "postgrescluster-controller"
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["field", "annotation"])
+@pytest.fixture(
+    scope="module",
+    params=[pytest.param(False, marks=pytest.mark.release), True],
+    ids=["field", "annotation"],
+)
 def env(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, authority: Authority
 ) -> Iterator[InitSqlInstallation]:
