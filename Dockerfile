@@ -1,5 +1,5 @@
 # The base image is pinned by tag; a registry mirror may pin it further by digest.
-FROM python:3.13-slim-bookworm AS build
+FROM docker.io/library/python:3.13-slim-bookworm AS build
 WORKDIR /app
 COPY requirements.txt .
 # With this, bytecode is validated by hash. A builder may round the files' times in COPY --from.
@@ -12,7 +12,7 @@ RUN python -m venv /venv \
 COPY hooks ./hooks
 RUN python -m compileall -q hooks && chmod -R u=rwX,go=rX hooks
 
-FROM python:3.13-slim-bookworm
+FROM docker.io/library/python:3.13-slim-bookworm
 LABEL org.opencontainers.image.title="database-hooks" \
       org.opencontainers.image.description="Metacontroller hooks for PostgreSQL tenants, init SQL and Druid ingestion" \
       org.opencontainers.image.licenses="Apache-2.0"

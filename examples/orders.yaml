@@ -29,7 +29,7 @@ spec:
       terminationGracePeriodSeconds: 1  # sleep ignores SIGTERM
       containers:
         - name: orders
-          image: postgres:17
+          image: docker.io/library/postgres:17
           command: [sleep, infinity]
           env:
             - name: DATABASE_URL

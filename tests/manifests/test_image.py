@@ -36,7 +36,14 @@ def test_hadolint_finds_nothing() -> None:
 def test_both_stages_use_same_tagged_base_image() -> None:
     build, last = words("FROM")
     assert build == f"{last} AS build"
-    assert re.fullmatch(r"[a-z]+:\d+\.\d+-[a-z-]+", last)
+    assert re.fullmatch(r"docker\.io/library/[a-z]+:\d+\.\d+-[a-z-]+", last)
+
+
+def test_images_of_the_examples_name_their_registry() -> None:
+    texts = "".join(path.read_text() for path in (ROOT / "examples").rglob("*.yaml"))
+    images = re.findall(r"\bimage: (\S+)", texts)
+    assert images
+    assert [each for each in images if not re.match(r"[\w-]+\.[\w.-]+/", each)] == []
 
 
 def test_every_requirement_is_a_wheel_with_a_hash() -> None:

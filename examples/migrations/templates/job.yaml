@@ -14,7 +14,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: migrate
-          image: postgres:17
+          image: docker.io/library/postgres:17
           # Kubernetes expands $(NAME) in a command, and turns $$ into $.
           command: [psql, --command, {{ .Values.sql | replace "$" "$$" | quote }}]
           envFrom:

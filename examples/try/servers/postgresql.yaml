@@ -34,7 +34,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: postgresql
-          image: postgres:17
+          image: docker.io/library/postgres:17
           env:
             - name: POSTGRES_PASSWORD
               value: not-for-production

@@ -1,6 +1,6 @@
 # Stands in for OpenBao's image, with its user and paths. That is Alpine, so the only tools are those
 # of BusyBox. The context has the binary. The entrypoint is omitted, because the manifest replaces it.
-FROM debian:bookworm-slim AS busybox
+FROM docker.io/library/debian:bookworm-slim AS busybox
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends busybox-static \
     && mkdir -p /image/bin /image/etc /image/openbao/config /image/openbao/file /image/home/openbao \

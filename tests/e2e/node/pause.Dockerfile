@@ -1,3 +1,3 @@
 # What holds the namespaces of a pod open.
-FROM debian:bookworm-slim
+FROM docker.io/library/debian:bookworm-slim
 ENTRYPOINT ["sleep", "infinity"]

@@ -1,6 +1,6 @@
 # Stands in for postgres:17, with its user, paths and variables. The context is an installation of
 # conda-forge's PostgreSQL, which looks for its files where it was installed on the host.
-FROM debian:bookworm-slim
+FROM docker.io/library/debian:bookworm-slim
 COPY . /usr/lib/postgresql/17
 ENV PATH=$PATH:/usr/lib/postgresql/17/bin PGDATA=/var/lib/postgresql/data LANG=C.UTF-8
 RUN groupadd --gid 999 postgres \

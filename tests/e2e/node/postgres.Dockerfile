@@ -1,5 +1,5 @@
 # What the container `database` of a PostgresCluster is: a server, and psql for its own user.
-FROM debian:bookworm-slim
+FROM docker.io/library/debian:bookworm-slim
 RUN useradd --uid 1026 --user-group --home-dir /var/lib/postgresql postgres \
     && mkdir /etc/postgresql-common \
     && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.conf \

@@ -16,7 +16,7 @@ from tests.support.images.buildah import Buildah, installed
 from tests.support.manifests.files import ROOT
 
 HERE = Path(__file__).parent
-(_PYTHON_VERSION,) = set(re.findall(r"FROM python:([\d.]+)-", (ROOT / "Dockerfile").read_text()))
+(_PYTHON_VERSION,) = set(re.findall(r"/python:([\d.]+)-", (ROOT / "Dockerfile").read_text()))
 PYTHON = f"docker.io/library/python:{_PYTHON_VERSION}-slim-bookworm"
 DEBIAN = "docker.io/library/debian:bookworm-slim"
 
