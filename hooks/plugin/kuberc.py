@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -17,6 +19,9 @@ from hooks.plugin.kubectl import Failure, Kubectl
 
 _PATCH = json.dumps({"defaults": None, "overrides": None})
 """Removes the defaults, by their names in v1beta1 and v1alpha1. An alias cannot hide a command."""
+_OFFLINE = (f"--kubeconfig={os.devnull}",)
+"""Without a kubeconfig, no credential plugin runs."""
+_SEPARATOR = re.compile(rb"^---[ \t\r]*(?:#.*)?\n", re.M)
 _EMPTY = "apiVersion: kubectl.config.k8s.io/v1alpha1\nkind: Preference\n"
 
 
@@ -37,11 +42,21 @@ def without_defaults() -> Iterator[str]:
 
 
 def _write_copy(content: bytes, directory: Path) -> str:
-    """Edit the file with kubectl's own parser. Without a kubeconfig, no credential plugin runs."""
+    """Copy each document, because kubectl uses the first one that it understands.
+
+    It tolerates a file without such a document, except with --kuberc, so an empty one comes last.
+    """
     copy, empty = directory / "kuberc", directory / "empty"
-    copy.write_bytes(content)
     empty.write_text(_EMPTY)
-    kubectl = Kubectl((f"--kubeconfig={os.devnull}",), kuberc=str(empty))
-    options = f"--filename={copy}", "--type=merge", f"--patch={_PATCH}", "--output=yaml"
-    copy.write_bytes(kubectl.run("patch", "--local", *options).encode())
+    documents = [_patched(each, empty) for each in _SEPARATOR.split(content) if each.strip()]
+    copy.write_bytes(b"\n---\n".join([*documents, _EMPTY.encode()]))
+    Kubectl(_OFFLINE, kuberc=str(copy)).run("version", "--client")
     return str(copy)
+
+
+def _patched(document: bytes, empty: Path) -> bytes:
+    """Edit a document with kubectl's own parser. One that it rejects stays as it is."""
+    options = "--local", "--filename=-", "--type=merge", f"--patch={_PATCH}", "--output=yaml"
+    kubectl = Kubectl(_OFFLINE, kuberc=str(empty))
+    ended = kubectl.call(["patch", *options], stdin=document, stderr=subprocess.DEVNULL)
+    return document if ended.returncode else ended.stdout

@@ -8,6 +8,7 @@ import yaml
 
 from hooks.plugin import completion, kuberc
 from hooks.plugin.kubectl import Kubectl
+from tests.support.tables import rows
 from tests.support.tools.programs import program
 
 BETA = {"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference"}
@@ -42,13 +43,34 @@ def test_policy_is_kept(file):
     policy = {"credentialPluginPolicy": "Allowlist", "credentialPluginAllowlist": [{"name": "aws"}]}
     file.write_text(yaml.safe_dump(DEFAULTS | policy))
     with kuberc.without_defaults() as copy:
-        assert yaml.safe_load(Path(copy).read_text()) == BETA | policy
+        assert next(yaml.safe_load_all(Path(copy).read_text())) == BETA | policy
 
 
-def test_file_that_cannot_be_parsed_stays_in_force(file):
-    file.write_text("credentialPluginPolicy: [")
+@rows(
+    "documents",
+    {
+        "only a comment": ["# nothing yet\n"],
+        "not YAML": ["aliases: [\n"],
+        "a later version": [DEFAULTS | {"apiVersion": "kubectl.config.k8s.io/v9"}],
+        "another kind": [{"apiVersion": "v1", "kind": "Config"}],
+        "a wrong type": [DEFAULTS | {"aliases": 3}],
+        "after a broken document": ["aliases: [\n", DEFAULTS],
+        "before a broken document": [DEFAULTS, "aliases: [\n"],
+        "two versions": [DEFAULTS, DEFAULTS | {"apiVersion": "kubectl.config.k8s.io/v9"}],
+        "a broken separator": ["--- x\n"],
+    },
+)
+def test_file_that_kubectl_tolerates_works(file, documents):
+    texts = (each if isinstance(each, str) else yaml.safe_dump(each) for each in documents)
+    file.write_text("--- # next\n".join(texts))
     with kuberc.without_defaults() as copy:
-        assert copy == ""
+        assert not has_defaults(copy)
+
+
+def test_document_that_cannot_be_edited_stays_in_force(file):
+    file.write_text(yaml.safe_dump(BETA | {"metadata": 3, "credentialPluginPolicy": "DenyAll"}))
+    with kuberc.without_defaults() as copy:
+        assert Path(copy).read_text().startswith(file.read_text())
 
 
 def test_completion_ignores_the_defaults(file, monkeypatch, capsys):
