@@ -80,6 +80,7 @@ def _run_plugin(name: str, directory: Path, env: list[str]) -> tuple[float, int]
     workspace = Workspace(lambda _: ["env", "-i", "-C", work, *env])
 
     def run() -> None:
+        workspace.await_server()
         with (directory / "ours.dump").open("wb" if name == "dump" else "rb") as file:
             if name == "dump":
                 dump.dump(workspace, file)

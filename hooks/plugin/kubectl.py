@@ -29,6 +29,11 @@ class Usage(Failure):
     """The arguments are invalid."""
 
 
+def is_forbidden(errors: str) -> bool:
+    """Return whether kubectl reports that the API server has refused a request."""
+    return "(Forbidden)" in errors or " is forbidden: " in errors
+
+
 @dataclass(frozen=True, slots=True)
 class Kubectl:
     """kubectl, with the options that select the cluster and the user.

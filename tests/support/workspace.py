@@ -1,11 +1,14 @@
 """Runs the scripts of `kubectl hooks psql`, `dump` and `restore` as local processes."""
 
 import base64
+import os
+import re
 import shutil
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from hooks.plugin.data import interrupts
 from hooks.plugin.data.workspace import Workspace
 from metalocal.cluster.kinds import SECRET
 from tests.support.postgres.fixtures import programs_of
@@ -40,4 +43,27 @@ class LocalPods:
                 *("env", "-i", "-C", work, f"PATH={self._bin}:{programs_of(18)}:/usr/bin:/bin"),
                 *(f"PGHOST={account.host}", f"PGPORT={account.port}", f"SECRET={mount}"),
             ]
-            yield Workspace(lambda _: [*prefix, "sh", "-c", self.transport, "sh"])
+            workspace = Workspace(lambda _: [*prefix, "sh", "-c", self.transport, "sh"])
+            workspace.await_server()
+            with interrupts.raised():
+                yield workspace
+
+
+def without_server(directory, transport='exec "$@"'):
+    """Return a workspace for transfers only."""
+    return Workspace(lambda _: ["env", "-C", directory, "LC_ALL=C", "sh", "-c", transport, "sh"])
+
+
+def exported(errors):
+    """Return the text of each file in the directory that `kubectl hooks psql` has named."""
+    (directory,) = re.findall(r"psql's files in (\S+)", errors)
+    files = (each for each in Path(directory).rglob("*") if not each.is_dir())
+    return {str(each.relative_to(directory)): each.read_text() for each in files}
+
+
+def read_until(terminal, text):
+    """Return what a terminal shows, once that matches a pattern."""
+    shown = ""
+    while not re.search(text, shown):
+        shown += os.read(terminal, 4096).decode()
+    return shown

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import IO
 
 from hooks.commands import kinds
+from hooks.core import advice
 from hooks.plugin.data import account, pod, progress
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
@@ -32,19 +33,16 @@ def main(kubectl: Kubectl, arguments: Namespace) -> int:
 
 def dump(workspace: Workspace, file: IO[bytes]) -> None:
     """Write a verified archive to a file, or raise Failure."""
-
-    def write(chunk: bytes) -> None:
-        file.write(chunk)
-        progress.stage("Downloading", file.tell())
-
     progress.stage("Dumping")
     # An archive that is written to a pipe lacks the offsets that a parallel restore needs.
     result = workspace.run("pg_dump --no-password --format=custom --file=archive")
     if "row-level security" in result.errors:
-        result.check("the dump would lack rows; have a superuser take it")
+        fix = f"have a superuser take it (connect as in {advice.CONNECT})"
+        result.check(f"the dump would lack rows; {fix}")
     result.check("the dump failed")
     progress.note(*result.errors.splitlines())
-    workspace.run("cat archive", write=write).check("the download failed")
+    (archive,) = workspace.files("archive")
+    workspace.download(archive, file)
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 
 from hooks.plugin.report import printable
 
@@ -16,6 +17,14 @@ def stage(text: str, transferred: int | None = None) -> None:
 
 
 def note(*lines: str) -> None:
-    """Print lines that stay."""
-    stage("")
-    sys.stderr.writelines(f"{printable(line)}\n" for line in lines)
+    """Print lines that stay. A closed terminal or pipe does not stop the cleanup."""
+    with suppress(OSError):
+        stage("")
+        sys.stderr.writelines(f"{printable(line)}\n" for line in lines)
+
+
+def relay(errors: bytes) -> None:
+    """Print a program's error output as it is."""
+    with suppress(OSError):
+        sys.stderr.buffer.write(errors)
+        sys.stderr.buffer.flush()

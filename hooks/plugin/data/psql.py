@@ -2,34 +2,53 @@
 
 from __future__ import annotations
 
+import io
 import re
 import sys
 from argparse import Namespace
 from collections.abc import Sequence
 
 from hooks.commands import kinds
-from hooks.plugin.data import account, pod, progress
+from hooks.plugin.data import account, exports, pod, progress
+from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl
 
 KINDS = (kinds.TENANT, kinds.LOGIN)
-_ACTION = re.compile(r"-[aAbeEHnqsStxXz01]*[clV]|--(command|list|version|help)")
-_INPUT = re.compile(r"stdin|^(-\w*f|--file=)?-$", re.I)
+_ACTION = re.compile(r"-[aAbeEHnqsStxXz01]*[cflV?]|--(command|file|list|version|help)")
+_INPUT = re.compile(r"stdin|/fd/0$|^(-\w*f|--file=)?-$", re.I)
+_PSQL = f'{exports.ENTER}exec psql "$@"'
+_FILE_ERROR = re.compile(r": (No such file or directory|Read-only file system)$", re.M)
+_FILE_HINT = (
+    "psql runs in a Pod, and cannot see your files. Pass a script on stdin, as in < local.sql, and"
+    r" data with \copy ... FROM pstdin. Export to a name without a directory."
+)
 
 
 def main(kubectl: Kubectl, arguments: Namespace) -> int:
-    """Run psql, and return its exit code."""
+    """Run psql, save the files that it writes, and return its exit code."""
     words = arguments.passed
     with pod.started(kubectl, account.select(kubectl, arguments, KINDS), arguments) as workspace:
         progress.stage("")
-        if sys.stdin.isatty() and (sys.stdout.isatty() or reads_input(words)):
-            return workspace.attach('exec psql "$@"', *words, has_terminal=sys.stdout.isatty())
-        source = "/dev/null"
-        if reads_input(words):  # all of it first, because half a statement can be valid too
-            source = "input"
-            workspace.upload(sys.stdin.buffer, source)
-        result = workspace.run(f'psql "$@" <{source} 2>&3', *words, write=_write)
-        progress.note(*result.errors.splitlines())
-        return result.code
+        # With -c, psql gets no terminal, because Ctrl-C there would start the next -c.
+        if sys.stdin.isatty() and sys.stdout.isatty() and not any(map(_ACTION.match, words)):
+            with exports.saved(workspace):
+                return workspace.attach(_PSQL, *words)
+        source = _upload_input(workspace) if reads_input(words) else "/dev/null"
+        with exports.saved(workspace):
+            result = workspace.stream(f"exec <{source}{_PSQL}", *words, write=_write)
+            if _FILE_ERROR.search(result.errors):
+                progress.note(_FILE_HINT)
+            return result.code
+
+
+def _upload_input(workspace: Workspace) -> str:
+    """Return a file with all of stdin. A stream could end after half a statement."""
+    source = sys.stdin.buffer
+    if source.isatty():
+        progress.note("Type psql's input. It runs when you end it with Ctrl-D.")
+        source = io.BytesIO(source.read())
+    workspace.upload(source, "input")
+    return "input"
 
 
 def reads_input(words: Sequence[str]) -> bool:

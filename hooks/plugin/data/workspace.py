@@ -1,80 +1,41 @@
-"""Run shell scripts that can connect to the database, and transfer their input and output.
+"""Run scripts that can connect to the database: at most once, and cancelled if they are abandoned.
 
-`kubectl exec` can cut a stream short and still exit with 0. So each script leaves a receipt, with
-its exit code and the checksum of its output, and a second call reads that.
+Each is one of the `jobs`, and is reached through the `channel`. Its receipt has its exit code, the
+size and checksum of its output, and the end of its error output.
 """
 
 from __future__ import annotations
 
 import hashlib
-import io
-import itertools
-import math
+import os
 import re
-import subprocess
-from collections.abc import Callable, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+import secrets
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
-from typing import IO, cast
+from typing import IO
 
-from hooks.plugin.data import progress
+from hooks.plugin.data import interrupts, jobs, progress
+from hooks.plugin.data.call import CHUNK, Write
+from hooks.plugin.data.channel import Channel, Disconnected, File, Result, as_text
 from hooks.plugin.kubectl import Failure
-from hooks.plugin.report import printable
 from hooks.plugin.waiting import Waiter
+
+__all__ = ["MAX_TEXT_MIB", "Disconnected", "Result", "Workspace"]
 
 MAX_TEXT_MIB = 16
 """The limit for an output that is kept in memory, such as an archive's table of contents."""
-_CHUNK = 2**20
-
-# The key pgpass has the username together with its password, which a rotation changes at once.
-_CONNECT = r"""
-umask 077
-entry=$(cat "$SECRET/pgpass") || exit
-entry=${entry#*:*:*:}
-printf '%s\n' "$PGHOST:$PGPORT:*:$entry" >pgpass || exit
-export PGPASSFILE="$PWD/pgpass" PGUSER="${entry%%:*}" PGCONNECT_TIMEOUT=15
-export PGDATABASE="$(cat "$SECRET/database")" PGSSLMODE="$(cat "$SECRET/sslmode")"
-case $PGSSLMODE in verify-*)
-    export PGSSLROOTCERT="$SECRET/ca.crt"
-    [ -s "$PGSSLROOTCERT" ] || PGSSLROOTCERT=system
-esac
-"""
-# $0 names the files of one run. Its error output is captured, unless the script uses descriptor 3.
-_RUN = """
-echo $$ >$0.pid && mkfifo $0.output || exit
-sha256sum <$0.output >$0.sum &
-{{ ({script}
-) 3>&2 2>$0.errors; echo $? >$0.code; }} | tee $0.output
-wait
-"""
-_READ_RECEIPT = """
-if kill -0 "$(cat $0.pid)" 2>/dev/null; then echo running; exit; fi
-cat $0.code $0.sum && tail -c 16384 $0.errors
-"""
-# `kubectl exec` can hang if its command ends with unread input.
-_RECEIVE = 'umask 077; cat >"$0" && sha256sum <"$0" || cat >/dev/null'
-_RECEIPT = re.compile(r"(\d+)\n([0-9a-f]{64}) +-\n(.*)", re.S)
-
-
-class Disconnected(Failure):
-    """A stream was cut, or the result of a script is unknown."""
-
-    def __init__(self, detail: str = "") -> None:
-        super().__init__(f"the transfer to or from the Pod is incomplete{detail and f': {detail}'}")
-
-
-@dataclass(frozen=True, slots=True)
-class Result:
-    """The exit code of a script, and the end of its error output."""
-
-    code: int
-    errors: str
-
-    def check(self, problem: str) -> None:
-        """Raise Failure unless the script has succeeded."""
-        if self.code:
-            raise Failure(f"{problem}: {self.errors or f'exit code {self.code}'}")
+_SERVER_SECONDS, _CANCEL_SECONDS = 30, 10
+_NOT_READY = (1, 2)
+"""The exit codes of pg_isready for a server that rejects all connections, or does not respond."""
+_RECEIPT = re.compile(rb"(\d+) (\d+) ([0-9a-f]{64}) -\n(.*)", re.S)
+_DESCRIBE = r"""for path; do
+    size=$(wc -c <"$path") && sum=$(sha256sum <"$path") || exit
+    printf '%s %s %s\0' $size "${sum%% *}" "$path"
+done"""
+_FILE = re.compile(rb"(\d{1,20}) ([0-9a-f]{64}) (.+)", re.S)
+_NO_RESULT = "the program has ended without a result"
+_LOST_OUTPUT = "output was lost; check which statements have committed before you repeat any"
 
 
 class Workspace:
@@ -82,30 +43,28 @@ class Workspace:
 
     def __init__(self, enter: Callable[[Sequence[str]], list[str]]) -> None:
         """`enter` returns the words that precede a command, given options of `kubectl exec`."""
-        self._enter = enter
-        self._runs = (f"run{number}" for number in itertools.count())
-        self._upload: subprocess.Popen[bytes] | None = None
+        self.channel = Channel(enter)
 
-    def run(
-        self, script: str, *args: str, write: Callable[[bytes], object] = lambda _: None
-    ) -> Result:
-        """Run a script, and pass its output to `write`. Raises Disconnected if any is missing."""
-        name, digest = next(self._runs), hashlib.sha256()
-        command = self._command(_RUN.format(script=_CONNECT + script), name, *args)
-        with subprocess.Popen(
-            command, bufsize=0, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE
-        ) as process:
-            try:
-                for chunk in iter(partial(cast("IO[bytes]", process.stdout).read, _CHUNK), b""):
-                    digest.update(chunk)
-                    write(chunk)
-                process.wait()
-            finally:
-                process.kill()
-        code, checksum, errors = self._receipt(name).groups()
-        if checksum != digest.hexdigest():
-            raise Disconnected
-        return Result(int(code), _printable(errors))
+    def await_server(self) -> None:
+        """Wait until the server responds, because a new Pod may have no network at first."""
+        progress.stage("Connecting")
+        for _ in Waiter(_SERVER_SECONDS).polls():
+            result, _output = self.channel.ask(jobs.PROBE, "kubectl-hooks")
+            if result.code not in _NOT_READY:
+                return
+        raise Failure(
+            f"the Pod cannot connect to the server: {result.errors}\nIf the server is up, the"
+            " likely cause is a NetworkPolicy, a service mesh, a firewall or DNS; see"
+            " docs/guides/psql.md#the-pod"
+        )
+
+    def run(self, script: str, *args: str, write: Write | None = None) -> Result:
+        """Run a script, and then pass its output to `write`. Both outlast a short outage."""
+        with self._job() as name:
+            code, output, errors = self._receipt(_NO_RESULT, jobs.detached(script), name, *args)
+        if write:
+            self.channel.download(output, write)
+        return Result(code, as_text(errors))
 
     def read(self, script: str, *args: str, problem: str) -> str:
         """Return the output of a script, which may be in any encoding, or raise Failure."""
@@ -119,54 +78,98 @@ class Workspace:
         self.run(script, *args, write=write).check(problem)
         return output.decode(errors="surrogateescape")
 
+    def stream(self, script: str, *args: str, write: Write) -> Result:
+        """Run a script, and pass on its output at once. Raises Disconnected if any is lost."""
+        digest = hashlib.sha256()
+
+        def receive(chunk: bytes) -> None:
+            digest.update(chunk)
+            write(chunk)
+
+        with self._job() as name:
+            words = jobs.streamed(script), name, *args
+            shown = self.channel.stream(*words, write=receive, show=progress.relay)
+            code, output, errors = self._receipt(_LOST_OUTPUT, jobs.AWAIT_STREAMED, name)
+        if errors.replace(b"\0", b"") not in shown:
+            progress.note("The connection was cut. The last messages were:")
+            progress.relay(errors)
+        if output.checksum != digest.hexdigest():
+            raise Disconnected(f"the program has exited with {code}, but {_LOST_OUTPUT}")
+        return Result(code, as_text(errors))
+
+    def attach(self, script: str, *args: str) -> int:
+        """Run a script on the user's terminal, and return its exit code."""
+        with self._job() as name:
+            self.channel.attach(jobs.interactive(script), name, *args)
+            _, code = self.channel.ask("cat $0.code", name)
+            if not code.strip().isdigit():
+                raise Disconnected("the terminal was disconnected")
+        return int(code)
+
     def upload(self, source: IO[bytes], name: str, stage: str = "") -> None:
         """Copy a stream to a file, and verify it. With a stage, show the progress."""
-        digest, size, pipe = hashlib.sha256(), 0, subprocess.PIPE
-        command = self._command(_RECEIVE, name, options=["--stdin"])
-        with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe) as process:
-            self._upload = process
-            try:
-                with suppress(BrokenPipeError):  # the checksum then differs
-                    for chunk in iter(partial(source.read, _CHUNK), b""):
-                        digest.update(chunk)
-                        size += cast("IO[bytes]", process.stdin).write(chunk)
-                        if stage:
-                            progress.stage(stage, size)
-                output, errors = process.communicate()
-            finally:
-                process.kill()
-        if not output.startswith(digest.hexdigest().encode()):
-            raise Disconnected(_printable(errors.decode(errors="replace")))
 
-    def abort_upload(self) -> None:
-        """From another thread, make a running upload raise Disconnected."""
-        if self._upload:
-            self._upload.kill()
+        def chunks() -> Iterator[bytes]:
+            size = 0
+            for chunk in iter(partial(source.read, CHUNK), b""):
+                yield chunk
+                size += len(chunk)
+                if stage:
+                    progress.stage(stage, size)
+
+        self.channel.upload(chunks(), name)
 
     def save(self, name: str, lines: Sequence[str]) -> None:
         """Write lines to a file, in the encoding that `read` found."""
         text = "".join(f"{line}\n" for line in lines)
-        self.upload(io.BytesIO(text.encode(errors="surrogateescape")), name)
+        self.channel.upload([text.encode(errors="surrogateescape")], name)
 
-    def attach(self, script: str, *args: str, has_terminal: bool) -> int:
-        """Run a script with the user's own streams, and return its exit code."""
-        options = ["--stdin", f"--tty={str(has_terminal).lower()}"]
-        return subprocess.call(self._command(_CONNECT + script, "sh", *args, options=options))
+    def files(self, path: str) -> list[File]:
+        """Return the regular files at or below a path. This also works on a full disk."""
+        script = '[ ! -e "$0" ] || find "$0" -type f -exec sh -c "$1" sh {} +'
+        result, listed = self.channel.ask(script, path, _DESCRIBE)
+        result.check("cannot read the Pod's files")
+        files = []
+        for entry in filter(None, listed.split(b"\0")):
+            if not (found := _FILE.fullmatch(entry)):
+                raise Disconnected("the list of files is damaged")
+            files.append(File(os.fsdecode(found[3]), int(found[1]), found[2].decode()))
+        return files
 
-    def _receipt(self, name: str) -> re.Match[str]:
-        """Wait for a script, which outlives its stream if a proxy closes that for being idle."""
-        command = self._command(_READ_RECEIPT, name)
-        for _ in Waiter(math.inf).polls():
-            ended = subprocess.run(command, input=b"", capture_output=True, check=False)
-            if ended.stdout != b"running\n":
-                break
-        if found := _RECEIPT.fullmatch(ended.stdout.decode(errors="replace")):
-            return found
-        raise Disconnected(_printable(ended.stderr.decode(errors="replace")))
+    def download(self, file: File, target: IO[bytes]) -> None:
+        """Copy a file from the Pod, verify it, and show the progress."""
 
-    def _command(self, script: str, *args: str, options: Sequence[str] = ()) -> list[str]:
-        return [*self._enter(options), "sh", "-c", script, *args]
+        def write(chunk: bytes) -> None:
+            target.write(chunk)
+            progress.stage("Downloading", target.tell())
 
+        self.channel.download(file, write)
 
-def _printable(errors: str) -> str:
-    return "\n".join(map(printable, errors.strip().split("\n")))
+    def _receipt(self, problem: str, script: str, name: str, *args: str) -> tuple[int, File, bytes]:
+        result, reply = self.channel.ask(script, name, *args)
+        if not (found := _RECEIPT.fullmatch(reply)):
+            raise Disconnected(f"{problem}\n{result.errors}".strip())
+        return int(found[1]), File(f"{name}.output", int(found[2]), found[3].decode()), found[4]
+
+    @contextmanager
+    def _job(self) -> Iterator[str]:
+        """Yield a job's name, which is also its application_name. Cancel it if the block fails."""
+        name = f"kubectl-hooks-{secrets.token_hex(8)}"
+        try:
+            yield name
+        except BaseException:
+            with interrupts.ignored():
+                self._cancel(name)
+            raise
+
+    def _cancel(self, name: str) -> None:
+        progress.stage("Cancelling")
+        try:
+            self.channel.ask(jobs.CANCEL, name, seconds=_CANCEL_SECONDS)[0].check("cannot cancel")
+        except Failure:
+            progress.note(
+                "The cancellation was not confirmed, so a running statement may still commit:"
+                f" look for the application_name {name} in pg_stat_activity."
+            )
+        else:
+            progress.note("No statement is running any more. What had committed before remains.")

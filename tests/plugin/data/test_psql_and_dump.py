@@ -1,13 +1,15 @@
-"""`kubectl hooks psql` and `dump`, and how they notice a stream that was cut."""
+"""`kubectl hooks psql` and `dump`: how they connect, and what they read and write."""
 
 from pathlib import Path
 
 import pytest
 
+from hooks.core import advice
 from hooks.plugin.data.psql import reads_input
+from tests.support.docs.pages import commands
+from tests.support.workspace import exported
 
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
-CUT_OUTPUT = '"$@" | { head -c 200; cat >/dev/null; }'
 
 
 @pytest.fixture
@@ -47,38 +49,44 @@ def test_status_of_an_older_controller_asks_for_an_upgrade(team, psql):
     assert "docs/operate/upgrade.md" in ended.stderr
 
 
-def test_input_that_was_cut_is_not_run(team, psql):
-    team.pods.transport = 'head -c 13 | "$@"'
-    ended = psql(stdin=b"DELETE FROM t WHERE id = 1")
-    assert "incomplete" in ended.stderr
-    assert team.rows("SELECT count(*) FROM t") == [(3,)]
+def test_network_that_starts_late_is_awaited(team, psql, tmp_path):
+    for program in ("psql", "pg_isready"):
+        team.pods.wrap(program, f'[ -e {tmp_path}/up ] || export PGHOST={tmp_path}; real "$@"')
+    team.kubectl.between_polls = (tmp_path / "up").touch
+    ended = psql("-- -Atc 'SELECT 1'")
+    assert (ended.stdout, ended.stderr) == ("1\n", "")
 
 
-def test_output_that_was_cut_fails(team, psql):
-    team.pods.transport = CUT_OUTPUT
-    ended = psql("-- -c 'SELECT generate_series(1, 500)'")
+def test_unreachable_server_names_the_likely_causes(team, psql, tmp_path):
+    team.pods.transport = f'PGHOST={tmp_path} "$@"'
+    team.kubectl.between_polls = lambda: None
+    ended = psql("-- -l")
+    assert "psql: error: connection to server" in ended.stderr
+    assert "a NetworkPolicy, a service mesh" in ended.stderr
+
+
+def test_local_file_gets_a_hint(psql):
+    ended = psql("-- -f local.sql")
+    assert "on stdin" in ended.stderr
     assert ended.returncode == 1
 
 
-@pytest.mark.usefixtures("psql")
-def test_dump_that_was_cut_keeps_the_previous_file(team):
-    Path("a.dump").write_text("previous")
-    team.pods.transport = CUT_OUTPUT
-    ended = team.dump()
-    assert "incomplete" in ended.stderr
-    assert [each.read_text() for each in Path().glob("*dump*")] == ["previous"]
+def test_exports_are_saved_after_an_error(psql):
+    script = rb"""\copy t TO 'old.csv'
+        \copy t TO '~/home.csv'
+        SELECT 7;
+        TABLE absent;"""
+    ended = psql("-- -qAt -o out -v ON_ERROR_STOP=1", script)
+    assert exported(ended.stderr) == {"old.csv": "1\n2\n3\n", "home.csv": "1\n2\n3\n", "out": "7\n"}
+    assert ended.returncode == 3
 
 
-@pytest.mark.usefixtures("psql")
-def test_dump_outlasts_an_idle_stream_that_is_closed(team):
-    team.pods.wrap("pg_dump", 'touch began; until [ -e polled ]; do sleep 0.05; done; real "$@"')
-    team.pods.transport = """case $3 in
-        *pg_dump*) ("$@"; :) >/dev/null 2>&1 & until [ -e began ]; do sleep 0.05; done ;;
-        *) "$@"; touch polled
-    esac"""
-    ended = team.dump()
-    assert ended.returncode == 0, ended.stderr
-    assert Path("a.dump").stat().st_mode & 0o777 == 0o600
+def test_guide_exports_and_imports_rows(team, psql):
+    team.env.as_owner("ALTER TABLE t RENAME TO invoices")
+    export, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
+    words, _, name = load.partition(" < ")
+    psql(words, exported(psql(export).stderr)[name.strip()].encode())
+    assert team.rows("SELECT count(*) FROM invoices") == [(6,)]
 
 
 @pytest.mark.usefixtures("psql")
@@ -86,6 +94,7 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
     team.env.as_owner("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
     ended = team.dump()
     assert "would lack rows" in ended.stderr
+    assert advice.CONNECT in ended.stderr
     assert list(Path().glob("*dump*")) == []
 
 
@@ -96,6 +105,8 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
         (["-v", "c=1"], True),
         (["-Atc", "TABLE t"], False),
         (["--list"], False),
+        (["-f", "local.sql"], False),
+        (["-f", "/dev/stdin"], True),
         (["-c", "COPY t FROM STDIN"], True),
         (["-c", "BEGIN", "-f", "-"], True),
         (["--command=BEGIN", "--file=-"], True),
