@@ -13,7 +13,7 @@ from pathlib import Path
 from metalocal.processes import Process
 from tests.e2e.node.images import PAUSE
 from tests.e2e.node.paths import ADDRESS, BRIDGE, FIRST_POD, LOGS, PODS, RUN, SOCKET, STORE
-from tests.e2e.node.programs import Failed, find, run
+from tests.e2e.node.programs import PATH, Failed, find, run
 
 NETWORK = "database-hooks-node"
 _CNI = RUN / "cni"
@@ -33,6 +33,8 @@ disabled_plugins = ["io.containerd.snapshotter.v1.aufs", "io.containerd.snapshot
   address = "{SOCKET}.ttrpc"
 [plugins."io.containerd.internal.v1.opt"]
   path = "{RUN}/opt"
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "{PAUSE}"
   restrict_oom_score_adj = true
@@ -71,7 +73,7 @@ def start(archives: Sequence[Path]) -> Process:
     containerd = Process(
         [str(find("containerd")), "--config", str(config)],
         log=LOGS / "containerd.log",
-        env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+        env={"PATH": PATH},
     )
     containerd.wait_until(_is_ready, despite=(Failed,))
     _remove_containers()

@@ -7,7 +7,11 @@ import shutil
 import subprocess
 from pathlib import Path
 
-_PATH = f"{os.defpath}:/usr/sbin:/sbin:/usr/local/sbin"
+from tests.support.tools.programs import path_from_env
+
+PATH = f"{os.defpath}:/usr/sbin:/sbin:/usr/local/sbin"
+if _other_containerd := path_from_env("CONTAINERD_BIN"):
+    PATH = f"{_other_containerd}:{PATH}"
 
 
 class NotInstalled(Exception):
@@ -24,7 +28,7 @@ def find(name: str) -> Path:
     Raises:
         NotInstalled: It is missing.
     """
-    found = shutil.which(name, path=_PATH)
+    found = shutil.which(name, path=PATH)
     if found is None:
         raise NotInstalled(f"{name} is not installed; run make e2e-node as root")
     return Path(found)
@@ -44,7 +48,7 @@ def run(program: str | Path, *arguments: str, stdin: str = "", timeout: float = 
         text=True,
         check=False,
         timeout=timeout,
-        env={"PATH": _PATH, "LC_ALL": "C.UTF-8"},
+        env={"PATH": PATH, "LC_ALL": "C.UTF-8"},
     )
     if result.returncode:
         command = " ".join((path.name, *arguments))

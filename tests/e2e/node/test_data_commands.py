@@ -5,18 +5,26 @@ import pty
 import shlex
 import signal
 import subprocess
+import threading
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 import yaml
 
-from tests.e2e.node.paths import ADDRESS
+from hooks.plugin.data.pod_spec import CHECK_SECONDS
+from tests.e2e.node.paths import ADDRESS, API_PORT
 from tests.support.docs.pages import commands
 from tests.support.postgres.pooler_recipe import Pooler, prepare_server
+from tests.support.postgres.relay import Relay
 from tests.support.server.process import until
+from tests.support.workspace import exported, read_until
 
 TEAM = ("-n", "shop", "--as=developer")
 ORDERS = ("pgtenant/orders", *TEAM)
+SLOW_DELETE = "DELETE FROM kept WHERE pg_sleep(900) IS NOT NULL"
+EXPORT = r"\copy kept TO 'old.csv'"
+EXPORTED = {"old.csv": "1\n"}
 PREFIX = "database.ddupan.top"
 
 
@@ -61,6 +69,7 @@ def admin(hooks, postgres, pooler):
     admin.apply(instance | {"metadata": {"name": "pooled", "annotations": endpoint}})
     admin.apply(*tenant("orders"), *tenant("staging"))
     wait_until_ready(admin)
+    admin.kubectl("hooks", "psql", *ORDERS, stdin="CREATE TABLE kept AS SELECT 1")
     yield admin
     admin.kubectl("delete", "pglogin,pgtenant", "--all", *TEAM)
     admin.kubectl("delete", "pginstance/pooled")
@@ -112,10 +121,12 @@ def test_staging_is_refreshed_with_rotation_and_a_pooler(hooks, admin, pooler, p
 
 
 @contextmanager
-def psql(admin, *words, **streams):
+def plugin(admin, *words, **streams):
     previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a job may ignore it
-    command = ["kubectl", "hooks", "psql", *ORDERS, "--", *words]
-    with subprocess.Popen(command, env=admin.environment, start_new_session=True, **streams) as ran:
+    command = ["kubectl", "hooks", *words]
+    options = {"env": admin.environment, "cwd": admin.checkout, "start_new_session": True}
+    piped = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen(command, text=True, **options, **piped | streams) as ran:
         signal.signal(signal.SIGINT, previous)
         try:
             yield ran
@@ -125,31 +136,139 @@ def psql(admin, *words, **streams):
 
 @contextmanager
 def long_query(admin):
-    streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE}
-    with psql(admin, "-Atc", "SELECT 1", "-c", "SELECT pg_sleep(900)", **streams) as process:
-        assert process.stdout.readline() == b"1\n"
+    words = "-Atc", "SELECT 1", "-c", "SELECT pg_sleep(900)"
+    with plugin(admin, "psql", *ORDERS, "--", *words) as process:
+        assert process.stdout.readline() == "1\n"
         yield process
 
 
-def test_psql_is_interactive_on_a_terminal(admin):
-    master, terminal = pty.openpty()
-    with psql(admin, stdin=terminal, stdout=terminal, stderr=terminal) as process:
-        os.close(terminal)
-        shown = b""
-        while b"shop_orders=>" not in shown:
-            shown += os.read(master, 4096)
-        os.write(master, b"\\q\n")
-        code = process.wait()
+@pytest.fixture
+def terminal():
+    """The user's end of a terminal, and the streams of a program on it."""
+    master, slave = pty.openpty()
+    yield master, dict.fromkeys(("stdin", "stdout", "stderr"), slave)
+    os.close(slave)
     os.close(master)
+
+
+def backends(postgres):
+    """Return what each of the plugin's sessions waits for."""
+    query = "SELECT wait_event FROM pg_stat_activity WHERE application_name ~ '^kubectl-hooks'"
+    return [event for (event,) in postgres.sql(query)]
+
+
+def test_interactive_psql_outlasts_ctrl_c_and_exports(admin, postgres, terminal):
+    master, streams = terminal
+    with plugin(admin, "psql", *ORDERS, **streams) as process:
+        shown = read_until(master, "shop_orders=>")
+        os.write(master, f"{SLOW_DELETE};\n".encode())
+        until(lambda: backends(postgres) == ["PgSleep"])
+        os.write(master, b"\x03")
+        read_until(master, "(?s)canceling statement.*=>")
+        os.write(master, f"{EXPORT}\n\\q\n".encode())
+        shown += read_until(master, "files in .*\n")
+        code = process.wait()
     assert code == 0
-    assert b"Starting a Pod" in shown
+    assert "Starting a Pod" in shown
+    assert exported(shown) == EXPORTED
 
 
-def test_interrupt_deletes_the_pod(admin):
-    with long_query(admin) as process:
-        os.killpg(process.pid, signal.SIGINT)
+def test_export_from_a_pipe_arrives(admin):
+    ended = admin.hooks("psql", *ORDERS, stdin=f"{EXPORT}\n\\copy kept TO '../lost.csv'")
+    assert exported(ended.stderr) == EXPORTED
+    assert "../lost.csv: Permission denied" in ended.stderr
+
+
+@pytest.mark.parametrize("is_interactive", [False, True])
+def test_signal_cancels_the_statement_and_those_after_it(admin, postgres, terminal, is_interactive):
+    master, streams = terminal
+    words = () if is_interactive else ("-c", EXPORT, "-c", SLOW_DELETE, "-c", "DELETE FROM kept")
+    with plugin(admin, "psql", *ORDERS, "--", *words, **streams) as process:
+        if is_interactive:
+            read_until(master, "shop_orders=>")
+            os.write(master, f"{EXPORT}\n{SLOW_DELETE}; TRUNCATE kept;\n".encode())
+        until(lambda: backends(postgres) == ["PgSleep"])
+        os.killpg(process.pid, signal.SIGTERM if is_interactive else signal.SIGINT)
+        shown = read_until(master, "hooks: .*\n")
         code = process.wait()
     assert code == 130
+    assert backends(postgres) == []
+    assert postgres.sql("TABLE kept", database="shop_orders") == [(1,)]
+    assert "No statement is running" in shown
+    assert exported(shown) == EXPORTED
+
+
+def test_files_that_cannot_be_saved_are_fetched_as_advised(admin):
+    command = shlex.join(["kubectl", "hooks", "psql", *ORDERS, "--", "-c", EXPORT])
+    printed = admin.run_shell(f"cd /proc; {command} 2>&1 || true")  # not writable, even for root
+    admin.run_shell(printed.partition("delete it:\n")[2])
+    assert [each.read_text() for each in admin.checkout.glob("hooks-client-*/*")] == ["1\n"]
+
+
+@pytest.fixture
+def vpn(admin, tmp_path):
+    """A relay in front of the API server, and the option that makes the plugin use it."""
+    config = yaml.safe_load(Path(admin.environment["KUBECONFIG"]).read_text())
+    with Relay(API_PORT, ADDRESS) as relay:
+        server = {"server": f"https://127.0.0.1:{relay.port}", "tls-server-name": ADDRESS}
+        config["clusters"][0]["cluster"] |= server
+        (tmp_path / "config").write_text(yaml.safe_dump(config))
+        yield relay, f"--kubeconfig={tmp_path / 'config'}"
+
+
+def cut(relay, *, is_noticed):
+    relay.go_silent()
+    if is_noticed:
+        relay.close_open_connections()
+    threading.Event().wait(30)
+    relay.silence_open_connections()
+
+
+def test_dump_and_restore_complete_across_a_cut(admin, postgres, vpn):
+    relay, option = vpn
+    admin.apply(tenant("large")[0], tenant("copy")[0])
+    wait_until_ready(admin)
+    fill = """CREATE TABLE t AS SELECT md5(n::text) FROM generate_series(1, 2000000) n;
+        CREATE MATERIALIZED VIEW slow AS SELECT pg_sleep(5)::text"""
+    admin.kubectl("hooks", "psql", "pgtenant/large", *TEAM, stdin=fill)
+    options = (*TEAM, option, "-f", "large.dump")
+
+    with plugin(admin, "dump", "pgtenant/large", *options) as dump:
+        until(lambda: postgres.sql("SELECT FROM pg_stat_progress_copy"))
+        cut(relay, is_noticed=True)
+        (partial,) = admin.checkout.glob(".hooks-dump-*")
+        while not partial.stat().st_size:  # the download is too quick for a slower poll
+            threading.Event().wait(0.001)
+        cut(relay, is_noticed=False)
+        assert partial.exists()
+        _, errors = dump.communicate()
+    assert dump.returncode == 0, errors
+
+    with plugin(admin, "restore", "pgtenant/copy", *options) as restore:
+        until(lambda: backends(postgres) == ["PgSleep"])
+        cut(relay, is_noticed=True)
+        _, errors = restore.communicate()
+    assert restore.returncode == 0, errors
+    assert postgres.sql("SELECT count(*) FROM t", database="shop_copy") == [(2000000,)]
+
+
+def test_psql_fails_when_its_output_is_cut(admin, postgres, vpn):
+    relay, option = vpn
+    words = "-c", "COPY (SELECT generate_series(1, 1e12)) TO STDOUT"
+    with plugin(admin, "psql", *ORDERS, option, "--", *words) as process:
+        process.stdout.readline()
+        relay.close_open_connections()
+        _, errors = process.communicate()
+    assert process.returncode == 1
+    assert "output was lost" in errors
+    assert backends(postgres) == []
+
+
+def test_user_who_may_not_create_pods_is_told_only_that(admin):
+    admin.kubectl("-n", "shop", "create", "rolebinding", "view", "--clusterrole=view", "--user=v")
+    ended = admin.hooks("psql", "pgtenant/orders", "-n", "shop", "--as=v")
+    assert "cannot create the Pod" in ended.stderr
+    assert "may be left" not in ended.stderr
 
 
 def test_upload_ends_when_the_pod_is_evicted(admin):
@@ -164,7 +283,7 @@ def test_pod_lives_as_long_as_the_plugin(admin):
     with long_query(admin) as process:
         name = admin.kubectl("get", "pods", *TEAM, "-o", "name").strip()
         # Outlast the Pod's first check of the heartbeat.
-        admin.kubectl("exec", name, *TEAM, "--", "sleep", "95")
+        admin.kubectl("exec", name, *TEAM, "--", "sleep", str(CHECK_SECONDS + 5))
         assert pods(admin) == ["Running"]
         os.killpg(process.pid, signal.SIGKILL)
     until(lambda: pods(admin) == ["Succeeded"], seconds=300)

@@ -16,9 +16,9 @@ _SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 class Relay:
     """Accepts connections on `port`, and forwards them to the server."""
 
-    def __init__(self, target: int | None) -> None:
-        """Forward to this port of 127.0.0.1; None accepts connections and never responds."""
-        self._target = target
+    def __init__(self, target: int | None, host: str = "127.0.0.1") -> None:
+        """Forward to this port of the host; None accepts connections and never responds."""
+        self._target, self._host = target, host
         self.accepted = 0
         self._rewrite = False
         self._refuses_tls = False
@@ -65,6 +65,12 @@ class Relay:
         self._silent.set()
         self._silent = threading.Event()
 
+    def close_open_connections(self) -> None:
+        """Close the open connections, so that both ends notice."""
+        for one in list(self._sockets):
+            with suppress(OSError):
+                one.shutdown(socket.SHUT_RDWR)
+
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
@@ -72,7 +78,7 @@ class Relay:
                 self._sockets.append(client)
                 self.accepted += 1
                 if self._target is not None:
-                    server = socket.create_connection(("127.0.0.1", self._target))
+                    server = socket.create_connection((self._host, self._target))
                     self._sockets.append(server)
                     for pair in ((client, server), (server, client)):
                         pair[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
