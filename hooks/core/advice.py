@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-_PAGE = "docs/operate/administration.md"
-CONNECT = f"{_PAGE}#connect-to-a-teams-database"
-KEEP_OBJECTS = f"{_PAGE}#keep-the-objects-of-a-role"
-HAND_OVER = f"{_PAGE}#give-an-administrators-objects-to-a-team"
+CONNECT = "docs/operate/administration.md#connect-to-a-teams-database"
+KEEP_OBJECTS = "docs/operate/administration.md#keep-the-objects-of-a-role"
+HAND_OVER = "docs/operate/administration.md#give-an-administrators-objects-to-a-team"
 
 EXTENSION_RISK = (
     "an extension's script can run code that was planted in the database, as the superuser"

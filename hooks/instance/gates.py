@@ -10,6 +10,7 @@ from dataclasses import replace
 from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo
 from hooks.clients.postgres.errors import NotByPassword
 from hooks.clients.postgres.writability import NO_STANDBY, READ_ONLY
+from hooks.core.advice import in_database
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Remedy
@@ -148,10 +149,12 @@ def privileges_sufficient(facts: Facts) -> Verdict[Action]:
         return Met()
     missing = [*_missing_attributes(server), *_missing_grants(server, facts.spec.endpoint.database)]
     if missing:
-        return Stuck(
-            INSUFFICIENT_PRIVILEGES,
-            f"the admin role lacks privileges: run {'; '.join(missing)} as a superuser",
-        )
+        statements = "; ".join(missing)
+        if server.registry_schema and not server.registry_creatable:
+            fix = in_database(facts.spec.endpoint.database, statements)
+        else:
+            fix = f"run {statements} as a superuser"
+        return Stuck(INSUFFICIENT_PRIVILEGES, f"the admin role lacks privileges: {fix}")
     return Met()
 
 
@@ -198,7 +201,8 @@ def registry_current(facts: Facts) -> Verdict[Action]:
         grant = _ALL_TABLES.format(facts.server.registry_schema)
         return Wait(
             DEPENDENCY_UNAVAILABLE,
-            f"the registry cannot be written by the admin role: run {grant} as a superuser",
+            "the registry cannot be written by the admin role:"
+            f" {in_database(facts.spec.endpoint.database, grant)}",
         )
     return Met()
 

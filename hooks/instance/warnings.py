@@ -11,6 +11,7 @@ from hooks.clients.postgres.databases.inventory import ReplicationSlot
 from hooks.clients.postgres.databases.lifecycle import TIMEOUTS_SINCE
 from hooks.clients.postgres.roles.limits import AccountLimits
 from hooks.core import messages
+from hooks.core.advice import in_database
 from hooks.core.decision import Decision, Met, Stuck, Wait
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.instance_options import DATABASE_DEFAULTS, LIMIT_EXCEPTIONS, InstanceOptions
@@ -77,17 +78,18 @@ def _unsupported(options: InstanceOptions, facts: Facts) -> Iterator[str]:
 
 def _notes(facts: Facts, decision: Decision[Action]) -> Iterator[str]:
     """Yield what an administrator should know although the Instance is Ready."""
+    database = facts.spec.endpoint.database
     if decision.gate == MIGRATED and isinstance(decision.verdict, Wait | Stuck):
         yield decision.verdict.message
     if isinstance(facts.registry, RegistryInfo) and facts.registry.migration:
         yield (
-            "the registry needs a migration, and another role owns its tables: run"
-            f" {facts.registry.migration} as a superuser"
+            "the registry needs a migration, and another role owns its tables:"
+            f" {in_database(database, facts.registry.migration)}"
         )
     if isinstance(facts.hand_over, str) and facts.hand_over:
         yield (
-            "the admin role may not administer roles of Tenants that another role created: run"
-            f" {facts.hand_over} as that role or as a superuser"
+            "the admin role may not administer roles of Tenants that another role created:"
+            f" {in_database(database, facts.hand_over, runner='that role or a superuser')}"
         )
     if isinstance(facts.inherited, tuple) and facts.inherited:
         yield (

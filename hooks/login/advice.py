@@ -79,7 +79,7 @@ def _manual_grant(found: Privileges, routine: ObjectGroup, description: str) -> 
     if not drift.is_manual(found, routine):
         return Difference(f"{description} (list it in spec.functionGrants, with access Custom)")
     grant = routine.grant(["EXECUTE"], routine.names[0], found.role)
-    return Difference(description, grant, routine.owner)
+    return Difference(description, drift.fix_as(found, routine.owner, grant))
 
 
 def on_functions(found: Privileges) -> Iterator[str]:

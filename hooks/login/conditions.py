@@ -89,7 +89,7 @@ def _match(facts: LoginFacts, found: Privileges) -> Condition:
         notes.append(_PUBLIC_IS_SHARED)
     if missing and not access.is_authoritative:
         notes.append(_REVOKES_ARE_LOST)
-    if facts.revision and any(not each.statement for each in missing):
+    if facts.revision and any(not each.fix for each in missing):
         login = facts.spec.identity
         notes.append(
             f"To grant what is missing, run kubectl -n {login.namespace} annotate --overwrite"

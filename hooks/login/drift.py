@@ -9,6 +9,7 @@ from hooks.clients import Privileges
 from hooks.clients.postgres.privileges.access import INCLUDED
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
 from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote
+from hooks.core.advice import in_database
 
 _MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
 _MAX_SHOWN = 5
@@ -20,14 +21,12 @@ class Difference:
     """A privilege that is missing or in excess.
 
     Attributes:
-        statement: removes the difference; empty if no single statement is safe to suggest.
-        runner: the role that must run it; empty for a superuser.
+        fix: the statement that removes it, and who must run it; empty if none is safe to suggest.
         is_shared: the statement affects every role.
     """
 
     description: str
-    statement: str = ""
-    runner: str = ""
+    fix: str = ""
     is_shared: bool = False
 
 
@@ -79,8 +78,8 @@ def _excess_grants(
             description += f" through {quote(grantee)}"
         if grantee == found.role or (grantee is None and group.is_definer):
             revoke = group.revoke(privileges, _names(group), grantee, option_only=option_only)
-            difference = Difference(description, revoke, revoker, is_shared=grantee is None)
-            yield _runnable(found, group, difference)
+            fix = _fix_on(found, group, revoke, revoker)
+            yield Difference(description, fix, is_shared=grantee is None)
         else:  # revoking it would affect other roles
             yield Difference(description)
 
@@ -101,38 +100,48 @@ def missing(found: Privileges) -> Iterator[Difference]:
         if lacking and group.is_expected and not group.is_owned:
             description = f"{group.listed(lacking)} on {objects(group)}"
             grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
-            yield _runnable(found, group, Difference(description, grant, group.owner))
+            yield Difference(description, grant and _fix_on(found, group, grant, group.owner))
 
 
 def large_objects(found: Privileges) -> Iterator[str]:
     """Yield a sentence, with both fixes, for each of the login's roles that owns large objects."""
     for role in found.large_object_owners:
-        owned = f"FROM pg_largeobject_metadata WHERE lomowner = '{quote(role)}'::regrole"
+        owned = (
+            "FROM pg_catalog.pg_largeobject_metadata"
+            f" WHERE pg_catalog.pg_get_userbyid(lomowner) = '{role}'"
+        )
         # Each change takes a lock until it commits. The database can have set any search_path.
         transfer = (
             "DO $$ DECLARE o pg_catalog.oid; BEGIN SET search_path = pg_catalog;"
             f" FOR o IN SELECT oid {owned} LOOP EXECUTE"
-            f" format('ALTER LARGE OBJECT %s OWNER TO {quote(found.owner)}', o); EXECUTE"
-            f" format('GRANT SELECT, UPDATE ON LARGE OBJECT %s TO {quote(found.role)}', o);"
+            f" pg_catalog.format('ALTER LARGE OBJECT %s OWNER TO {quote(found.owner)}', o); EXECUTE"
+            " pg_catalog.format('GRANT SELECT, UPDATE ON LARGE OBJECT %s"
+            f" TO {quote(found.role)}', o);"
             " COMMIT; END LOOP; END $$"
         )
-        delete = f"SET ROLE NONE; SELECT lo_unlink(oid) {owned}"
+        delete = f"SET ROLE NONE; SELECT pg_catalog.lo_unlink(oid) {owned}"
         yield (
             f"The large objects of role {role!r} make the owner's pg_dump fail, and block the"
             " deletion of this login: give them to the owner, after which the login can still read"
-            f" and write them, but not unlink them{_advice(Difference('', transfer))};"
-            f" or delete them{_advice(Difference('', delete, role))}"
+            f" and write them, but not unlink them ({fix_as(found, '', transfer)});"
+            f" or delete them ({fix_as(found, role, delete)})"
         )
 
 
-def _runnable(found: Privileges, group: ObjectGroup, difference: Difference) -> Difference:
-    """Adapt a statement on objects in a schema that the database owner cannot use."""
-    if group.closed_schema and difference.runner == group.owner:
-        statement = f"{found.reopen(group)}; {difference.statement}"
-        return replace(difference, statement=statement, runner=found.owner)
-    if not group.is_managed and difference.runner == group.owner == found.owner:
-        return replace(difference, runner="")
-    return difference
+def _fix_on(found: Privileges, group: ObjectGroup, statement: str, runner: str) -> str:
+    """Advise a statement, adapted if the database owner cannot use the objects' schema."""
+    if group.closed_schema and runner == group.owner:
+        return fix_as(found, found.owner, f"{found.reopen(group)}; {statement}")
+    needs_superuser = not group.is_managed and runner == group.owner == found.owner
+    return fix_as(found, "" if needs_superuser else runner, statement)
+
+
+def fix_as(found: Privileges, runner: str, statement: str) -> str:
+    """Advise a role, or without one a superuser. Any but the team's own may be an administrator."""
+    if runner in (found.owner, found.role, *found.large_object_owners):
+        return f"as role {runner!r}, run {statement}"
+    who = f"role {runner!r}" if runner else "a superuser"
+    return in_database(found.database, statement, runner=who)
 
 
 def has_no_access(found: Privileges) -> bool:
@@ -161,13 +170,15 @@ def open_schema(found: Privileges) -> str | None:
         is_open = any((each.grantee, each.privilege) == (None, "CREATE") for each in group.grants)
         if is_open and (group.kind, group.scope) == ("SCHEMA", "object"):
             schema = group.names[0]
-            # If the schema is another role's, REVOKE alone would lock the owner out too.
-            take_over = f"a superuser run ALTER SCHEMA {schema} OWNER TO {quote(found.owner)};"
+            revoke = f"REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
+            if group.is_managed:
+                fix = f"have role {found.owner!r} run {revoke} there"
+            else:  # REVOKE alone would lock the owner out too
+                grant = f"GRANT CREATE ON SCHEMA {schema} TO {quote(found.owner)}"
+                fix = in_database(found.database, f"{grant}; {revoke}")
             return (
                 f"PUBLIC can create objects in schema {schema} of database {found.database!r}, so"
-                " the login could plant code that other roles run: have"
-                f" {f'role {found.owner!r} run' if group.is_managed else take_over}"
-                f" REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC there"
+                f" the login could plant code that other roles run: {fix}"
             )
     return None
 
@@ -179,8 +190,7 @@ def describe(differences: Sequence[Difference]) -> str:
 
 
 def _advice(difference: Difference) -> str:
-    runner = f"role {difference.runner!r}" if difference.runner else "a superuser"
-    return f" (as {runner}, run {difference.statement})" if difference.statement else ""
+    return f" ({difference.fix})" if difference.fix else ""
 
 
 def _usable(grants: Iterable[Grant]) -> set[str]:

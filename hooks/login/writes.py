@@ -8,6 +8,7 @@ from hooks.account.facts import AccountFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Access, Membership, Row
 from hooks.core import events
+from hooks.core.advice import KEEP_OBJECTS, in_database
 from hooks.core.errors import Blocked
 from hooks.core.events import Event
 from hooks.login import drift
@@ -148,9 +149,9 @@ class TakeRights:
         roles = session.admin().logins.roles
         slots = roles.slots_of(self.role).items()
         for role in (*(name for name, oid in slots if roles.dependent_databases(oid)), self.role):
+            drop = in_database(self.owner.database, f'DROP OWNED BY "{role}"')
             instead = (
-                f"have a superuser review what {role!r} owns in database"
-                f' {self.owner.database!r}, and run DROP OWNED BY "{role}" there'
+                f"to keep objects that {role!r} owns, follow {KEEP_OBJECTS}; otherwise, {drop}"
             )
             with as_owner(self.owner, role, session, instead=instead) as owner:
                 owner.revoke_all()

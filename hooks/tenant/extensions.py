@@ -77,7 +77,7 @@ def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provis
         PROVISIONING_FAILED,
         f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
         " database that its owner can log in to: remove it from spec.extensions, or"
-        f" {manual_install(missing[0], row.database)}, with a SCHEMA clause if schema public"
+        f" {manual_install(missing[0], row.database)}, with another schema if public"
         " was dropped",
     )
 

@@ -9,7 +9,7 @@ from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients.postgres.errors import LimitReached
 from hooks.clients.postgres.privileges.model import quote
-from hooks.core import messages
+from hooks.core import advice, messages
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.errors import EffectError
@@ -51,9 +51,10 @@ def _other_owner(facts: AccountFacts, names: list[str]) -> str:
         return ""
     role = quote(facts.row.role)
     statements = "; ".join(f"ALTER SCHEMA {quote(name)} OWNER TO {role}" for name in sorted(names))
+    transfer = advice.in_database(facts.row.database, statements, risk=advice.HAND_OVER_RISK)
     return (
         f"another role owns schema {messages.few(map(repr, names))}: remove it from annotation"
-        f" {SCHEMAS}, or have a superuser run {statements} in {facts.row.database!r}"
+        f" {SCHEMAS}, and use a schema with another name; or, {transfer}"
     )
 
 

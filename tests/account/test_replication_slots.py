@@ -74,7 +74,7 @@ def test_only_inactive_slots_of_tenants_are_reported(env):
     with consuming(env):
         assert (listed(env), warning(env)) == ({}, "")
 
-    statement = f"SELECT pg_drop_replication_slot('{env.name}')"
+    statement = f"SELECT pg_catalog.pg_drop_replication_slot('{env.name}')"
     row = rf"\n{env.name} +{env.name} +[\d.]+\w+ +{re.escape(statement)}\n"
     assert re.search(row, run_cli(env, "list")[1])
     assert list(listed(env)) == [env.name]
@@ -137,7 +137,7 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         assert warning(env).replace(env.name, "NAME") == (
             "replication slot 'NAME' in database 'NAME' is inactive and retains over 1 GiB of WAL:"
             " start its consumer; or, if it is no longer needed, have a superuser run"
-            " SELECT pg_drop_replication_slot('NAME')"
+            " SELECT pg_catalog.pg_drop_replication_slot('NAME')"
         )
         before = env.sync_instance()
         switch_segments(1)

@@ -9,6 +9,7 @@ import pytest
 from tests.support.accounts.adoption import adopt, create_role
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, major_version, try_sql
 from tests.support.accounts.rotation import Account
+from tests.support.docs.advice import psql
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
 
@@ -21,11 +22,8 @@ MIGRATE = "ALTER TABLE app.invoices ADD x int; ALTER TABLE app.invoices DROP x"
 
 
 def run_as_superuser(env, block):
-    """Run each statement in the Tenant's database, and return the rows of the last one."""
-    with env.session(env.postgres.superuser) as session:
-        for statement in filter(str.strip, re.sub("billing|orders", env.name, block).split(";")):
-            cursor = session.execute(statement.encode())
-        return cursor.fetchall() if cursor.description else []
+    """Run a block in the Tenant's database, and return its rows."""
+    return psql(env.postgres, re.sub("billing|orders", env.name, block), env.name)
 
 
 def attempt(env, login, statement):
@@ -82,7 +80,7 @@ def import_database(env, manual):
     env.make_tenant()
     assert env.settled_status()[0] == "Conflict"
     for statement in re.findall(r"have a superuser run (.*)", adopt(env)[1]):
-        env.postgres.sql(statement, database=env.name)
+        run_as_superuser(env, statement)
     assert re.findall(r": (\w+): .*\(not done", manual.follow(dry_run)) == [
         "imported",
         "credential",
@@ -113,7 +111,7 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
     assert later == ["yes", "42501", "42501", "yes", "yes"]
     assert [row[0] for row in unexpected_members(env)] == [f'"{users[0].name}"']
 
-    (removal,) = sql_blocks("Remove the previous users")
+    removal = "".join(sql_blocks("Remove the previous users"))
     with env.session(users[0]) as forgotten:
         for role in ("api-x7Kq2p", "bi-x7Kq2p", "jobs-x7Kq2p", "reader", "writer"):
             run_as_superuser(env, removal.replace("api-x7Kq2p", role))

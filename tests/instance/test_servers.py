@@ -100,7 +100,7 @@ def test_suggested_statements_grant_missing_privileges(
         env.superuser("CREATE SCHEMA {}", env.schema)
     env.make()
     reason, message = env.synced_status()
-    statements = message.partition(": run ")[2].removesuffix(" as a superuser")
+    statements = message.partition(" run ")[2].removesuffix(" as a superuser")
     for statement in statements.split("; "):
         env.superuser(statement.replace("<admin role>", "{}"), name)
     assert (reason, env.synced_status()) == ("InsufficientPrivileges", READY)
@@ -110,7 +110,7 @@ def run_advice(
     env: InstanceEnvironment, message: str, name: str, login: Credentials | None = None
 ) -> None:
     """Run a message's statement for the admin role `name`, by default as the superuser."""
-    statement = message.partition(": run ")[2].partition(" as ")[0]
+    statement = message.partition(" run ")[2]
     env.server.sql(statement.replace("<admin role>", name).encode(), login=login)
 
 

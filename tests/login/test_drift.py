@@ -11,6 +11,7 @@ from hooks.tenant.adopt import adopt
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import DENIED, attempt, dump, follow, reapply, restore, sync
+from tests.support.docs.advice import POINTER
 from tests.support.faults import FaultInjector
 
 pytestmark = pytest.mark.matrix
@@ -177,7 +178,8 @@ def test_indirect_privileges_are_reported(env, role):
     assert sync(env)[2].partition("ReadOnly: ")[2].partition(". A revoke")[0].split("; ") == [
         "membership in pg_read_all_stats",
         (
-            "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC (as role 'postgres', run"
+            "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC (in database"
+            f" {env.name!r} {POINTER}, have role 'postgres' run"
             " REVOKE EXECUTE ON ROUTINE public.f() FROM PUBLIC CASCADE)"
         ),
         "ownership of table public.pay",

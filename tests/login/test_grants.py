@@ -27,6 +27,7 @@ from tests.support.accounts.privileges import (
 )
 from tests.support.accounts.rotation import Account
 from tests.support.builders import merged
+from tests.support.docs.advice import POINTER
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import ROOT
 from tests.support.faults import FaultInjector, Killed
@@ -273,10 +274,14 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
     )
     assert sync(env)[:2] == ("Ready", "ExcessPrivileges")
     assert message_of(env) == (
-        "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"
-        " SELECT on table public.theirs (as role 'postgres', run REVOKE SELECT ON TABLE"
+        "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"  # noqa: S608
+        " SELECT on table public.theirs (in database 'NAME'"
+        f" {POINTER}, have role 'postgres' run"
+        " REVOKE SELECT ON TABLE"
         ' public.theirs FROM "NAME_reader" CASCADE). It lacks SELECT on table reporting.theirs'
-        " (as role 'postgres', run GRANT SELECT ON TABLE reporting.theirs TO \"NAME_reader\")"
+        " (in database 'NAME'"
+        f" {POINTER}, have role 'postgres' run"
+        ' GRANT SELECT ON TABLE reporting.theirs TO "NAME_reader")'
     )
     follow(env, sync(env)[2])
     env.as_owner("REVOKE SELECT ON pay FROM PUBLIC")

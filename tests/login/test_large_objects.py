@@ -27,7 +27,7 @@ CREATE = "SELECT lo_from_bytea(0, 'x') FROM generate_series(1, 3)"
 
 def fixes(env):
     """Return the superuser's statement, and the role and statement that delete the objects."""
-    pattern = r"\(as a superuser, run (.*)\); or delete them \(as role '(\w+)', run (.*)\)$"
+    pattern = r"have a superuser run (.*)\); or delete them \(as role '(\w+)', run (.*)\)$"
     return re.search(pattern, match_of(env)).groups()
 
 

@@ -10,6 +10,7 @@ import psycopg
 import pytest
 
 from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.docs.advice import advised, follow, psql
 
 SHUT = {
     "NOLOGIN": "ALTER ROLE {me} NOLOGIN",
@@ -32,12 +33,10 @@ def busy(env: TenantEnvironment, request: pytest.FixtureRequest) -> Iterator[Ten
 
 def run_advice(env: TenantEnvironment, message: str) -> None:
     """Run a message's statement verbatim, in the database that the message names."""
-    advised = re.search(r"run ((?:ALTER|DROP) .*?)( there)?(?: \(\w{5}\))?$", message)
-    assert advised is not None, message
-    inside = re.search(r"owns in database '(\w+)'", message)
-    env.postgres.sql(
-        advised[1].encode(), database=inside[1] if advised[2] and inside else "postgres"
-    )
+    if advised(message):
+        follow(env.postgres, message)
+    else:
+        psql(env.postgres, re.search(r"run (ALTER .*?)(?: \(\w{5}\))?$", message)[1])
 
 
 @pytest.mark.exhaustive

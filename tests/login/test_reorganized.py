@@ -11,10 +11,11 @@ from hooks.shared import manifests
 from metalocal.cluster.kinds import ApiKind
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.docs.advice import follow
 from tests.support.tables import rows
 
 _ADVICE = re.compile(
-    r"as (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser), run (?P<sql>.*?)"
+    r"(?:as|have) (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser),? run (?P<sql>.*?)"
     r"(?: in '\w+')?(?: \(\w{5}\)$|\)|$)"
 )
 
@@ -175,8 +176,7 @@ def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(
         CLOSE_SCHEMA,
     )
     env.request_deletion()
-    advice = ready(env, LOGINS, "reader")[1].partition("have a superuser run ")[2]
-    env.as_superuser(advice.removesuffix(" there"), database=env.name)
+    follow(env.postgres, ready(env, LOGINS, "reader")[1])
     assert ready(env, LOGINS, "reader")[0] == "Deleted"
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.docs.advice import follow
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
@@ -28,8 +29,7 @@ def create_login_following_advice(env: TenantEnvironment, version: int) -> None:
             "ProvisioningFailed",
             True,
         )
-        advice = message.partition("have a superuser run ")[2].partition(" there")[0]
-        env.as_superuser(*advice.split("; "), database=env.name)
+        follow(env.postgres, message)
         env.wait(60)
         reason, message = env.login_status("reader")
     assert reason == "Ready", message

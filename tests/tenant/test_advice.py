@@ -29,6 +29,7 @@ from tests.support.accounts.adoption import (
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
+from tests.support.docs.advice import advised, follow, psql
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import (
@@ -43,8 +44,8 @@ from tests.support.docs.pages import (
 from tests.support.server.process import until
 
 _STATEMENT = re.compile(
-    r"(?:run|by) ((?:ALTER|CREATE|DROP|GRANT|REVOKE) .*?)(?: there| in '(\w+)')?"
-    r"(?: if unwanted|, with a SCHEMA .*| \(\w{5}\))?$"
+    r"(?:run|by) ((?:ALTER|CREATE|DROP|GRANT|REVOKE) .*?)(?: in '(\w+)')?"
+    r"(?: if unwanted| \(\w{5}\))?$"
 )
 
 
@@ -65,10 +66,10 @@ class Administrator(Manual):
         """Run a message's command and statement; "..." stands for the name that it quotes."""
         for command in re.findall(r"kubectl .*? --apply [\w,]+", message):
             self.follow(command)
-        if found := _STATEMENT.search(message):
+        if advised(message):
+            follow(self.env.postgres, message)
+        elif found := _STATEMENT.search(message):
             named, inside = re.search(r"(?:role|database) '(\w+)'", message), found[2]
-            if found[0].endswith(" there") or " there (" in found[0]:
-                inside = message.partition(" in '")[2].partition("'")[0]
             statement = found[1].replace("...", f'"{named[1]}"' if named else "")
             self.env.postgres.sql(statement.encode(), database=inside or "postgres")
 
@@ -103,10 +104,7 @@ class Administrator(Manual):
 
     def run_in_database(self, block: str) -> None:
         """Run SQL in psql, as the superuser in the Tenant's database."""
-        server = self.env.postgres
-        login = f"user=postgres password={server.superuser.password} dbname={self.env.name}"
-        where = f"host={server.host} hostaddr={server.hostaddr}"
-        self.follow(f"psql -v ON_ERROR_STOP=1 '{login} {where}' <<'END'\n{block}\nEND\n")
+        psql(self.env.postgres, block, self.env.name)
 
 
 @dataclass(frozen=True)
@@ -255,7 +253,7 @@ def hand_over(admin: Administrator) -> None:
     """Run the statement that the Instance shows."""
     admin.env.sync_instance()
     ready = manifests.condition(admin.env.get(INSTANCES, "shared"), "Ready")
-    statement = ready["message"].partition(": run ")[2].partition(" as that role")[0]
+    statement = ready["message"].partition(" run ")[2]
     new = f"successor_{admin.env.name}"
     admin.env.postgres.sql(statement.replace("<admin role>", new).encode())
 
@@ -603,18 +601,14 @@ def give_away(env: TenantEnvironment) -> None:
 
 
 def chooses(*wishes: str) -> Callable[[Administrator], None]:
-    """Return a step that runs, from each message in turn, the statement with this prefix."""
+    """Return a step that runs, from each message in turn, the statements with this prefix."""
 
     def choose(admin: Administrator) -> None:
         for wish in wishes:
             message = admin.env.ready()["message"]
-            statement = re.search(rf'{wish} "\w+"( TO (CURRENT_USER|"\w+"))?( there)?', message)
-            assert statement is not None, message
-            database_match = re.search(r"(?:owns database|privileges in) '(\w+)'", message)
-            text = statement[0].removesuffix(" there")
-            admin.env.postgres.sql(
-                text.encode(), database=database_match[1] if database_match else "postgres"
-            )
+            statements = re.search(rf"run ({wish}.*?)(; if |, | \(|$)", message)
+            assert statements is not None, message
+            psql(admin.env.postgres, statements[1], *(name for name, _ in advised(message)))
             admin.env.settle()
 
     return choose
@@ -672,8 +666,8 @@ DELETION_CASES = [
             admin.env.as_superuser("DROP DATABASE {me}"),
         ),
     ),
-    Case("it owns database", swap_and_adopt),
-    Case("it owns database", swap_and_adopt, chooses("REASSIGN OWNED BY")),
+    Case("it owns database", swap_and_adopt, chooses("DROP DATABASE")),
+    Case("it owns database", swap_and_adopt, chooses("CREATE ROLE")),
     Case("has another owner", give_away, chooses("DROP DATABASE")),
     Case("is not the one that was created", make_again, runs("DROP DATABASE {me}")),
     Case(
@@ -728,7 +722,7 @@ def test_reassigned_database_survives_deletion_with_its_tables(
     target = f"{NAMESPACE}/{env.name}"
     show = f"kubectl -n {NAMESPACE} describe pgtenant {env.name}"
     assert administrator.next_commands("pgtenant", target)[0] == show
-    chooses('ALTER DATABASE "\\w+" RENAME TO', "REASSIGN OWNED BY")(administrator)
+    chooses('ALTER DATABASE "\\w+" RENAME TO', "BEGIN")(administrator)
     tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
     assert (env.is_deleted(), env.query_column(tables, database=f"{env.name}_kept")) == (
         True,

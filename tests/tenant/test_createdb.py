@@ -45,13 +45,15 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
     other = create_role(env, f"{env.name}_other")
     assert env.postgres.sql("SELECT 1", database=names[0], login=other) == [(1,)]
 
+    kept = f'"kept-{Account(env).attribute("oid")}-NAME"'
     env.delete()
     assert env.settled_status() == (
         "ProvisioningFailed",
         (
             "dropping role 'NAME': PostgreSQL: cannot drop the role: it owns databases"
-            """ 'NAME_"; --', 'NAME_test': if they are to stay, have a superuser run REASSIGN"""
-            ' OWNED BY "NAME" TO CURRENT_USER there; if not, run DROP DATABASE "NAME_""; --", then'
+            """ 'NAME_"; --', 'NAME_test': if they are to stay, have a superuser run CREATE"""
+            f' ROLE {kept} NOLOGIN; ALTER DATABASE "NAME_""; --" OWNER TO {kept}; ALTER DATABASE'
+            f' "NAME_test" OWNER TO {kept}; if not, run DROP DATABASE "NAME_""; --", then'
             ' DROP DATABASE "NAME_test" (2BP01)'
         ),
     )

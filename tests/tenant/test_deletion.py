@@ -11,6 +11,7 @@ from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.environment import ALL_RESOURCES, BACKING_RESOURCES, TenantEnvironment
+from tests.support.docs.advice import POINTER
 from tests.support.faults import FaultInjector
 from tests.support.tables import rows
 
@@ -203,8 +204,8 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
         "ProvisioningFailed",
         (
             "dropping database 'NAME': PostgreSQL: cannot drop the database: a transaction is"
-            " prepared in it: as a superuser, run ROLLBACK PREPARED there for each gid in"
-            " pg_prepared_xacts (55006)"
+            f" prepared in it: in database 'NAME' {POINTER}, have a superuser run ROLLBACK"
+            " PREPARED for each of its gids in pg_catalog.pg_prepared_xacts (55006)"
         ),
     )
     assert env.resources() >= {"role", "credential", "row deleting"}

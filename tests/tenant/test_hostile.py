@@ -9,10 +9,12 @@ from pathlib import Path
 import psycopg
 import pytest
 
+from hooks.core.advice import EXTENSION_RISK
 from hooks.shared import manifests
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.docs.advice import POINTER
 from tests.support.tables import rows
 
 
@@ -162,9 +164,10 @@ def test_untrusted_extension_waits_for_superuser_install(env: TenantEnvironment)
         "ProvisioningFailed",
         (
             "extension dblink needs a superuser, and the controller does not act as one in a"
-            " database that its owner can log in to: remove it from spec.extensions, or have a"
-            " superuser run CREATE EXTENSION \"dblink\" CASCADE in 'NAME', with a SCHEMA clause if"
-            " schema public was dropped"
+            " database that its owner can log in to: remove it from spec.extensions, or if you"
+            f" accept that {EXTENSION_RISK}, then in database 'NAME' {POINTER}, have a superuser"
+            ' run CREATE EXTENSION "dblink" SCHEMA public CASCADE, with another schema if public'
+            " was dropped"
         ),
     )
     env.as_superuser("CREATE EXTENSION dblink", database=env.name)

@@ -6,6 +6,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
+from hooks.core.advice import HAND_OVER_RISK
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks.tenant.options import TenantOptions
@@ -14,6 +15,7 @@ from tests.support.accounts.environment import major_version, set_policy
 from tests.support.accounts.privileges import close_public_schema
 from tests.support.accounts.restore import run_adoption
 from tests.support.accounts.rotation import Account
+from tests.support.docs.advice import POINTER
 from tests.support.faults import FAULTS, FaultInjector, Killed
 
 
@@ -143,8 +145,9 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     env.annotate(schemas="theirs, ours, public")
     statement = f'ALTER SCHEMA "theirs" OWNER TO "{env.name}"'
     assert warning(env) == (
-        f"another role owns schema 'theirs': remove it from annotation {PREFIX}schemas, or have a"
-        f" superuser run {statement} in {env.name!r}"
+        f"another role owns schema 'theirs': remove it from annotation {PREFIX}schemas, and use a"
+        f" schema with another name; or, if you accept that {HAND_OVER_RISK}, then in database"
+        f" {env.name!r} {POINTER}, have a superuser run {statement}"
     )
     assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
     env.as_superuser(statement, database=env.name)

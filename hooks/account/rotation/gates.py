@@ -31,7 +31,7 @@ from hooks.account.rotation.facts import schedule
 from hooks.account.secret import client_endpoint
 from hooks.clients import Credentials, Member
 from hooks.clients.postgres.roles.slots import MAX_SETTINGS
-from hooks.core import messages
+from hooks.core import advice, messages
 from hooks.core.conditions import MIN_RECHECK, RECONCILING
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
@@ -177,11 +177,9 @@ def slots_empty(facts: AccountFacts) -> Verdict[Provision]:
         return Met()  # the original role returns first
     for name, slot in facts.members.slots.items():
         if slot.owns_objects:
-            return Stuck(
-                BLOCKED,
-                f"role {name!r} owns objects: in database {database!r}, as that role or a"
-                f' superuser, run SET ROLE NONE; REASSIGN OWNED BY "{name}" TO "{role}"',
-            )
+            transfer = f'SET ROLE NONE; REASSIGN OWNED BY "{name}" TO "{role}"'
+            fix = advice.in_database(database, transfer, runner="that role or a superuser")
+            return Stuck(BLOCKED, f"role {name!r} owns objects: {fix}")
         if slot.has_grants:
             return Stuck(
                 BLOCKED,
@@ -265,7 +263,8 @@ def slots_dropped(facts: AccountFacts) -> Verdict[Provision]:
     return Stuck(
         BLOCKED,
         f"rotation is off, but {messages.few(map(repr, slots))} cannot be dropped and stays"
-        " disabled: ask the Instance's administrator to remove its privileges in other databases",
+        " disabled: ask the Instance's administrator to remove its privileges in other databases,"
+        f" as in {advice.KEEP_OBJECTS}",
     )
 
 

@@ -16,6 +16,7 @@ from hooks.account.role.gates import describe_memberships
 from hooks.clients import Database, Role
 from hooks.clients.postgres.databases.adoption import Owner
 from hooks.clients.postgres.privileges.model import quote
+from hooks.core import advice
 from hooks.core.instance_options import ALLOWABLE, ALLOWED_ATTRIBUTES, LIMIT_EXCEPTIONS
 from hooks.core.names import IDENTIFIER
 from hooks.tenant.adopt.model import Findings, Plan
@@ -77,10 +78,12 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
     create = [] if exists else [f"CREATE ROLE {quote(name)}"]
     create.append(f"GRANT {quote(name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION")
     if owner.is_administrator:
+        statements = (*create, *_hand_over(database, owner, quote(name)))
         yield (
-            f"{problem}. Existing tables will keep their owner, so the Tenant and its"
-            " PostgreSQLLogins cannot use them until you transfer each:"
-            f" {_transaction(database, *create, *_hand_over(database, owner, quote(name)))}"
+            f"{problem}. It is safest to restore a dump of it into a new Tenant. In an import,"
+            " existing tables keep their owner, so the Tenant and its PostgreSQLLogins cannot use"
+            " them until you transfer each:"
+            f" {_transaction(database, *statements, risk=advice.HAND_OVER_RISK)}"
         )
     elif IDENTIFIER.match(owner.name):
         yield f"{problem}: recreate the Tenant with spec.loginRole: {owner.name}"
@@ -125,8 +128,8 @@ def _hand_over(database: str, owner: Owner, new_owner_sql: str) -> tuple[str, ..
     )
 
 
-def _transaction(database: str, *statements: str) -> str:
-    return f"in database {database!r}, have a superuser run BEGIN; {'; '.join(statements)}; COMMIT"
+def _transaction(database: str, *statements: str, risk: str = "") -> str:
+    return advice.in_database(database, f"BEGIN; {'; '.join(statements)}; COMMIT", risk=risk)
 
 
 def _missing_admin_privileges(facts: AccountFacts, draft: Plan, owner: Owner) -> Iterator[str]:

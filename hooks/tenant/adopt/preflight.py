@@ -10,6 +10,7 @@ from hooks.account.role.gates import INVALID_PASSWORD
 from hooks.account.secret.gates import name_conflict
 from hooks.clients import Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.connecting.scram import ITERATIONS
+from hooks.clients.postgres.databases.extensions import manual_install
 from hooks.clients.postgres.privileges.model import quote
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
@@ -152,7 +153,5 @@ def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
     if isinstance(findings.probe, SessionInfo) and isinstance(tenant.available, tuple):
         for each in tenant.available:
             if not each.by_owner and each.name not in findings.probe.extensions:
-                yield (
-                    f"extension {each.name} is untrusted: in database {findings.probe.database!r},"
-                    f' have a superuser run CREATE EXTENSION "{each.name}"'
-                )
+                fix = manual_install(each.name, findings.probe.database)
+                yield f"extension {each.name} is untrusted: remove it from the spec, or {fix}"

@@ -23,6 +23,7 @@ from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Blocked, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.accounts.environment import try_sql
+from tests.support.docs.advice import follow
 from tests.support.postgres.client import (
     ServerEnvironment,
     credentials_of,
@@ -98,12 +99,6 @@ class Team:
 @pytest.fixture
 def team(env: ServerEnvironment, admin: Admin, sessions: ExitStack) -> Team:
     return Team(env, admin, sessions)
-
-
-def follow(team, error):
-    """Run the statements of a message as a superuser."""
-    statements = str(error).partition("have a superuser run ")[2].removesuffix(" there")
-    team.env.server.sql(statements.encode(), database=team.row.database)
 
 
 CREATE_OBJECTS = """
@@ -253,9 +248,9 @@ def test_objects_owned_by_login_are_never_dropped(team: Team) -> None:
     error = not_none(error_of(lambda: team.revoke(login)))
     assert isinstance(error, Blocked)
     assert "such as table app.mine" in str(error)
-    follow(team, error)
+    follow(team.env.server, str(error))
     team.revoke(login)
-    assert try_sql(team.app, "SELECT FROM app.mine") == "yes"
+    assert team.env.server.sql("TABLE app.mine", database=team.row.database) == []
 
 
 def test_tenant_is_dropped_while_login_is_connected(team: Team) -> None:
@@ -359,7 +354,7 @@ def test_unrevocable_dependency_is_reported_with_working_statement(team, cause, 
     team.env.sql(statements, login.role, team.login("other").role, database=team.row.database)
     error = error_of(lambda: team.revoke(login))
     assert f"such as {cause}" in str(error)
-    follow(team, error)
+    follow(team.env.server, str(error))
     team.logins.roles.drop_role(login.role, oid=not_none(team.logins.roles.role(login.role)).oid)
 
 

@@ -47,7 +47,7 @@ ALL_RESOURCES = {"PostgreSQLTenant", "ExternalSecret", "Secret", "row managed"} 
 CLOSE_PUBLIC_SCHEMA = (
     "ALTER SCHEMA public OWNER TO {me}; REVOKE CREATE ON SCHEMA public FROM PUBLIC"
 )
-"""What the documentation requires for logins before PostgreSQL 15."""
+"""Makes the schema as it is since PostgreSQL 15, which allows logins."""
 
 
 class TenantEnvironment(Controller):

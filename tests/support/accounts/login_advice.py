@@ -8,6 +8,7 @@ from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.adoption import adopt
 from tests.support.accounts.controller import LOGINS
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.docs.advice import follow
 
 
 def open_schema(env: TenantEnvironment) -> None:
@@ -21,8 +22,7 @@ def open_schema(env: TenantEnvironment) -> None:
 
 def close_schema(env: TenantEnvironment) -> None:
     _, message = env.login_status("reader")
-    advice = message.partition("have a superuser run ")[2].partition(" there")[0]
-    env.as_superuser(*advice.split("; "), database=env.name)
+    follow(env.postgres, message)
 
 
 def lose_owners_password(env: TenantEnvironment) -> None:

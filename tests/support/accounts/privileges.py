@@ -145,6 +145,6 @@ def _run(env, program, *arguments, login, stdin=None):
 
 
 def close_public_schema(env):
-    """Do what the documentation requires before PostgreSQL 15."""
+    """Allow logins before PostgreSQL 15."""
     if int(env.query_column("SHOW server_version_num")[0]) < 150000:
         env.as_superuser(CLOSE_PUBLIC_SCHEMA, database=env.name)

@@ -9,8 +9,10 @@ from secrets import token_hex
 import psycopg
 
 from hooks.clients import Admin, Credentials, Database, RegistryInfo, Role, Row, SessionInfo
+from hooks.core.advice import EXTENSION_RISK
 from hooks.core.errors import Denied, Refused
 from hooks_demo.servers.postgres import Credentials as ServerLogin
+from tests.support.docs.advice import POINTER
 from tests.support.postgres.client import (
     ServerEnvironment,
     credentials_of,
@@ -128,8 +130,9 @@ def untrusted(row: Row) -> Denied:
     return Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
-        ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'
-        f" in {row.database!r}",
+        f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
+        f" {POINTER}, have a superuser run"
+        ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
         code="42501",
     )
 

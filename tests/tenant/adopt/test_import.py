@@ -53,7 +53,7 @@ def refused(env, *arguments, **options):
 
 
 def follow_advice(env, output):
-    advice = r"(?:in database '(\w+)', have a )?(superuser|admin role),? run (.*)"
+    advice = r"(?:in database '(\w+)' \(.*?\), have a )?(superuser|admin role),? run (.*)"
     for database, who, statement in re.findall(advice, output):
         login = None if who == "superuser" else env.postgres.admin
         env.postgres.sql(statement, database=database or "postgres", login=login)

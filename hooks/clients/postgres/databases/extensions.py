@@ -10,6 +10,7 @@ from psycopg import sql
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import EXTENSIONS, NAME_CLASHES, SYSTEM, translating, with_fix
 from hooks.clients.postgres.privileges.model import quote
+from hooks.core import advice
 from hooks.core.errors import Denied, EffectError, Misconfigured
 
 _ATTEMPTS = 3
@@ -41,7 +42,8 @@ _OWNER = """
 
 def manual_install(extension: str, database: str) -> str:
     """Return the advice for an extension that only a superuser can install."""
-    return f'have a superuser run CREATE EXTENSION "{extension}" CASCADE in {database!r}'
+    statement = f"CREATE EXTENSION {quote(extension)} SCHEMA public CASCADE"
+    return advice.in_database(database, statement, risk=advice.EXTENSION_RISK)
 
 
 def create(connection: PostgresConnection, extension: str) -> None:

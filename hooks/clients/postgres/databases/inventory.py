@@ -70,7 +70,7 @@ class ReplicationSlot:
     @property
     def drop_statement(self) -> str:
         """The statement that drops it, from any database."""
-        return f"SELECT pg_drop_replication_slot({sql.quote(self.name)})"
+        return f"SELECT pg_catalog.pg_drop_replication_slot({sql.quote(self.name)})"
 
 
 class Inventory:

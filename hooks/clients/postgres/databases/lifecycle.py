@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping
 from contextlib import suppress
+from itertools import compress
 
 import psycopg
 from psycopg import sql
@@ -13,6 +14,7 @@ from hooks.clients.postgres.errors import DROPS, SYSTEM, translating
 from hooks.clients.postgres.registry.table import Table
 from hooks.clients.postgres.values import Available, Database
 from hooks.core import messages
+from hooks.core.advice import in_database
 from hooks.core.errors import Blocked, Denied, Taken
 
 # Warnings of a GRANT or REVOKE that had no effect.
@@ -62,16 +64,11 @@ _SESSIONS = """
         AND a.pid <> ALL (SELECT active_pid FROM pg_replication_slots WHERE active)
 """
 
-# What blocks DROP DATABASE other than sessions, with the fix.
+# What blocks DROP DATABASE other than sessions.
 _IN_USE = """
-    SELECT CASE
-        WHEN EXISTS (SELECT FROM pg_prepared_xacts x WHERE x.database = d.datname)
-        THEN 'a transaction is prepared in it: as a superuser, run ROLLBACK PREPARED there for each'
-            ' gid in pg_prepared_xacts'
-        WHEN EXISTS (SELECT FROM pg_replication_slots s WHERE s.datoid = d.oid AND s.active)
-        THEN 'a replication slot in it is being read: disable the subscription that does so'
-        WHEN EXISTS (SELECT FROM pg_subscription s WHERE s.subdbid = d.oid)
-        THEN 'it has a subscription: as a superuser, run DROP SUBSCRIPTION there' END
+    SELECT EXISTS (SELECT FROM pg_prepared_xacts x WHERE x.database = d.datname),
+        EXISTS (SELECT FROM pg_replication_slots s WHERE s.datoid = d.oid AND s.active),
+        EXISTS (SELECT FROM pg_subscription s WHERE s.subdbid = d.oid)
     FROM pg_database d WHERE d.oid = %s::int8::oid
 """
 
@@ -202,7 +199,14 @@ class Databases:
 
     def _in_use(self, name: str, oid: int) -> Blocked:
         """Return an error that names what is using the database, and the fix."""
-        [found] = next(iter(self._connection.rows(_IN_USE, [oid])), [None])
+        rollback = "ROLLBACK PREPARED for each of its gids in pg_catalog.pg_prepared_xacts"
+        causes = (
+            f"a transaction is prepared in it: {in_database(name, rollback)}",
+            "a replication slot in it is being read: disable the subscription that does so",
+            f"it has a subscription: {in_database(name, 'DROP SUBSCRIPTION')}",
+        )
+        applies = next(iter(self._connection.rows(_IN_USE, [oid])), ())
+        found = next(compress(causes, applies), None)
         who = messages.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
         if who and not found:
             drop = sql.SQL("DROP DATABASE {} WITH (FORCE)").format(sql.Identifier(name))

@@ -7,10 +7,12 @@ from hooks.clients.postgres.errors import SYSTEM
 from hooks.clients.postgres.privileges import catalog
 from hooks.clients.postgres.privileges.access import NO_ACCESS
 from hooks.clients.postgres.privileges.model import Privileges, quote
+from hooks.clients.postgres.roles.owned_objects import removal_advice
 from hooks.core.errors import Blocked
 
 _MAX_STATEMENTS = 5
 
+# Policies stay while the role owns objects, because they limit what its views and functions read.
 _POLICIES = """
     SELECT format('POLICY %%I ON %%s', polname, polrelid::regclass),
         array_to_string(array_remove(polroles, login)::regrole[], ', ')
@@ -18,6 +20,9 @@ _POLICIES = """
         (SELECT quote_ident(%s)::regrole::oid AS login) l
     WHERE login = ANY(polroles) AND pg_has_role(relowner, 'USAGE')
         AND has_schema_privilege(relnamespace, 'USAGE')
+        AND NOT EXISTS (SELECT FROM pg_shdepend JOIN pg_database d ON d.oid = dbid
+            WHERE refclassid = 'pg_authid'::regclass AND refobjid = login AND deptype = 'o'
+                AND datname = current_database())
 """
 
 # One example, owned objects first. Grants on the database itself are recorded with dbid 0.
@@ -41,16 +46,17 @@ def require_none(connection: PostgresConnection, role: str) -> None:
     """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
     for dependency, example in connection.rows(_REMAINING, [role]):
         found = catalog.read_acls(connection, role, NO_ACCESS, exhaustive=True)
-        statements = [*_delegated_revokes(found)[:_MAX_STATEMENTS], f"DROP OWNED BY {quote(role)}"]
+        revokes = _delegated_revokes(found)[:_MAX_STATEMENTS]
         where = f"in database {found.database!r}, such as {example}"
         if dependency == "o":
-            statements.insert(0, f"REASSIGN OWNED BY {quote(role)} TO {quote(found.owner)}")
-            cause = f"the login owns objects {where}: drop them, or review them and"
+            cause = f"the login owns objects {where}:"
         elif dependency == "r":
             cause = f"policies that the owner cannot change name the login {where}:"
         else:
             cause = f"another role granted the login privileges on objects {where}:"
-        raise Blocked(SYSTEM, f"{cause} have a superuser run {'; '.join(statements)} there")
+        raise Blocked(
+            SYSTEM, f"{cause} {removal_advice(connection, role, found.database, revokes)}"
+        )
 
 
 def _delegated_revokes(found: Privileges) -> list[str]:
@@ -61,5 +67,5 @@ def _delegated_revokes(found: Privileges) -> list[str]:
         for grantor in sorted({grant.grantor for grant in grants} - {group.owner, found.role}):
             privileges = [grant.privilege for grant in grants if grant.grantor == grantor]
             revoke = group.revoke(privileges, ", ".join(group.names), found.role)
-            statements.append(f"SET ROLE {quote(grantor)}; {revoke}; RESET ROLE")
+            statements.append(f"SET ROLE {quote(grantor)}; {revoke}; SET ROLE NONE")
     return statements

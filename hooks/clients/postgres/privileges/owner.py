@@ -19,6 +19,7 @@ from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.privileges import catalog, dependencies, plan
 from hooks.clients.postgres.privileges.access import NO_ACCESS, Access
 from hooks.clients.postgres.privileges.model import Privileges
+from hooks.core.advice import in_database
 from hooks.core.errors import Blocked
 
 _ATTEMPTS = 5
@@ -187,8 +188,8 @@ class OwnerSession:
                 )
         raise Blocked(
             SYSTEM,
-            f"a statement of the owner had no effect in database {found.database!r}: if this"
-            f" persists, have a superuser run {previous[0][1]} there",
+            "a statement of the owner had no effect: if this persists,"
+            f" {in_database(found.database, previous[0][1])}",
         )
 
     def _wait_for(self, transactions: list[str]) -> None:

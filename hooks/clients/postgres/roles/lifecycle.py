@@ -13,13 +13,12 @@ from hooks.clients.postgres.connecting import scram
 from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
 from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.registry.table import ATTEMPTS, Table, composed, from_json, row_changed
+from hooks.clients.postgres.roles import owned_objects
 from hooks.clients.postgres.roles.memberships import V16, Memberships
 from hooks.clients.postgres.roles.sessions import RoleSessions
 from hooks.clients.postgres.values import RETIRED_AT, Credentials, Role
 from hooks.core import messages
 from hooks.core.errors import Blocked, Denied, Taken
-
-_SHOWN_STATEMENTS = 3
 
 # pg_has_role reads all memberships of the admin role, one per tenant, so the direct grant is
 # checked first.
@@ -276,25 +275,17 @@ class Roles:
 
     def _depended_on(self, name: str, oid: int) -> Blocked:
         """Return an error that names the databases that depend on the role."""
-        keep = f'have a superuser run REASSIGN OWNED BY "{name}" TO CURRENT_USER'
-        if owned := [database for (database,) in self._connection.rows(_OWNED, [oid])]:
-            drops = [f"DROP DATABASE {quote(each)}" for each in sorted(owned, key=repr)]
-            noun, stay = ("databases", "they are") if owned[1:] else ("database", "that is")
+        connection = self._connection
+        if owned := [database for (database,) in connection.rows(_OWNED, [oid])]:
+            why = owned_objects.databases_advice(connection, name, owned)
+        else:
+            found = [database for (database,) in connection.rows(_DEPENDENT_NAMES, [oid])]
+            first = found[0] if found else connection.session_info.database
             why = (
-                f"it owns {noun} {messages.few(map(repr, owned))}: if {stay} to stay, {keep} there;"
-                f" if not, run {', then '.join(drops[:_SHOWN_STATEMENTS])}"
+                f"it has objects or privileges in {messages.few(map(repr, found)) or 'the server'}:"
+                f" {owned_objects.removal_advice(connection, name, first)}"
             )
-            return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")
-        found = messages.few(
-            repr(database) for (database,) in self._connection.rows(_DEPENDENT_NAMES, [oid])
-        )
-        return Blocked(
-            SYSTEM,
-            f"cannot drop the role: it has objects or privileges in {found or 'the server'}:"
-            f" if they are to stay, {keep} there first; then have one run"
-            f' DROP OWNED BY "{name}" there',
-            code="2BP01",
-        )
+        return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")
 
     def change(self, name: str, change: Callable[[], None]) -> None:
         """Change an existing role; if that is denied, name the cause and the fix."""

@@ -11,9 +11,11 @@ import psycopg
 import pytest
 
 from hooks.clients import Admin, Available, Database, Row
+from hooks.core.advice import EXTENSION_RISK
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, Denied, Misconfigured, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
+from tests.support.docs.advice import POINTER
 from tests.support.postgres.client import (
     ServerEnvironment,
     credentials_of,
@@ -243,8 +245,8 @@ def test_prepared_transaction_blocks_drop(env: ServerEnvironment, admin: Admin, 
         connection.execute("PREPARE TRANSACTION 'held'")
     try:
         assert drop_blocker(admin, row) == (
-            "a transaction is prepared in it: as a superuser, run ROLLBACK PREPARED there for each"
-            " gid in pg_prepared_xacts"
+            f"a transaction is prepared in it: in database {row.database!r} {POINTER}, have a"
+            " superuser run ROLLBACK PREPARED for each of its gids in pg_catalog.pg_prepared_xacts"
         )
     finally:
         env.sql("ROLLBACK PREPARED 'held'", database=row.database)
@@ -260,7 +262,8 @@ def test_subscription_blocks_drop(env: ServerEnvironment, admin: Admin, row: Row
         database=row.database,
     )
     assert drop_blocker(admin, row) == (
-        "it has a subscription: as a superuser, run DROP SUBSCRIPTION there"
+        f"it has a subscription: in database {row.database!r} {POINTER}, have a superuser run"
+        " DROP SUBSCRIPTION"
     )
     env.sql("ALTER SUBSCRIPTION feed SET (slot_name = NONE)", database=row.database)
     env.sql("DROP SUBSCRIPTION feed", database=row.database)
@@ -360,8 +363,9 @@ def test_untrusted_or_unknown_extension_is_reported(
     ) == Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
-        ' one that is not: have a superuser run CREATE EXTENSION "pg_stat_statements" CASCADE'
-        f" in {row.database!r}",
+        f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
+        f" {POINTER}, have a superuser run"
+        ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
         code="42501",
     )
     assert error_of(

@@ -286,13 +286,14 @@ def test_role_that_owns_database_is_not_dropped(
         pass
     env.server.sql("CREATE TABLE public.kept ()", database=row.database)
     env.sql("ALTER TABLE public.kept OWNER TO {}", row.role, database=row.database)
+    kept = f'"kept-{row.role_oid}-{row.role}"'
     assert error_of(
         lambda: admin.tenants.roles.drop_role(row.role, oid=not_none(row.role_oid))
     ) == Blocked(
         "PostgreSQL",
         f"cannot drop the role: it owns database '{row.database}': if that is to stay, have a"
-        f' superuser run REASSIGN OWNED BY "{row.role}" TO CURRENT_USER there; if not, run'
-        f' DROP DATABASE "{row.database}"',
+        f' superuser run CREATE ROLE {kept} NOLOGIN; ALTER DATABASE "{row.database}" OWNER TO'
+        f' {kept}; if not, run DROP DATABASE "{row.database}"',
         code="2BP01",
     )
     assert role_oid(env, row.role) == row.role_oid

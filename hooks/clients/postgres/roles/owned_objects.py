@@ -1,0 +1,82 @@
+"""Advise how to keep the objects of a role that is being dropped, without raising their privileges.
+
+Only shared catalogs are read, so a connection to any database will do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from hooks.clients.postgres.connecting.connection import PostgresConnection
+from hooks.clients.postgres.errors import SYSTEM
+from hooks.clients.postgres.privileges.model import quote
+from hooks.core import advice, messages
+from hooks.core.errors import Blocked
+
+_SHOWN_STATEMENTS = 3
+
+# No Tenant or login can have a hyphen in its role's name. The OID keeps the name unique when it is
+# truncated, and when another team has had a role of the same name.
+_NEW_OWNER = """
+    SELECT kept::text, EXISTS (SELECT FROM pg_roles WHERE rolname = kept)
+    FROM pg_roles r, CAST(format('kept-%%s-%%s', r.oid, r.rolname) AS name) kept
+    WHERE r.rolname = %s
+"""
+
+_OWNERSHIP = """
+    SELECT EXISTS (SELECT FROM pg_shdepend
+            WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid
+                AND dbid IN (0, d.oid) AND deptype = 'o' AND classid <> d.tableoid),
+        EXISTS (SELECT FROM pg_database WHERE datdba = r.oid) OR EXISTS (SELECT FROM pg_shdepend
+            WHERE dbid = d.oid AND deptype = 'r' AND pg_has_role(r.oid, refobjid, 'USAGE')),
+        CASE WHEN pg_has_role(r.oid, o.oid, 'MEMBER') AND NOT (o.rolsuper OR o.rolcreaterole)
+            THEN o.rolname::text END
+    FROM pg_roles r, pg_database d JOIN pg_roles o ON o.oid = d.datdba
+    WHERE r.rolname = %s AND d.datname = %s
+"""
+
+
+def databases_advice(connection: PostgresConnection, role: str, databases: Sequence[str]) -> str:
+    """Return the problem that a role owns databases, and how to keep or drop them."""
+    shown = [quote(each) for each in sorted(databases, key=repr)[:_SHOWN_STATEMENTS]]
+    owner, create = _new_owner(connection, role)
+    keep = "; ".join([*create, *(f"ALTER DATABASE {each} OWNER TO {owner}" for each in shown)])
+    drop = ", then ".join(f"DROP DATABASE {each}" for each in shown)
+    noun, stay = ("databases", "they are") if databases[1:] else ("database", "that is")
+    return (
+        f"it owns {noun} {messages.few(map(repr, databases))}: if {stay} to stay, have a superuser"
+        f" run {keep}; if not, run {drop}"
+    )
+
+
+def removal_advice(
+    connection: PostgresConnection, role: str, database: str, revokes: Sequence[str] = ()
+) -> str:
+    """Return how to remove a role from a database, with `revokes` ahead of DROP OWNED."""
+    owns_objects, needs_more_steps, member_of = _row(connection, _OWNERSHIP, role, database)
+    statements = [*revokes, f"DROP OWNED BY {quote(role)}"]
+    if not owns_objects:
+        return advice.in_database(database, "; ".join(statements))
+    if needs_more_steps:
+        return f"drop its objects in {database!r}; or, to keep them, follow {advice.KEEP_OBJECTS}"
+    owner, create = (quote(member_of), []) if member_of else _new_owner(connection, role)
+    # In one transaction, because after a failed transfer, DROP OWNED would drop the objects.
+    statements = ["BEGIN", *create, f"REASSIGN OWNED BY {quote(role)} TO {owner}", *statements]
+    keep = advice.in_database(database, "; ".join([*statements, "COMMIT"]))
+    grants = (
+        "" if member_of else f" (they and a dump then need the grants in {advice.KEEP_OBJECTS})"
+    )
+    return f"drop its objects; or, to keep them{grants}, {keep}"
+
+
+def _new_owner(connection: PostgresConnection, role: str) -> tuple[str, list[str]]:
+    """Return the quoted name of the role that keeps another's objects, and what creates it."""
+    name, exists = _row(connection, _NEW_OWNER, role)
+    return quote(name), [] if exists else [f"CREATE ROLE {quote(name)} NOLOGIN"]
+
+
+def _row(connection: PostgresConnection, query: str, *names: str) -> tuple[Any, ...]:
+    for row in connection.rows(query, names):
+        return row
+    raise Blocked(SYSTEM, "cannot drop the role: it or a database was dropped or renamed meanwhile")

@@ -1,0 +1,335 @@
+"""Each of the manual's SQL blocks for administrators works, and gives no team more privileges.
+
+A procedure takes the marked database, and then one argument for each block under its heading.
+"""
+
+import inspect
+import re
+
+import pytest
+
+from hooks.core.advice import CONNECT
+from hooks.shared import manifests
+from tests.support.accounts import privileges
+from tests.support.accounts.adoption import SCRAM, create_role
+from tests.support.accounts.environment import major_version, try_sql
+from tests.support.accounts.rotation import Account
+from tests.support.docs.advice import StatementFailed
+from tests.support.docs.pages import fenced, headings, page_with_heading, pages, section
+
+PROCEDURES = {}
+FOR_OTHERS = {
+    "Disconnect the pooler's clients": 1,  # PgBouncer's console
+    "Failures that are not detected": 1,  # init SQL
+    "What is logged": 1,  # init SQL
+    "From 0.7.0": 1,  # the owner
+    "Functions and columns": 1,  # the owner
+    "Terminate a login's sessions": 1,  # the login
+}
+"""The number of blocks that no administrator runs, by their heading."""
+RUN_ANYWHERE = {"Role attributes", "Without auth_dbname"}
+HALF = {"public.summary": 3, "public.report()": 3}
+
+
+def follows(title):
+    return lambda procedure: PROCEDURES.setdefault(title, procedure)
+
+
+def own_text(page, title):
+    return re.split(r"\n##+ ", section(page, title))[0]
+
+
+def own_blocks(title):
+    return [each.text for each in fenced(own_text(page_with_heading(title), title), "sql")]
+
+
+def test_every_sql_block_has_a_procedure():
+    counts = ((t, len(fenced(own_text(p, t), "sql"))) for p in pages() for t in headings(p))
+    covered = {t: len(inspect.signature(f).parameters) - 1 for t, f in PROCEDURES.items()}
+    assert sorted(each for each in counts if each[1]) == sorted((covered | FOR_OTHERS).items())
+
+
+def test_every_procedure_or_its_parent_section_links_to_the_safe_connection():
+    def has_link(title):
+        page = page_with_heading(title)
+        around = [t for t in headings(page)[1:] if f"# {title}\n" in section(page, t)]
+        return any(CONNECT.partition(".md")[2] in own_text(page, t) for t in (title, *around))
+
+    assert {title for title in PROCEDURES if not has_link(title)} == RUN_ANYWHERE
+
+
+def test_every_procedure_qualifies_its_functions_relations_and_casts(env):
+    script = "".join(block for title in PROCEDURES for block in own_blocks(title))
+    functions = set(env.query_column("SELECT proname FROM pg_proc"))
+    unqualified = functions.intersection(re.findall(r"(?<![\w.])(\w+)\(", script))
+    relations = set(env.query_column("SELECT relname FROM pg_class WHERE relname ~ '^pg_'"))
+    unqualified |= relations.intersection(re.findall(r"(?<![\w.])\w+(?![\w.])", script))
+    unqualified |= set(re.findall(r"::(?!pg_catalog\.)\w+", script))
+    assert unqualified == set()
+
+
+def guest(db, name="jobs"):
+    role = create_role(db.env, db.fill(name))
+    db.admit(role)
+    return role
+
+
+def attribute(db, expression, role="orders"):
+    return Account(db.env).attribute(expression, db.fill(role))
+
+
+def retain(db):
+    """Delete the Tenant, and keep its database."""
+    db.names["OLD_UID"], db.credentials = manifests.uid(db.env.tenant()), db.owner
+    db.env.force_spec(deletionPolicy="Retain")
+    db.env.delete()
+    db.env.settle()
+
+
+@follows("What keeps a database")
+def release_database(db, roll_back, unsubscribe):
+    db.as_owner("BEGIN; PREPARE TRANSACTION 'orders'")
+    db.as_superuser("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)")
+    query = roll_back.replace("\\gexec", "")
+    db.server.sql(query, database=db.env.name)  # a reader who has skipped the link
+    db.as_superuser(roll_back + unsubscribe)
+    db.env.delete()
+    assert db.env.settle() == {}
+
+
+@follows("Keep the objects of a role")
+def keep_objects(db, create, policies, transfer, for_dump):
+    jobs = guest(db)
+    db.as_superuser("CREATE DATABASE jobs OWNER jobs; CREATE SCHEMA own AUTHORIZATION jobs")
+    db.as_owner("ALTER POLICY half ON public.invoices TO jobs")
+    db.server.sql("CREATE TABLE own.t (); SELECT lo_create(0)", database=db.env.name, login=jobs)
+    assert db.as_superuser(create) == [(jobs.name,)]
+    db.as_superuser(f"{policies}{transfer}DROP ROLE jobs")
+    assert db.rows() == {}
+    assert not privileges.owner_can_dump(db.env)
+    db.as_owner('GRANT SELECT ON public.invoices TO "kept-jobs"')
+    db.as_superuser(for_dump)
+    assert db.rows() == HALF
+    assert privileges.owner_can_dump(db.env)
+
+
+@follows("Give a table to the owner")
+def transfer_table(db, transfer):
+    guest(db)
+    db.as_superuser(f"ALTER TABLE public.queue ENABLE ROW LEVEL SECURITY; {transfer}")
+    assert privileges.owner_can_dump(db.env)
+
+
+@follows("Give an administrator's objects to a team")
+def hand_over(db, find, transfer):
+    assert db.as_superuser(find) == [("audit.record()", "postgres")]
+    db.as_superuser(transfer)
+    assert db.owner_of("audit.log") == db.env.name
+
+
+@follows("Objects that an administrator has received")
+def repair_old_advice(db, find, repair):
+    guest(db)
+    own = db.as_superuser(find)
+    db.as_superuser("REASSIGN OWNED BY jobs TO CURRENT_USER; DROP OWNED BY jobs")
+    received = [name for _, name, _ in set(db.as_superuser(find)) - set(own)]
+    assert sorted(received) == ["public.queue", "public.report()", "public.summary"]
+    db.as_superuser(f'{repair}ALTER TABLE public.queue OWNER TO "kept-jobs"')
+    db.as_owner('GRANT SELECT ON public.invoices TO "kept-jobs"')
+    assert db.as_superuser(find) == own
+    assert db.rows() == HALF
+
+
+@follows("Remove the previous users")
+def remove_users(db, disable, drop):
+    guest(db, "billing-api-x7Kq2p")
+    with pytest.raises(StatementFailed, match="is not a member"):
+        db.as_superuser(disable + drop)
+
+    member = create_role(db.env, db.fill("billing-owner-x7Kq2p"))
+    db.as_superuser(
+        f'GRANT orders TO "{member.name}"; CREATE DATABASE jobs OWNER "{member.name}";'
+        f' SET ROLE "{member.name}"; CREATE VIEW public.mine AS SELECT'
+    )
+    removal = (disable + drop).replace("-api-", "-owner-")
+    with pytest.raises(StatementFailed, match="owns a database"):
+        db.as_superuser(removal)
+    db.as_superuser(f"ALTER DATABASE jobs OWNER TO team; {removal}")
+    assert db.owner_of("public.mine") == db.env.name
+
+
+@follows("Import from movetokube's postgres-operator")
+def transfer_tables_of_writers(db, transfer):
+    writer = guest(db, "billing-writer")
+    db.as_superuser(transfer)
+    assert db.owner_of("public.queue") == db.env.name
+    with db.env.session(writer) as session:
+        assert try_sql(session, "INSERT INTO public.queue DEFAULT VALUES") == "yes"
+        assert try_sql(session, "DELETE FROM public.invoices") == privileges.DENIED
+
+
+@follows("PostgreSQL 13 and 14")
+def close_public_schema(db, close):
+    db.as_superuser(
+        "ALTER SCHEMA public OWNER TO postgres; REVOKE ALL ON SCHEMA public FROM orders;"
+        f" GRANT ALL ON SCHEMA public TO PUBLIC; DROP SCHEMA audit CASCADE; {close}"
+    )
+    db.env.create_ready_login()
+    for number, access in enumerate(("ReadWrite", [privileges.entry("public")])):
+        assert privileges.set_access(db.env, access)[:2] == privileges.IN_SYNC
+        db.as_owner(f"CREATE TABLE public.t{number} ()")
+        read = f"TABLE public.t{number}"
+        assert privileges.allowed(db.env, read, "CREATE TABLE public.planted ()") == [read]
+    db.env.delete_login()
+
+
+@follows("Large objects")
+def forbid_large_objects(db, revoke):
+    db.env.create_ready_login()
+    db.as_superuser(revoke)
+    assert privileges.attempt(db.env, "SELECT lo_create(0)") == privileges.DENIED
+
+
+@follows("Change data capture")
+def allow_replication(db, allow, _of_owner):
+    db.as_superuser(f"CREATE ROLE orders_cdc; {allow}")
+    assert attribute(db, "rolreplication", "orders_cdc")
+
+
+@follows("Role attributes")
+def grant_attribute(db, allow):
+    allow_replication(db, allow, "")
+
+
+@follows("The server is full")
+def free_connections(db, count, limit, terminate):
+    with db.env.session(db.owner):
+        assert (db.env.name,) * 2 in [row[:2] for row in db.as_superuser(count)]
+        assert ("t",) in db.as_superuser(limit + terminate)
+    assert attribute(db, "rolconnlimit") == 20
+
+
+@follows("After a leak")
+def terminate_sessions(db, terminate):
+    with db.env.session(db.owner):
+        assert ("t",) in db.as_admin(terminate)
+
+
+@follows("Members of the role")
+def remove_members(db, find, terminate):
+    intruder = create_role(db.env, "intruder")
+    db.as_superuser("GRANT orders TO intruder")
+    with db.env.session(intruder):
+        (revoke,) = (row[2] for row in db.as_superuser(find) if row[0] == "intruder")
+        assert db.as_superuser(f"{revoke}; {terminate}") == [("t",)]
+    assert "intruder" not in [row[0] for row in db.as_superuser(find)]
+
+
+@follows("Repairs by hand")
+def read_registry(db, query):
+    assert db.env.name in [row[1] for row in db.as_admin(query)]
+
+
+@follows("Drop the slots of a retained database")
+def drop_slots(db, query):
+    account, original = Account(db.env), db.owner
+    account.start()
+    retain(db)
+    db.credentials = original
+    db.as_admin(";".join(statement for statement, _ in db.as_admin(query)))
+    assert account.roles() == [db.env.name]
+
+
+@follows("Retained data without a Tenant")
+def remove_retained(db, rename, look_up, remove):
+    retain(db)
+    assert db.as_admin(look_up) == [(db.env.name, db.env.name, db.env.path)]
+    db.as_admin(rename + remove.replace("orders", "orders_2025"))
+    assert db.as_admin("SELECT 1 FROM pg_roles WHERE rolname ~ 'orders'") == []
+
+
+@follows("Remove a leftover login")
+def mark_login(db, mark):
+    db.env.create_ready_login()
+    db.as_admin(mark)
+    assert '"state": "deleting"' in db.env.login_rows()[0]
+
+
+@follows("Switch over by logical replication")
+def find_after_switchover(db, unrecorded, revoked):
+    db.as_admin("CREATE ROLE jobs LOGIN; GRANT jobs TO CURRENT_USER")
+    (statements,) = (row[1:] for row in db.as_admin(unrecorded) if row[0] == db.names["jobs"])
+    db.as_admin(";".join(statements))
+    Account(db.env).annotate(rotate_now="leak")
+    assert not attribute(db, "rolcanlogin", "jobs")
+    assert db.env.name in [row[2] for row in db.as_admin(revoked)]
+
+
+@follows("A restored database")
+def prepare_restore(db, create):
+    if major_version(db.env) < 16:
+        create = create.replace("INHERIT TRUE, SET TRUE", "ADMIN OPTION")
+    db.as_admin(create.replace("orders", "jobs"))
+    owned = db.as_admin("SELECT datname FROM pg_database WHERE datdba = 'jobs'::regrole")
+    assert owned == [(db.names["jobs"],)]
+
+
+@follows("To 0.2.0")
+def disable_retired(db, disable):
+    Account(db.env).rotate_twice()
+    db.as_admin(disable)
+    assert not attribute(db, "rolcanlogin")
+
+
+@follows("Roles that 0.2.0 retired")
+def enable_retired(db, find, enable):
+    disable_retired(db, *own_blocks("To 0.2.0"))
+    assert (db.env.name,) in db.as_admin(find)
+    db.as_admin(enable)
+    assert attribute(db, "rolcanlogin")
+
+
+@follows("The admin role")
+def create_admin(db, create):
+    db.as_superuser(create.replace("hooks_admin", "jobs"), "postgres")
+    assert attribute(db, "rolcreaterole", "jobs")
+
+
+@follows("Managed services")
+def create_admin_of_provider(db, create):
+    db.names |= {"hooks_admin": "of_provider", "PROVIDER_ROLE": "pg_monitor"}
+    # Nobody is prompted, because the new role gets the password that psql already has.
+    password = f"ALTER ROLE hooks_admin PASSWORD '{db.server.superuser.password}';"
+    script = create.replace("\\password hooks_admin", f"{SCRAM}; {password}")
+    after_reconnect = db.as_superuser(
+        f"{script}SELECT user, current_setting('search_path')", "postgres"
+    )
+    assert after_reconnect == [("of_provider", "pg_catalog,pg_temp")]
+
+
+@follows("Amazon RDS and Aurora")
+def revoke_iam(db, revoke):
+    assert db.as_superuser(f"CREATE ROLE rds_iam ROLE orders; {revoke}") == [(db.env.name,)]
+    assert db.env.settled_status()[0] == "Ready"
+
+
+@follows("Set up PgBouncer")
+def create_lookup(db, create):
+    look_up = "SET ROLE pgbouncer; SELECT username FROM pgbouncer.lookup('orders')"
+    assert db.as_superuser(create + look_up, "postgres") == [(db.env.name,)]
+
+
+@follows("Without auth_dbname")
+def grant_to_pooler(db, grants):
+    if major_version(db.env) < 14:
+        pytest.skip("the variation needs PostgreSQL 14")
+    db.as_superuser(f"CREATE ROLE jobs; {grants.replace('pgbouncer', 'jobs')}")
+    assert attribute(db, "has_table_privilege(oid, 'pg_shadow', 'SELECT')", "jobs")
+
+
+@pytest.mark.matrix
+@pytest.mark.variants("exhaustive")
+@pytest.mark.parametrize("title", PROCEDURES)
+def test_procedure_gives_no_team_more_privileges(db, title):
+    PROCEDURES[title](db, *own_blocks(title))
+    assert db.gains() == set()
