@@ -1,1 +1,13 @@
-"""A login's privileges in its Tenant's database: read (catalog), diff (plan), apply (owner)."""
+"""Read, plan and change the privileges of a login.
+
+`access` is what the spec allows, `catalog` reads what the login has, `plan` compares the two, and
+`owner` runs the plan. `catalog` sends up to two statements:
+
+1. `matching` finds the objects that the spec covers, and `objects` returns each ACL with the access
+   level that the login should have. Every grant and revocation follows from this statement.
+2. `needs`, with `views` and `routines`, finds what those objects use. It only leads to advice.
+
+`OFFSET 0` in these statements never changes a result. It keeps the planner from merging a subquery
+into the query around it. A correlated subquery then remains one index lookup per row, instead of a
+join that can scan a whole catalog, and its expressions are computed once, instead of at each use.
+"""

@@ -33,6 +33,10 @@ INCLUDED: Mapping[Level | None, Mapping[str, frozenset[str]]] = {
 }
 """Privileges by access level and object kind. Each level includes the one before it."""
 
+LEVELS = tuple(INCLUDED)
+NONE, READ_ONLY, READ_WRITE = range(len(LEVELS))
+"""In SQL, a level is its index in `LEVELS`, so that levels can be compared."""
+
 
 @dataclass(frozen=True, slots=True)
 class Entry:

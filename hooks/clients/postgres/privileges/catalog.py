@@ -19,7 +19,7 @@ from typing import Any
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.privileges import needs, objects
-from hooks.clients.postgres.privileges.access import INCLUDED, Access
+from hooks.clients.postgres.privileges.access import INCLUDED, LEVELS, NONE, READ_ONLY, Access
 from hooks.clients.postgres.privileges.model import (
     FIRST_USER_OID,
     FunctionName,
@@ -34,9 +34,6 @@ from hooks.core.errors import Blocked, read_or_error
 MAX_GROUPS = 2000
 MAX_GRANTED_FUNCTIONS = 200
 SAMPLE_NAMES = 6
-
-_LEVELS = tuple(INCLUDED)
-"""The query refers to a level by its index: 0 for none, 1 for ReadOnly and 2 for ReadWrite."""
 
 
 def read(connection: PostgresConnection, role: str, access: Access) -> Privileges:
@@ -78,30 +75,31 @@ def _read(
 ) -> tuple[Privileges, dict[str, Any] | None]:
     """Return the privileges, and the argument for `needs.read` if that is needed."""
     (row,) = connection.rows(query, values)
-    owner, predefined, present, functions, type_schemas, granted, lo_owners, to_follow, found = row
+    found = objects.Result(*row)
     database = connection.session_info.database
-    if len(found) > MAX_GROUPS:
+    if len(found.groups) > MAX_GROUPS:
         raise Blocked(
             SYSTEM,
             f"database {database!r} has more than {MAX_GROUPS} distinct access control lists, which"
             " is the most that the controller evaluates: make the grants on its objects more"
             " uniform, for example with group roles",
         )
-    groups = [_group(each) for each in found]
+    groups = [_group(each) for each in found.groups]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
+    absent = _absent(access, set(found.present), set(found.present_functions))
     privileges = Privileges(
         role,
         database,
-        owner,
+        found.owner,
         access,
         tuple(groups),
-        predefined_roles=tuple(sorted(set(predefined))),
-        absent=tuple(dict.fromkeys(_absent(access, set(present), set(functions)))),
-        type_schemas=tuple(type_schemas),
-        granted_functions=tuple(FunctionName(*each) for each in granted),
-        large_object_owners=tuple(lo_owners),
+        predefined_roles=tuple(sorted(set(found.predefined_roles))),
+        absent=tuple(dict.fromkeys(absent)),
+        type_schemas=tuple(found.type_schemas),
+        granted_functions=tuple(FunctionName(*each) for each in found.granted_functions),
+        large_object_owners=tuple(found.large_object_owners),
     )
-    return privileges, to_follow
+    return privileges, found.to_follow
 
 
 def _key(*names: str) -> str:
@@ -110,7 +108,7 @@ def _key(*names: str) -> str:
 
 
 def _values(role: str, access: Access) -> dict[str, object]:
-    """Return the parameters of the statements."""
+    """Return the parameters of the statements; `matching` describes them."""
     functions = (_key(e.schema, name) for e in access.functions for name in e.functions)
     columns = (_key(e.schema, e.table, name) for e in access.columns for name in e.columns)
     return _levels(access) | {
@@ -127,19 +125,19 @@ def _values(role: str, access: Access) -> dict[str, object]:
 
 def _levels(access: Access) -> dict[str, object]:
     """Return the parameters for the entries. Higher levels overwrite lower ones."""
-    everywhere = highest = 0
-    listed = {_key(entry.schema): 0 for entry in access.functions}
-    listed |= {_key(entry.schema): 0 for entry in access.columns}
-    listed |= {_key(entry.schema, entry.table): 0 for entry in access.columns if entry.columns}
-    for entry in sorted(access.entries, key=lambda each: _LEVELS.index(each.level)):
-        level = _LEVELS.index(entry.level)
-        highest = max(highest, 1 if entry.tables == () else level)
+    everywhere = highest = NONE
+    listed = {_key(entry.schema): NONE for entry in access.functions}
+    listed |= {_key(entry.schema): NONE for entry in access.columns}
+    listed |= {_key(entry.schema, entry.table): NONE for entry in access.columns if entry.columns}
+    for entry in sorted(access.entries, key=lambda each: LEVELS.index(each.level)):
+        level = LEVELS.index(entry.level)
+        highest = max(highest, READ_ONLY if entry.tables == () else level)
         if entry.schema is None:
             everywhere = level
         elif entry.tables is None:
             listed[_key(entry.schema)] = level
         else:
-            listed.setdefault(_key(entry.schema), 0)
+            listed.setdefault(_key(entry.schema), NONE)
             listed |= {_key(entry.schema, table): level for table in entry.tables}
     return {"everywhere": everywhere, "highest": highest, "listed": json.dumps(listed)}
 
@@ -180,7 +178,7 @@ def _listed_paths(access: Access) -> Iterator[tuple[str, ...]]:
 
 def _group(found: dict[str, Any]) -> ObjectGroup:
     names, grants = tuple(found.pop("names")), tuple(Grant(*each) for each in found.pop("grants"))
-    included = INCLUDED[_LEVELS[found.pop("level")]].get(found["kind"])
-    if found.pop("used") and included is not None:
+    included = INCLUDED[LEVELS[found.pop("level")]].get(found["kind"])
+    if found.pop("is_used_by_writes") and included is not None:
         included |= {"USAGE"}
     return ObjectGroup(**found, names=names, included=included, grants=grants)

@@ -14,6 +14,7 @@ from typing import Any
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.privileges import routines, views
+from hooks.clients.postgres.privileges.access import NONE, READ_WRITE
 from hooks.clients.postgres.privileges.model import GRANTS, Grant, Need, ObjectGroup
 from hooks.core.errors import Blocked
 
@@ -21,26 +22,12 @@ MAX_DEPENDENCIES = 20_000
 _MAX_NEEDS = 30
 _FEW_RELATIONS = 1000
 
-# The views need no walk unless access is Custom: a level covers every view and base relation.
-_TO_FOLLOW = """(
-    SELECT CASE WHEN any_called OR bodies <> '{{}}' OR views IS NOT NULL AND {any_needs_more}
-        THEN json_build_object('views', coalesce(views, '{{}}'), 'bodies', bodies, 'relations', (
-            SELECT CASE WHEN count(*) < {few} THEN coalesce(array_agg(oid), '{{}}')::text END
-            FROM (SELECT oid FROM relations WHERE level > 0 OR key IS NOT NULL LIMIT {few}) r)) END
-    FROM (SELECT {any_called}, {bodies}::text OFFSET 0) c (any_called, bodies), (
-        SELECT json_object_agg(oid, level = 2) FROM (
-            SELECT oid, level FROM relations
-            WHERE %(everywhere)s::int = 0 AND relkind = 'v' AND expected
-                AND (level > 0 OR key IS NOT NULL)
-            ORDER BY oid LIMIT {limit}) v) v (views))
-"""
-
 # The commands that the spec allows on a relation, as in `routines.CALLS`. An access level does not
 # cover the tables of another role's extension, on which the role then has no privilege.
-_LISTED_COMMANDS = """
-    SELECT CASE WHEN 2 IN (%(everywhere)s::int, of_schema, of_table)
-            AND has_table_privilege(%(role)s::name, oid, 'INSERT, UPDATE, DELETE') THEN 15
-        ELSE 2 END
+_LISTED_COMMANDS = f"""
+    SELECT CASE WHEN {READ_WRITE} IN (%(everywhere)s::int, of_schema, of_table)
+            AND has_table_privilege(%(role)s::name, oid, 'INSERT, UPDATE, DELETE')
+        THEN {routines.ALL_COMMANDS} ELSE {routines.SELECT} END
     FROM (
         SELECT c.oid, (%(listed)s::jsonb ->> key)::int AS of_schema,
             CASE WHEN %(listed)s::jsonb ? key THEN (%(listed)s::jsonb
@@ -48,14 +35,18 @@ _LISTED_COMMANDS = """
                 AS of_table
         FROM pg_class c, LATERAL (
             SELECT encode(convert_to(nspname::text, 'UTF8'), 'hex') AS key FROM pg_namespace
-            WHERE %(listed)s::jsonb <> '{}' AND oid = relnamespace
-            UNION ALL SELECT '' WHERE %(listed)s::jsonb = '{}' OFFSET 0) s
-        WHERE c.oid = relation AND relpersistence <> 't' AND relkind = ANY('{r,p,v,f}') OFFSET 0) c
-    WHERE CASE WHEN %(everywhere)s::int > 0 OR of_schema > 0 OR of_table IS NOT NULL
+            WHERE %(listed)s::jsonb <> '{{}}' AND oid = relnamespace
+            UNION ALL SELECT '' WHERE %(listed)s::jsonb = '{{}}' OFFSET 0) s
+        WHERE c.oid = relation AND relpersistence <> 't' AND relkind = ANY('{{r,p,v,f}}')
+        OFFSET 0) c
+    WHERE CASE WHEN %(everywhere)s::int > {NONE} OR of_schema > {NONE} OR of_table IS NOT NULL
         THEN has_any_column_privilege(%(role)s::name, oid, 'SELECT') END
 """
 
-# `uses` has the commands that run on each relation, and the role whose policies apply to them.
+# The only row of `db` has the OIDs of the database's owner and of the login's role.
+# A row of `bounded` is one of `reached`; its LIMIT ends that recursion.
+# A row of `uses` is a relation, the commands that run on it, and the role whose policies apply.
+# A row of `needed` is a privilege to report, with one object that needs it.
 _QUERY = """
     WITH RECURSIVE db AS (
         SELECT datdba, quote_ident(%(role)s)::regrole::oid AS login
@@ -84,7 +75,7 @@ _QUERY = """
                 AND EXISTS (SELECT FROM unnest(policy_roles) grantee
                     WHERE grantee = 0::oid OR pg_has_role(subject, grantee, 'USAGE')))
     )
-    SELECT (SELECT count(*) FROM bounded), (SELECT json_agg(d) FROM (
+    SELECT (SELECT count(*) FROM bounded) AS dependencies, (SELECT json_agg(d) FROM (
         SELECT CASE WHEN is_routine THEN 'routine' ELSE type END AS kind, identity,
             (SELECT nspname FROM pg_namespace WHERE oid = to_regnamespace(schema)) AS schema,
             coalesce(proname, (SELECT relname FROM pg_class WHERE oid = n.oid)) AS name,
@@ -95,12 +86,13 @@ _QUERY = """
             SELECT oid, privilege = 'EXECUTE' AS is_routine, max(origin) AS origin,
                 (array_agg(needed_by ORDER BY origin DESC, needed_by))[1] AS needed_by,
                 array_agg(DISTINCT privilege) AS privileges
-            FROM needed GROUP BY 1, 2) n LEFT JOIN LATERAL ({routine} OFFSET 0) r ON true,
+            FROM needed GROUP BY oid, is_routine
+        ) n LEFT JOIN LATERAL ({routine} OFFSET 0) r ON true,
             pg_identify_object(
                 CASE WHEN is_routine THEN 'pg_proc' ELSE 'pg_class' END::regclass::oid, n.oid, 0)
         WHERE identity IS NOT NULL
         ORDER BY is_granted IS TRUE, (is_granted AND is_visible) IS TRUE, identity COLLATE "C"
-        LIMIT %(needs)s) d)
+        LIMIT %(needs)s) d) AS needs
 """
 
 # See `Need.columns`. As in `views`, a column's number is `attnum` plus 7, and 7 is the whole row.
@@ -131,13 +123,28 @@ _ROUTINE = f"""
 
 def to_follow(connection: PostgresConnection) -> str:
     """Return SQL for the argument `listed` of `read`; null if that would find nothing."""
-    return _TO_FOLLOW.format(
-        any_called=routines.ANY_CALLED,
-        any_needs_more=views.any_needs_more(connection),
-        bodies=views.listed_bodies(connection, MAX_DEPENDENCIES + 1),
-        limit=MAX_DEPENDENCIES + 1,
-        few=_FEW_RELATIONS,
-    )
+    limit = MAX_DEPENDENCIES + 1
+    # The views need no walk unless access is Custom: a level covers every view and base relation.
+    return f"""(
+    SELECT CASE
+        WHEN any_called OR bodies <> '{{}}'
+            OR views IS NOT NULL AND {views.any_needs_more(connection)}
+        THEN json_build_object('views', coalesce(views, '{{}}'), 'bodies', bodies, 'relations', (
+            SELECT CASE WHEN count(*) < {_FEW_RELATIONS}
+                THEN coalesce(array_agg(oid), '{{}}')::text END
+            FROM (SELECT oid FROM relations WHERE level > {NONE} OR key IS NOT NULL
+                LIMIT {_FEW_RELATIONS}) r)) END
+    FROM (
+        SELECT {routines.ANY_CALLED} AS any_called,
+            {views.listed_bodies(connection, limit)}::text AS bodies OFFSET 0
+    ) c, (
+        SELECT json_object_agg(oid, level = {READ_WRITE}) AS views FROM (
+            SELECT oid, level FROM relations
+            WHERE %(everywhere)s::int = {NONE} AND relkind = 'v' AND is_expected
+                AND (level > {NONE} OR key IS NOT NULL)
+            ORDER BY oid LIMIT {limit}) v
+    ) v)
+    """
 
 
 @translating("cannot read what the login's tables and views use")

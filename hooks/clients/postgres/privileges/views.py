@@ -42,6 +42,7 @@ _LISTED_BODIES = """ARRAY(
     ORDER BY oid LIMIT {limit})
 """
 
+# A row of `operations` is a privilege on relations, with the code that each catalog has for it.
 # A row of `reached` is one privilege on one object. `checked_as` is the owner of the view that
 # needs it, or null if the role itself does. `needed_by` is set only if the role lacks it, or for a
 # notable routine, and so are the `columns` that are read. So UNION visits a shared object once for
@@ -61,8 +62,8 @@ _REACHED = """
             CASE WHEN is_needed THEN code.name END,
             CASE WHEN is_needed AND used.privilege = 'SELECT' THEN used.columns END, r.origin
         FROM reached r LEFT JOIN operations o USING (privilege),
-            LATERAL ({code} OFFSET 0) code (name, tree, is_invoker, is_forwarded, owner),
-            LATERAL ({used} OFFSET 0) used (oid, privilege, is_checked, columns),
+            LATERAL ({code} OFFSET 0) code,
+            LATERAL ({used} OFFSET 0) used,
             LATERAL (SELECT used.is_checked AND (NOT {is_granted}
                 OR used.privilege = 'EXECUTE' AND used.oid IN (TABLE notable))
                 OFFSET 0) n (is_needed)
@@ -73,8 +74,9 @@ _REACHED = """
 # or a table's policies. A write is forwarded to the base relation of an updatable view, unless a
 # trigger or a rule replaces it. pg_relation_is_updatable briefly locks views, but no table.
 _CODE = """
-    SELECT 'view ' || c.oid::regclass::text, ev_action::text, ev_type = '1' AND {is_invoker},
-        ev_type <> o.rule_event, relowner
+    SELECT 'view ' || c.oid::regclass::text AS name, ev_action::text AS tree,
+        ev_type = '1' AND {is_invoker} AS is_invoker, ev_type <> o.rule_event AS is_forwarded,
+        relowner AS owner
     FROM pg_class c JOIN pg_rewrite ON ev_class = c.oid
     WHERE c.oid = r.oid AND CASE
         WHEN relkind <> 'v' OR o.privilege IS NULL THEN false
@@ -86,13 +88,15 @@ _CODE = """
                 WHERE ev_class = r.oid AND ev_type = o.rule_event AND is_instead) THEN false
         ELSE pg_relation_is_updatable(c.oid::regclass, true) & o.updatable_bit > 0 END
     UNION ALL
-    SELECT 'routine ' || oid::regprocedure::text, {body}::text, true, false, NULL FROM pg_proc
+    SELECT 'routine ' || oid::regprocedure::text AS name, {body}::text AS tree,
+        true AS is_invoker, false AS is_forwarded, NULL AS owner
+    FROM pg_proc
     WHERE r.privilege = 'EXECUTE' AND oid = r.oid AND {body} IS NOT NULL AND NOT prosecdef
     UNION ALL
-    SELECT 'a policy on ' || c.oid::regclass::text, CASE r.privilege
+    SELECT 'a policy on ' || c.oid::regclass::text AS name, CASE r.privilege
             WHEN 'INSERT' THEN coalesce(polwithcheck, polqual)::text
-            WHEN 'UPDATE' THEN concat(polqual, polwithcheck) ELSE polqual::text END,
-        true, false, NULL
+            WHEN 'UPDATE' THEN concat(polqual, polwithcheck) ELSE polqual::text END AS tree,
+        true AS is_invoker, false AS is_forwarded, NULL AS owner
     FROM pg_class c JOIN pg_policy ON polrelid = c.oid
     WHERE r.checked_as IS NULL AND o.privilege IS NOT NULL AND c.oid = r.oid AND relrowsecurity
         AND polcmd IN ('*', o.policy_command)
@@ -108,7 +112,8 @@ _CODE = """
 # Spaces in names are escaped, so a name cannot imitate them. An updatable view's first relation is
 # its base relation. Before PostgreSQL 16, a view's tree also names the view itself.
 _USED = r"""
-    SELECT relid, privilege, code.is_invoker, string_to_array(fields[2], ' ')::int[]
+    SELECT relid AS oid, privilege, code.is_invoker AS is_checked,
+        string_to_array(fields[2], ' ')::int[] AS columns
     FROM (
         SELECT relid, fields
         FROM unnest(string_to_array(code.tree, ' :relid ')) WITH ORDINALITY parts (part, position),
@@ -121,11 +126,11 @@ _USED = r"""
     JOIN operations ON CASE WHEN code.is_forwarded THEN privilege = r.privilege
         ELSE fields[1]::int & acl_bit > 0 END
     UNION ALL
-    SELECT DISTINCT id[1]::oid, 'EXECUTE', true, NULL::int[]
+    SELECT DISTINCT id[1]::oid, 'EXECUTE', true AS is_checked, NULL::int[] AS columns
     FROM regexp_matches(code.tree, ' :(?:funcid|opfuncid|aggfnoid|winfnoid) (\d+) ', 'g') id
     WHERE NOT code.is_forwarded AND (id[1]::oid >= {first}::oid OR code.is_invoker)
     UNION ALL
-    SELECT seqrelid, 'USAGE', true, NULL FROM pg_rewrite w
+    SELECT seqrelid, 'USAGE', true AS is_checked, NULL AS columns FROM pg_rewrite w
         JOIN pg_depend ON (classid, objid, refclassid) = (w.tableoid, w.oid, 'pg_class'::regclass)
         JOIN pg_sequence ON seqrelid = refobjid
     WHERE r.privilege = 'SELECT' AND ev_class = r.oid AND ev_type = '1'
