@@ -140,6 +140,14 @@ def repair_old_advice(db, find, repair):
     assert db.rows() == HALF
 
 
+@follows("Row security in restored databases")
+def force_row_security(db, find):
+    assert db.as_superuser(find) == [("public.invoices",)]
+    db.as_owner("ALTER TABLE public.invoices FORCE ROW LEVEL SECURITY")
+    assert db.as_superuser(find) == []
+    assert len(db.as_owner("TABLE public.invoices")) == 3
+
+
 @follows("Remove the previous users")
 def remove_users(db, disable, drop):
     guest(db, "billing-api-x7Kq2p")
