@@ -92,11 +92,14 @@ class Choices:
         installed: use this machine's PostgreSQL and OpenBao, if it has them.
         api_server: start a real API server.
         druid_url: the URL of a real Druid Router.
+        serial: sync one object at a time. Logins share their Tenant's lock, so those that sync
+            together back off for seconds.
     """
 
     installed: bool = False
     api_server: bool = False
     druid_url: str = ""
+    serial: bool = False
 
 
 @contextmanager
@@ -148,9 +151,6 @@ def started(
         )
         token = Path(environment["HOOK_TOKEN_FILES"]).read_text()
         connection = HookConnection(url, token=token, ca_file=authority.ca_file)
-        served = [
-            each for each in controllers() if pods or "init-sql" not in each["metadata"]["name"]
-        ]
         sandbox = Sandbox(
             directory=directory,
             authority=authority,
@@ -164,7 +164,7 @@ def started(
             app_url=url,
             app_log=app_log,
             connection=connection,
-            runner=Runner(cluster, served, connect=connection),
+            runner=_runner(cluster, connection, pods, choices),
             projector=_projector(directory, authority, openbao, cluster),
             druids=druids,
         )
@@ -204,6 +204,16 @@ def _start_app(environment: Mapping[str, str], log: Path, stack: ExitStack) -> P
     app = Process([sys.executable, "-m", "hooks", "serve"], log=log, env=environment)
     stack.callback(app.stop)
     return app
+
+
+def _runner(
+    cluster: Cluster, connection: HookConnection, pods: Pods | None, choices: Choices
+) -> Runner:
+    served = [each for each in controllers() if pods or "init-sql" not in each["metadata"]["name"]]
+    runner = Runner(cluster, served, connect=connection)
+    if choices.serial:
+        runner.workers = 1
+    return runner
 
 
 def _projector(
