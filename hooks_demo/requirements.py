@@ -15,7 +15,6 @@ import tempfile
 from pathlib import Path
 
 _REQUIREMENTS = Path(__file__).parents[1] / "requirements-dev.txt"
-_PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check")
 _PIP_SECTIONS = ("global", "install", ":env:")  # a later one takes precedence
 _UV_VARIABLES = {
     "index-url": ("UV_DEFAULT_INDEX",),
@@ -58,33 +57,45 @@ def _install(command: list[str], file: Path, variables: dict[str, str]) -> bool:
     return subprocess.run(arguments, env=environment, check=False).returncode == 0
 
 
-def _install_with_pip(file: Path) -> bool:
+def _find_pip() -> tuple[list[str], str]:
+    """Return a pip command for this environment, and what its `config list` prints.
+
+    The pip of the Python that created the environment is preferred: ensurepip takes seconds.
+    """
+    listing = ["config", "list", "--verbose"]  # the option `quiet` in a file would hide the list
+    pip = [os.path.realpath(sys.executable), "-m", "pip", "--python", sys.executable]
+    result = subprocess.run([*pip, *listing], capture_output=True, text=True, check=False)
+    if result.returncode:
+        subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, check=False)
+        pip = [sys.executable, "-m", "pip"]
+        result = subprocess.run([*pip, *listing], capture_output=True, text=True, check=False)
+    return pip, result.stdout
+
+
+def _install_with_pip(pip: list[str], requirements: str) -> bool:
     # Compiling would take much of the time, and few of the modules are ever imported.
-    return _install([*_PIP, "install", "--no-compile"], file, {})
+    options = ["--no-compile", "--no-warn-script-location", "--disable-pip-version-check"]
+    with tempfile.TemporaryDirectory() as directory:
+        file = Path(directory, "requirements.txt")
+        file.write_text(requirements)
+        return _install([*pip, "install", *options], file, {})
 
 
-def _install_with_uv(directory: Path) -> bool:
-    (directory / "uv.txt").write_text(pinned("uv"))
-    if not _install_with_pip(directory / "uv.txt"):
-        return False
-    # --verbose, because with the option `quiet` in its configuration, pip would list nothing.
-    listing = [*_PIP, "config", "list", "--verbose"]
-    config = subprocess.run(listing, capture_output=True, text=True, check=False).stdout
+def _install_with_uv(pip_config: str) -> bool:
     command = [sys.executable, "-m", "uv", "pip", "install", "--python", sys.executable]
     # Like pip, try every index. The hashes make that safe.
     command += ["--no-config", "--index-strategy=unsafe-first-match"]
-    return _install(command, _REQUIREMENTS, uv_variables(config))
+    return _install(command, _REQUIREMENTS, uv_variables(pip_config))
 
 
 def main() -> int:
     """Install with uv, or with pip if that fails, and return the exit code."""
-    with tempfile.TemporaryDirectory() as name:
-        if _install_with_uv(Path(name)):
-            return 0
-        sys.stderr.write("The installation with uv failed; trying pip, which takes longer\n")
-        others = Path(name, "requirements.txt")  # a mirror may lack uv
-        others.write_text(_REQUIREMENTS.read_text().replace(pinned("uv"), ""))
-        return 0 if _install_with_pip(others) else 1
+    pip, config = _find_pip()
+    if _install_with_pip(pip, pinned("uv")) and _install_with_uv(config):
+        return 0
+    sys.stderr.write("The installation with uv failed; trying pip, which takes longer\n")
+    others = _REQUIREMENTS.read_text().replace(pinned("uv"), "")  # a mirror may lack uv
+    return 0 if _install_with_pip(pip, others) else 1
 
 
 if __name__ == "__main__":

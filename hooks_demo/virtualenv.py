@@ -50,7 +50,7 @@ def _download() -> Path | None:
 
 def main(path: Path) -> int:
     """Create the environment unless it has a supported Python, and return the exit code."""
-    if _is_supported(path / "bin" / "python") and (path / "bin" / "pip").exists():
+    if _is_supported(path / "bin" / "python"):
         return 0
     candidates = (sys.executable, *(f"python{version}" for version in VERSIONS))
     python: str | Path | None = next(filter(_is_supported, candidates), None)
@@ -63,7 +63,8 @@ def main(path: Path) -> int:
         return 1
     # One of another Python is replaced, but never a directory that is not an environment.
     clear = ["--clear"] if (path / "pyvenv.cfg").exists() else []
-    return subprocess.run([python, "-m", "venv", *clear, path], check=False).returncode
+    command = [python, "-m", "venv", "--without-pip", *clear, path]  # pip is a requirement
+    return subprocess.run(command, check=False).returncode
 
 
 if __name__ == "__main__":

@@ -96,6 +96,14 @@ def test_uv_installs_from_the_mirror(make, tmp_path):
 
 
 @pytest.mark.release
+def test_python_of_the_machine_needs_no_pip(make, tmp_path):
+    """The interpreter is a copy, so it does not lead to an installation that has pip."""
+    run(sys.executable, "-m", "venv", "--copies", "--without-pip", ".venv", cwd=tmp_path)
+    run(*make, cwd=tmp_path)
+    assert installers(tmp_path, "mirrored") == ["uv"]
+
+
+@pytest.mark.release
 def test_terminal_shows_the_progress(make, tmp_path):
     screen, terminal = pty.openpty()
     with os.fdopen(screen), os.fdopen(terminal):
