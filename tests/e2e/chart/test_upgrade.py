@@ -168,7 +168,9 @@ def test_upgrade_keeps_token_and_settings(admin: Admin, upgrade: Upgrade) -> Non
 
 def test_upgrade_leaves_no_obsolete_objects(admin: Admin, upgrade: Upgrade) -> None:
     ours = {identity(one) for one in upgrade.way.objects(admin) if one["kind"] != "Namespace"}
-    assert set(installed(admin)) <= ours
+    # The chart creates these as Helm hooks, and does not render them again once they exist.
+    generated = {("Secret", NAMESPACE, f"database-hooks-{name}") for name in ("token", "tls")}
+    assert set(installed(admin)) <= ours | generated
 
 
 def test_upgraded_controller_starts_and_accepts_existing_token(
