@@ -127,7 +127,7 @@ def dump(parser: ArgumentParser) -> None:
 
 def restore(parser: ArgumentParser) -> None:
     """Add the arguments of `restore`."""
-    _file(parser, "an archive of `kubectl hooks dump` or `pg_dump -Fc`")
+    _file(parser, "an archive of `kubectl hooks dump`, `pg_dump -Fc` or `-Ft`; - for stdin")
     parser.add_argument(
         "--role",
         action="append",
@@ -135,6 +135,14 @@ def restore(parser: ArgumentParser) -> None:
         type=_role_pair,
         metavar="OLD=NEW",
         help="map a role in the archive's grants and policies to one of this Tenant; repeatable",
+    )
+    parser.add_argument(
+        "--exclude",
+        action="append",
+        default=[],
+        type=not_empty,
+        metavar="OBJECT",
+        help="leave out an object with its parts, such as 'TABLE public.log'; repeatable",
     )
     parser.add_argument(
         "--skip-unrestorable",

@@ -6,16 +6,24 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from hooks.plugin.data import charset
 from hooks.plugin.data.entries import CONTENT, NAME, Entry, complete, parse_contents, unquote
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure
 
 MAX_DEFINITIONS_MIB = 256
+_SETTING = rf"(?s)ALTER (?:ROLE ({NAME}) IN )?DATABASE {NAME} SET ({NAME}) TO (.*)"
 _UNREADABLE = "cannot read the archive"
 _DAMAGED = (
-    "the archive is damaged, or of a newer pg_dump than the image's; copy or dump it again, or"
-    " pass a newer --image"
+    "the archive is damaged, or the image lacks its version of pg_dump or its compression; copy or"
+    " dump it again, or pass another --image"
 )
+# pg_restore -l accepts truncated data. On a truncated tar file, pg_restore loops forever, so look
+# for its last member first.
+_VERIFY = """
+if [ "$(head -c 5 archive)" != PGDMP ]; then tar -tf archive | grep -qx restore.sql || exit; fi
+pg_restore -f /dev/null archive
+"""
 _WITH_ROWS = r"""
 for id; do
     echo "$id;" >list && pg_restore -L list -f rows archive || exit
@@ -49,23 +57,32 @@ class Archive:
         found = self.matches("DATABASE", rf"ALTER DATABASE {NAME} OWNER TO ({NAME})")
         return next((unquote(each[1]) for each in found), "")
 
+    @property
+    def settings(self) -> list[tuple[str, str, str]]:
+        """The role, name and SQL value of each setting; the database's own have no role."""
+        found = (each.groups("") for each in self.matches("DATABASE PROPERTIES", _SETTING))
+        named = ((unquote(role), unquote(name), value) for role, name, value in found)
+        return [each for each in named if each[1] != "role"]  # rotation sets that for its slots
+
 
 def read(workspace: Workspace) -> Archive:
     """Verify and read the file `archive`."""
-    workspace.run("pg_restore -f /dev/null archive").check(_DAMAGED)  # -l accepts truncated data
-    listed = parse_contents(workspace.read("pg_restore -lvC archive", problem=_UNREADABLE))
-    workspace.save("list", as_list(each for each in listed if each.kind not in CONTENT))
+    workspace.run(_VERIFY).check(_DAMAGED)
+    listed = workspace.read("pg_restore -lvC archive", problem=_UNREADABLE)
+    workspace.save("list", as_list(e for e in parse_contents(listed) if e.kind not in CONTENT))
     script = _definitions(workspace)
-    entries = complete(listed, script)
+    declared = re.search(r"^SET client_encoding = '(\w+)';", script, re.M)
+    encoding = declared[1] if declared else "UTF8"
+    listed, script = charset.received(listed, encoding), charset.received(script, encoding)
+    entries = complete(parse_contents(listed), script)
     kinds, ids = {each.kind for each in entries}, {each.id for each in entries}
     if "TABLE DATA" in kinds and not kinds & {"TABLE", "FOREIGN TABLE", "EXTENSION"}:
         raise Failure("the archive has rows but no tables: dump it again without --data-only")
-    encoding = re.search(r"^SET client_encoding = '(\w+)';", script, re.M)
     foreign = [e.id for e in entries if e.kind == "TABLE DATA" and e.part_of not in ids]
     with_rows = workspace.read(_WITH_ROWS, *foreign, problem=_UNREADABLE) if foreign else ""
     return Archive(
         entries,
-        encoding[1] if encoding else "UTF8",
+        encoding,
         frozenset(with_rows.split()),
         bool(re.search("^SET default_tablespace = [^']", script, re.M)),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from hooks.plugin.report import printable
@@ -15,6 +15,7 @@ PUBLIC = "public"
 """No role can have this name, and it means PUBLIC even in quotes."""
 RELATIONS = ("TABLE", "FOREIGN TABLE", "VIEW", "MATERIALIZED VIEW")
 ROUTINES = ("FUNCTION", "PROCEDURE", "AGGREGATE")
+OF_DATABASE = ("DATABASE", "DATABASE PROPERTIES")
 CONTENT = (
     *("TABLE DATA", "SEQUENCE SET", "STATISTICS DATA", "BLOBS", "LARGE OBJECT"),
     *("COMMENT", "SECURITY LABEL"),
@@ -162,6 +163,12 @@ def _attached(entry: Entry, entries: Mapping[str, Entry]) -> Entry:
 def plain(text: str) -> str:
     """Return text for display and comparison, which --quote-all-identifiers does not change."""
     return printable(text.replace('"', ""))
+
+
+def summary(items: Sequence[object], limit: int = 5) -> str:
+    """Name the first items of a list, and count the others."""
+    rest = f" and {len(items) - limit} more" if len(items) > limit else ""
+    return ", ".join(map(str, items[:limit])) + rest
 
 
 def quote(name: str) -> str:

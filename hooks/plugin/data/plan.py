@@ -2,180 +2,189 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
-from hooks.plugin.data import privileges, row_security, settings
+from hooks.plugin.data import (
+    exclusions,
+    extensions,
+    locales,
+    locks,
+    obstacles,
+    privileges,
+    row_security,
+    search_path,
+    settings,
+)
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, PROPERTIES, PUBLIC, RELATIONS, Entry, quote, unquote
-from hooks.plugin.kubectl import Failure
-from hooks.plugin.report import printable
+from hooks.plugin.data.entries import PUBLIC, Entry, summary
+from hooks.plugin.data.exclusions import Dependencies
+from hooks.plugin.data.ownership import Selection
 
-_OF_DATABASE = ("DATABASE", "DATABASE PROPERTIES")
-_OF_OBJECT = ("ACL", "COMMENT", "SECURITY LABEL", "TABLE DATA", "SEQUENCE SET")
-_ADMINISTRATIVE = (
-    *("EVENT TRIGGER", "FOREIGN DATA WRAPPER", "PUBLICATION TABLES IN SCHEMA"),
-    *("SUBSCRIPTION", "USER MAPPING"),  # with these two, a copy would use the source's passwords
-)
-_EXTENSION = rf"CREATE EXTENSION IF NOT EXISTS ({NAME}) WITH SCHEMA ({NAME})"
-_LOCKS = dict.fromkeys(PROPERTIES, 0) | dict.fromkeys((*RELATIONS, "INDEX", "SEQUENCE"), 4)
-_LOCKS |= {"SCHEMA": 1, "POLICY": 1, "COMMENT": 1}
-"""The most that an entry adds. A table has a row type, and a TOAST table with an index."""
+_GUIDE = "docs/guides/dump-restore.md"
+_NOT_ROLES = frozenset({"", PUBLIC, "pg_database_owner"})
 
 
 @dataclass(slots=True)
 class Plan:
-    """One transaction, which runs `before`, `objects`, `after` and `last`.
+    """One transaction, which runs `before`, `objects`, `policies`, `grants` and `last`.
 
     Attributes:
+        search_path: the schemas after pg_catalog, for all but `before` and `grants`.
+        problems: what prevents the restore, each with its remedy.
         losses: the omissions that change an application's behaviour or lose rows.
         bypasses: how row security would stop applying, and the remedies.
+        warnings: what to tell the user even if the restore is refused.
         notes: the other omissions.
         locks: an estimate of how many it holds at its end.
     """
 
+    dependencies: Dependencies
     before: list[str] = field(default_factory=list)
     objects: list[Entry] = field(default_factory=list)
-    after: list[str] = field(default_factory=list)
+    policies: list[str] = field(default_factory=list)
+    grants: list[str] = field(default_factory=list)
     last: list[Entry] = field(default_factory=list)
+    search_path: list[str] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
     losses: list[str] = field(default_factory=list)
     bypasses: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     locks: int = 0
 
 
 def build(
-    archive: Archive, target: Database, logins: Mapping[str, str], mapped: Mapping[str, str]
+    archive: Archive,
+    target: Database,
+    logins: Mapping[str, str],
+    mapped: Mapping[str, str],
+    excluded: Sequence[str] = (),
 ) -> Plan:
-    """Plan a restore, or raise Failure.
+    """Plan a restore, and collect all its problems.
 
     Args:
         archive: what to restore.
         target: an empty database.
         logins: the access of each login, by its role.
         mapped: the options --role.
+        excluded: the options --exclude.
     """
-    selection = _Selection(archive, target)
-    plan, kept = selection.plan, selection.kept
     roles = {name: name for name in (PUBLIC, target.role, *logins)}
     roles |= {archive.owner: target.role, "pg_database_owner": target.role, **mapped}
+    named = {archive.owner, *(role for role, _, _ in archive.settings)}
+    named.update(*map(privileges.named_roles, archive.entries))
+    successors = {old: roles[old] for old in sorted({*named, *mapped} - _NOT_ROLES) if old in roles}
+
+    archive, plan = _exclude(archive, excluded)
+    plan.warnings += (f"--role: the archive has no role {e}" for e in mapped if e not in named)
+    wanted = extensions.among(archive.entries)
+    selection = Selection(archive, wanted, target)
+    plan.problems += extensions.problems(wanted, target, plan.dependencies)
+    kept = _without_obstacles(plan, selection.kept, target)
+    plan.warnings += [exclusions.UNDETECTED] if plan.problems else []
+    plan.before += selection.before
+    plan.notes += (f"left out: {each}" for each in _omissions(archive, selection.omitted))
+    _arrange(plan, selection.kept, roles, logins, target)
+    _choose_search_path(plan, kept, wanted, target)
+    _count_locks(plan, selection, target)
+
+    plan.losses += selection.losses
+    plan.losses += settings.losses(archive, target, successors)
+    plan.losses += search_path.losses(archive, wanted, target, successors)
+    plan.losses += locales.losses(archive, target)
+    becoming = [old for old, new in successors.items() if new == target.role]
+    plan.bypasses = row_security.bypasses(kept, becoming, archive.owner)
+    return plan
+
+
+def _exclude(archive: Archive, values: Sequence[str]) -> tuple[Archive, Plan]:
+    """Return the rest of the archive, and the start of its plan."""
+    named, unmatched = exclusions.match(archive.entries, values)
+    dependencies = Dependencies(archive.entries)
+    removed = dependencies.closure(named)
+    rest = tuple(each for each in archive.entries if each.id not in removed)
+    plan = Plan(Dependencies(rest))
+    see = f"see {_GUIDE}#exclude-an-object"
+    plan.warnings += (f"--exclude: the archive has no object {each}; {see}" for each in unmatched)
+    if dependents := dependencies.dependents(named):
+        plan.problems.append(
+            f"objects depend on the excluded ones: {exclusions.options(dependents)}"
+        )
+    if named:
+        plan.notes.append(f"excluded: {summary(named)}; {exclusions.UNDETECTED}")
+    return replace(archive, entries=rest), plan
+
+
+def _without_obstacles(plan: Plan, kept: Sequence[Entry], target: Database) -> list[Entry]:
+    """Report what cannot be created, and return the other entries."""
+    blocked: set[str] = set()
+    for obstacle, entries in obstacles.find(kept, target).items():
+        remedies = filter(None, (plan.dependencies.advice(entries), obstacle.remedy))
+        plan.problems.append(f"{obstacle.reason}: {', or '.join(remedies)}")
+        blocked.update(each.id for each in entries)
+    return [each for each in kept if each.id not in blocked]
+
+
+def _arrange(
+    plan: Plan,
+    kept: Sequence[Entry],
+    roles: Mapping[str, str],
+    logins: Mapping[str, str],
+    target: Database,
+) -> None:
+    """Put each entry into its part of the transaction, with the new roles."""
     policies = {each.id: each for each in kept if each.kind == "POLICY"}
     grants: list[privileges.Grant] = []
     for entry in kept:
         if entry.kind in ("ACL", "DEFAULT ACL"):
             grants += privileges.grants_of(entry)
-        elif entry.kind in ("BLOBS", "MATERIALIZED VIEW DATA") or policies.keys() & entry.parents:
+        elif entry.kind in ("BLOBS", "MATERIALIZED VIEW DATA") or entry.part_of in policies:
             plan.last.append(entry)
         elif entry.id not in policies:
             plan.objects.append(entry)
+    plan.policies, unmapped = privileges.policies(policies.values(), roles)
+    plan.problems += unmapped
     translated = privileges.translate(grants, roles, logins, target)
     plan.before += translated.before
-    plan.after += [*privileges.policies(policies.values(), roles), *translated.after]
-    known = {archive.owner, *mapped}.union(*map(privileges.named_roles, kept))
-    becoming = sorted(e for e in known - {"", "pg_database_owner"} if roles.get(e) == target.role)
-    plan.bypasses = row_security.bypasses(kept, becoming, archive.owner)
-    plan.losses += settings.losses(archive, target)
-    plan.notes += ["left out: the tablespaces"] * archive.has_tablespaces
-    plan.notes += [*settings.notes(archive), *translated.notes]
-    plan.locks = sum(_LOCKS.get(each.kind, 2) for each in kept)
-    plan.locks += len({each.on for each in grants if each.on.startswith("LARGE OBJECT ")})
-    return plan
+    plan.grants += translated.after
+    plan.notes += translated.notes
 
 
-class _Selection:
-    """Sorts the entries into those that the Tenant's role can restore, and the others."""
-
-    def __init__(self, archive: Archive, target: Database) -> None:
-        self.plan = Plan()
-        self.kept: list[Entry] = []
-        self._archive, self._target = archive, target
-        self._owned: set[str] = set()
-        self._lost: set[str] = set()
-        self._extensions = dict(target.extensions)
-        self._prepare_extensions()
-        for entry in archive.entries:
-            self._add(entry)
-
-    def _prepare_extensions(self) -> None:
-        """CREATE EXTENSION IF NOT EXISTS would accept an extension in the wrong schema."""
-        target, moved, problems = self._target, [], []
-        for found in self._archive.matches("EXTENSION", _EXTENSION):
-            name, schema = map(unquote, found.groups())
-            if target.extensions.get(name) == schema:
-                continue
-            if name in target.own_extensions and target.available.get(name):
-                moved.append(quote(name))
-                del self._extensions[name]
-            elif name in target.extensions or not target.available.get(name):
-                problems.append(printable(_extension_problem(name, schema, target)))
-        if problems:
-            raise Failure("\n".join(problems))
-        if moved:
-            self.plan.before.append(f"DROP EXTENSION {', '.join(moved)};")
-
-    def _add(self, entry: Entry) -> None:
-        if entry.kind in _OF_OBJECT:
-            self._add_to_object(entry)
-        elif entry.kind == "SCHEMA":
-            self._add_schema(entry)
-        elif (found := entry.find(_EXTENSION)) and (name := unquote(found[1])) in self._extensions:
-            self._owned |= {entry.id} if name in self._target.own_extensions else set()
-        elif _is_administrative(entry) or self._lost.intersection(entry.parents):
-            self._lost.add(entry.id)
-            self.plan.losses.append(f"{entry.title}: if it is needed, have it created afterwards")
-        elif entry.kind not in (*_OF_DATABASE, "STATISTICS DATA"):  # ANALYZE replaces those
-            self._create(entry)
-
-    def _create(self, entry: Entry) -> None:
-        self.kept.append(entry)
-        self._owned.add(entry.id)
-
-    def _add_schema(self, entry: Entry) -> None:
-        found = entry.find(rf"CREATE SCHEMA ({NAME})")
-        name = unquote(found[1]) if found else "public"
-        is_own = self._target.schemas.get(name)
-        if is_own is None:
-            self._create(entry)
-        elif is_own and name not in ("public", *self._extensions.values()):
-            self.plan.before.append(f"DROP SCHEMA {quote(name)};")
-            self._create(entry)
-        elif is_own:
-            self._owned.add(entry.id)
-
-    def _add_to_object(self, entry: Entry) -> None:
-        """Add the rows, the comment or the ACL of an object, if the role will own that."""
-        is_of_public = entry.title.startswith(f"{entry.kind} - SCHEMA public ")
-        is_own = self._owned.intersection(entry.parents[:1])
-        if is_own or (is_of_public and self._target.schemas.get("public")):
-            self.kept.append(entry)
-        elif entry.id in self._archive.extension_rows:
-            fix = "these rows are in an extension's table, so have a superuser copy them"
-            self.plan.losses.append(f"{entry.title}: {fix}")
-        elif entry.title.startswith("ACL - DATABASE "):
-            self.plan.notes.append("left out: the privileges on the database itself")
-        elif entry.kind == "ACL" and privileges.closes_to_public(entry):
-            revokes = (each for each in privileges.grants_of(entry) if each.role == PUBLIC)
-            self.plan.losses += (f"a revoke: have a superuser run {each}" for each in revokes)
-        elif entry.kind != "TABLE DATA":
-            self.plan.notes.append(f"left out: {entry.title}")
+def _choose_search_path(
+    plan: Plan, kept: Sequence[Entry], wanted: Sequence[extensions.Extension], target: Database
+) -> None:
+    plan.search_path, overloads = search_path.for_restore(kept, wanted, target)
+    if overloads:
+        plan.warnings.append(
+            f"restoring with an empty search path, because {summary(overloads)} could replace a"
+            f" built-in function or operator; for the effects, see {_GUIDE}#search-path"
+        )
 
 
-def _is_administrative(entry: Entry) -> bool:
-    return entry.kind in _ADMINISTRATIVE or bool(entry.find(rf"CREATE PUBLICATION {NAME} FOR ALL "))
+def _count_locks(plan: Plan, selection: Selection, target: Database) -> None:
+    dropped = sum(target.own_extensions[each] for each in selection.moved) + len(plan.before)
+    granted = set(re.findall(r" ON LARGE OBJECT (\d+)", "".join(plan.grants)))
+    plan.locks = locks.estimate(selection.kept, dropped + len(granted), len(target.extensions))
+    if plan.locks > target.locks:
+        plan.problems.append(
+            f"the restore could take {plan.locks} locks, and all databases of the server share"
+            f" {target.locks}: have max_locks_per_transaction raised, or see {_GUIDE}#many-tables"
+        )
 
 
-def _extension_problem(name: str, schema: str, target: Database) -> str:
-    if name not in target.available:
-        return f"the server lacks the extension {name}: ask the Instance's administrator for it"
-    statements = [f"CREATE EXTENSION {quote(name)} SCHEMA {quote(schema)}"]
-    if name in target.extensions:
-        statements.insert(0, f"DROP EXTENSION {quote(name)}")
-    if schema not in target.schemas:
-        owner = quote(target.role)
-        statements.insert(0, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)} AUTHORIZATION {owner}")
-    return (
-        f"the archive needs the extension {name} in the schema {schema}, where the Tenant's role"
-        " cannot install it: see docs/guides/databases.md#untrusted-extensions, or have a superuser"
-        f" run {'; '.join(statements)}"
-    )
+def _omissions(archive: Archive, omitted: Sequence[Entry]) -> Iterator[str]:
+    by_kind: dict[str, list[Entry]] = defaultdict(list)
+    for entry in omitted:
+        if entry.title.startswith("ACL - DATABASE "):
+            yield "the privileges on the database itself"
+        else:
+            by_kind[entry.kind].append(entry)
+    yield from map(summary, by_kind.values())
+    if values := settings.notes(archive):
+        yield summary(values)
+    if archive.has_tablespaces:
+        yield "the tablespaces"

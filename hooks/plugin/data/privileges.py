@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from hooks.core import advice
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, PUBLIC, Entry, quote, unquote
+from hooks.plugin.data.entries import NAME, PUBLIC, Entry, plain, quote, summary, unquote
 from hooks.plugin.kubectl import Failure
-from hooks.plugin.report import printable
 
 _GRANT = re.compile(
     rf"(?:ALTER DEFAULT PRIVILEGES FOR ROLE ({NAME}) (IN SCHEMA {NAME} )?)?"
@@ -21,6 +22,15 @@ _POLICY = re.compile(
     rf"(?: TO ({NAME}(?:, {NAME})*))?((?: (?:USING|WITH CHECK) \(.*)?)",
     re.S,
 )
+# A team can write anything into an archive. This admits one statement, which evaluates nothing and
+# stays within the database.
+_SAFE_REVOKE = re.compile(
+    rf"REVOKE [A-Z]+(?:\({NAME}\))?(?:,[A-Z]+(?:\({NAME}\))?)*"
+    rf" ON (?:FUNCTION|PROCEDURE|TABLE|SEQUENCE|TYPE|SCHEMA|LANGUAGE) {NAME}(?:\.{NAME})?"
+    r'(?:\((?:"[^"]*"|[\w ,.\[\]])*\))? FROM "public";',
+    re.ASCII,
+)
+_REVOKE_RISK = "the Tenant's role and its logins lose this privilege too"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +55,11 @@ class Grant:
         return f"{default}{self.verb} {self.privileges} ON {self.on} {role}{self.option};"
 
     @property
+    def is_on_routines(self) -> bool:
+        """Whether it concerns EXECUTE, on one routine or by default."""
+        return self.on.startswith(("FUNCTION", "PROCEDURE"))
+
+    @property
     def is_global_default(self) -> bool:
         """Whether it changes the default privileges for all schemas."""
         return bool(self.creator) and not self.in_schema
@@ -66,9 +81,28 @@ def grants_of(entry: Entry) -> Iterator[Grant]:
         yield Grant(unquote(creator), schema, verb, privileges, on.strip(), unquote(role), option)
 
 
-def closes_to_public(entry: Entry) -> bool:
-    """Return whether an ACL revokes from PUBLIC, other than to grant to it again."""
-    return {each.verb for each in grants_of(entry) if each.role == PUBLIC} == {"REVOKE"}
+def missing_revokes(entry: Entry, target: Database) -> list[str]:
+    """Advise the revokes from PUBLIC on another role's object that are not in effect already."""
+    of_public = [
+        e for e in grants_of(entry) if e.role == PUBLIC and not e.on.startswith("DATABASE ")
+    ]
+    if any(each.verb == "GRANT" for each in of_public):  # it revokes only to grant again
+        return []
+    return [_advise(each, target) for each in of_public if not _is_in_effect(each, target)]
+
+
+def _is_in_effect(revoke: Grant, target: Database) -> bool:
+    held = target.public_privileges.get(plain(revoke.on))
+    revoked = set(re.findall("[A-Z]+", revoke.privileges))
+    return held is not None and not any(revoked & {"ALL", each} for each in held)
+
+
+def _advise(revoke: Grant, target: Database) -> str:
+    statement = str(revoke)
+    if not (statement.isprintable() and _SAFE_REVOKE.fullmatch(statement)):
+        return "a revoke from PUBLIC that is not safe to print: look it up in the source"
+    fix = advice.in_database(target.name, statement, risk=_REVOKE_RISK)
+    return f"a revoke from PUBLIC: once its object exists, and {fix}"
 
 
 def named_roles(entry: Entry) -> set[str]:
@@ -80,24 +114,30 @@ def named_roles(entry: Entry) -> set[str]:
     return {entry.owner, *map(unquote, re.findall(NAME, " ".join(listed)))}
 
 
-def policies(entries: Iterable[Entry], roles: Mapping[str, str]) -> Iterator[str]:
-    """Yield the statements of policies with the new roles. Raise Failure if one has none."""
+def policies(entries: Iterable[Entry], roles: Mapping[str, str]) -> tuple[list[str], list[str]]:
+    """Return the statements of policies with the new roles, and a problem for each other role."""
+    statements: list[str] = []
+    unmapped: dict[str, list[str]] = defaultdict(list)
     for statement in (each for entry in entries for each in entry.statements):
         head, name, listed, rest = _parse(_POLICY, statement)
         names = [unquote(each) for each in re.findall(NAME, listed or PUBLIC)]
-        if unknown := [each for each in names if each not in roles]:
-            raise Failure(
-                f"policy {printable(name)} names the role {unknown[0]!r}: create a login for it in"
-                " this Tenant, and map it with --role OLD=NEW"
-            )
-        mapped = dict.fromkeys(quote(roles[each]) for each in names)
-        yield f"{head} TO {', '.join(mapped)}{rest};"
+        for role in set(names) - roles.keys():
+            unmapped[role].append(plain(name))
+        mapped = dict.fromkeys(quote(roles[each]) for each in names if each in roles)
+        statements.append(f"{head} TO {', '.join(mapped)}{rest};")
+    return statements, [
+        f"the role {role!r} is named by the policy {summary(found, 1)}: create a login for it in"
+        " this Tenant, and map it with --role OLD=NEW"
+        for role, found in sorted(unmapped.items())
+    ]
 
 
 def translate(
     grants: Sequence[Grant], roles: Mapping[str, str], logins: Mapping[str, str], target: Database
 ) -> Translation:
     """Keep the grants to the Tenant's role, to PUBLIC, and to logins whose access is unchanged.
+
+    A ReadWrite login also keeps EXECUTE, which its sync does not grant.
 
     Args:
         grants: of the archive.
@@ -125,10 +165,26 @@ def translate(
             _add_for_public(grant, result)
         elif grant.role in replayed:
             result.after.append(str(grant))
+        elif grant.is_on_routines and logins[grant.role] == "ReadWrite":
+            result.after.append(str(replace(grant, option="")))
+    result.notes += _lost_functions(
+        mapped, {e for e in logins if logins[e] != "ReadWrite"} - replayed
+    )
     omitted = {each.role for each in own if roles.get(each.role) not in replayed}
-    result.notes += (f"left out: the grants to {role}" for role in sorted(omitted))
-    result.notes += (f"left out: the default privileges of {role}" for role in sorted(creators))
+    lists = ("the grants to", omitted), ("the default privileges of", creators)
+    result.notes += (f"left out: {what} {summary(sorted(of), 20)}" for what, of in lists if of)
     return result
+
+
+def _lost_functions(grants: Sequence[Grant], logins: set[str]) -> Iterator[str]:
+    """Name what these logins can no longer execute. It could write, so they do not keep it."""
+    existing = [each for each in grants if each.is_on_routines and not each.creator]
+    for_public = {each.on: each.verb for each in existing if each.role == PUBLIC}
+    closed = [e for e in existing if e.verb == "GRANT" and for_public.get(e.on) == "REVOKE"]
+    for role in sorted(logins):
+        if lost := [plain(each.on) for each in closed if each.role == role]:
+            fix = "if it needs that, grant it as the Tenant's role, or in functionGrants"
+            yield f"left out: EXECUTE for {role} on {', '.join(lost)}; {fix}"
 
 
 def _unchanged_defaults(role: str, grants: Sequence[Grant], target: Database) -> list[str]:

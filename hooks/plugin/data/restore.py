@@ -5,37 +5,39 @@ from __future__ import annotations
 import sys
 from argparse import Namespace
 from collections.abc import Mapping, Sequence
-from io import BufferedReader
-from pathlib import Path
+from dataclasses import dataclass
 from typing import IO
 
 from hooks.commands import EXIT_FAILURE, kinds
 from hooks.plugin import sync, sync_requests
-from hooks.plugin.data import account, archive, database, plan, pod, progress, row_security
-from hooks.plugin.data.workspace import Disconnected, Workspace
+from hooks.plugin.data import (
+    account,
+    archive,
+    archive_file,
+    database,
+    plan,
+    pod,
+    progress,
+    row_security,
+    transaction,
+)
+from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import Reference
 from hooks.plugin.report import printable, report
 from hooks.plugin.waiting import Waiter
 from hooks.shared.manifests import Manifest
 
-# Only the last pg_restore writes COMMIT, so psql commits nothing if its input ends early, as it
-# would with its own -1. Without -1, pg_restore commits after large objects, so those come last.
-# Servers before version 17 reject transaction_timeout.
-_TRANSACTION = """
-sql() {
-    { pg_restore --no-owner --no-tablespaces -f - "$@" archive && : >converted; } |
-        LC_ALL=C sed '1,30{/^SET transaction_timeout = 0;$/d;}' && rm converted 2>/dev/null
-}
-{ cat before && sql -L objects && cat after && sql -1 -L last && : >sent; } |
-    PGCLIENTENCODING=$1 psql -wXq -v ON_ERROR_STOP=1 -o /dev/null && test -e sent
-"""
-_STATEMENT_FAILED = 3
-"""The exit code of psql after an error in SQL."""
-_QUIET = "SET client_min_messages = error;"
-_UNKNOWN = "the database is either still empty or completely restored, so repeat the command"
 _BYPASS = "row security stops applying to the following, as one role will own everything:"
-_GUIDE = "docs/guides/dump-restore.md"
+
+
+@dataclass(frozen=True, slots=True)
+class Accepted:
+    """How the user allows the copy to differ from its source."""
+
+    excluded: Sequence[str] = ()
+    may_skip: bool = False
+    may_bypass: bool = False
 
 
 def main(kubectl: Kubectl, arguments: Namespace) -> int:
@@ -44,18 +46,19 @@ def main(kubectl: Kubectl, arguments: Namespace) -> int:
     logins = account.logins(kubectl, tenant.reference)
     references = [tenant.reference, *map(Reference.of, logins)]
     psql = account.command(kubectl, "psql", tenant.reference)
+    accepted = Accepted(
+        arguments.exclude, arguments.skip_unrestorable, arguments.allow_row_security_bypass
+    )
     pending: dict[str, str] = {}
     try:
         with (
-            open_archive(arguments.file, psql) as file,
+            archive_file.opened(arguments.file, psql) as file,
             pod.started(kubectl, tenant, arguments) as at,
         ):
-            mapped, may_skip = dict(arguments.role), arguments.skip_unrestorable
-            may_bypass = arguments.allow_row_security_bypass
-            restore(at, file, _access(logins), mapped, may_skip=may_skip, may_bypass=may_bypass)
+            restore(at, file, _access(logins), dict(arguments.role), accepted)
             pending["ANALYZE"] = f"{psql} -- -c ANALYZE"
             pending["the sync"] = account.command(kubectl, "sync", *references)
-            progress.note(f"Restored {arguments.file} into {tenant.reference}.")
+            progress.note(f"Restored {archive_file.name(arguments.file)} into {tenant.reference}.")
             if analyze(at):
                 del pending["ANALYZE"]
         if _synchronize(kubectl, references, arguments.timeout):
@@ -71,9 +74,7 @@ def restore(
     file: IO[bytes],
     logins: Mapping[str, str],
     mapped: Mapping[str, str],
-    *,
-    may_skip: bool = False,
-    may_bypass: bool = False,
+    accepted: Accepted = Accepted(),
 ) -> None:
     """Commit the archive, or raise Failure. The arguments are those of `plan.build`."""
     progress.stage("Checking the database")
@@ -84,63 +85,23 @@ def restore(
     progress.stage("Verifying the archive")
     contents = archive.read(workspace)
     target = database.read(workspace, contents.encoding)
-    planned = plan.build(contents, target, logins, mapped)
-    _check_plan(planned, target, may_skip=may_skip)
-    if planned.bypasses and not may_bypass:
-        heading = f"nothing was restored; pass {row_security.FLAG} to accept that {_BYPASS}"
-        raise Failure("\n  ".join([heading, *map(printable, planned.bypasses)]))
-    if planned.bypasses:
-        progress.note(f"warning: {_BYPASS}", *(f"  {each}" for each in planned.bypasses))
-    progress.note(*(f"left out: {each}" for each in planned.losses), *planned.notes)
-    _commit(workspace, planned, contents)
-
-
-def _commit(workspace: Workspace, planned: plan.Plan, contents: archive.Archive) -> None:
+    planned = plan.build(contents, target, logins, mapped, accepted.excluded)
+    _review(planned, accepted)
     progress.stage("Restoring")
-    workspace.save("before", [database.BEGIN, *planned.before])
-    workspace.save("objects", archive.as_list(planned.objects))
-    workspace.save("after", [*planned.after, _QUIET])  # the last part repeats BEGIN
-    workspace.save("last", archive.as_list(planned.last))
-    try:
-        result = workspace.run(_TRANSACTION, contents.encoding)
-    except Disconnected as error:
-        raise Failure(f"{error}; {_UNKNOWN}") from error
-    result.check("nothing was restored" if result.code == _STATEMENT_FAILED else _UNKNOWN)
-    progress.note(*result.errors.splitlines())
+    transaction.commit(workspace, planned, contents)
 
 
 def analyze(workspace: Workspace) -> bool:
     """Collect the planner's statistics, and return whether that has succeeded."""
     progress.stage("Analyzing")
     script = 'psql -wXq -v ON_ERROR_STOP=1 -c "$1" -c ANALYZE'
+    session = f"{database.SESSION} RESET search_path; {database.QUIET}"
     try:
-        workspace.run(script, f"{database.SESSION} RESET search_path; {_QUIET}").check("ANALYZE")
+        workspace.run(script, session).check("ANALYZE")
     except Failure as error:
         progress.note(*str(error).splitlines())
         return False
     return True
-
-
-def open_archive(path: Path, psql: str) -> BufferedReader:
-    """Open an archive, and refuse any other kind of file before a Pod is created."""
-    try:
-        file = path.open("rb")
-    except OSError as error:
-        raise Usage(f"{path}: {error.strerror}: name an archive of pg_dump -Fc") from error
-    start = file.peek(16)
-    if start.startswith(b"PGDMP"):
-        return file
-    file.close()
-    if start.startswith((b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh", b"PK\x03")):
-        raise Usage(f"{path} is compressed: decompress it first")
-    if b"PGDMP" in start[:16].replace(b"\0", b""):
-        raise Usage(f"{path} was converted as text, as by > in PowerShell: use pg_dump -Fc -f FILE")
-    if not start or start.startswith(b"toc.dat"):
-        raise Usage(f"{path} is {'a tar file' if start else 'empty'}: dump again with pg_dump -Fc")
-    raise Usage(
-        f"{path} is not an archive of pg_dump -Fc. Pipe plain SQL into {psql}, but that does not"
-        " check that the database is empty, maps no roles, and can stop halfway"
-    )
 
 
 def _access(logins: Sequence[Manifest]) -> dict[str, str]:
@@ -161,15 +122,23 @@ def _check_target(
         raise Usage(f"--role: NEW must be one of {', '.join([target.role, *logins])}")
 
 
-def _check_plan(planned: plan.Plan, target: database.Database, *, may_skip: bool) -> None:
-    if planned.locks > target.locks:
-        raise Failure(
-            f"the restore could take {planned.locks} locks, and all databases of the server share"
-            f" {target.locks}: have max_locks_per_transaction raised, or see {_GUIDE}#many-tables"
-        )
-    if planned.losses and not may_skip:
-        heading = "nothing was restored; pass --skip-unrestorable to restore without the following:"
-        raise Failure("\n  ".join([heading, *map(printable, planned.losses)]))
+def _review(planned: plan.Plan, accepted: Accepted) -> None:
+    """Raise Failure with all that the user has not accepted, or print what will differ."""
+    progress.note(*(f"warning: {each}" for each in planned.warnings))
+    refusal = _section("Resolve the following:", planned.problems)
+    if not accepted.may_skip:
+        heading = "Resolve the following, or pass --skip-unrestorable to restore without it:"
+        refusal += _section(heading, planned.losses)
+    if not accepted.may_bypass:
+        refusal += _section(f"Pass {row_security.FLAG} to accept that {_BYPASS}", planned.bypasses)
+    if refusal:
+        raise Failure("\n".join(["nothing was restored.", *map(printable, refusal)]))
+    progress.note(*(f"left out: {each}" for each in planned.losses), *planned.notes)
+    progress.note(*_section(f"warning: {_BYPASS}", planned.bypasses))
+
+
+def _section(heading: str, lines: Sequence[str]) -> list[str]:
+    return [heading, *(f"  {each}" for each in lines)] if lines else []
 
 
 def _synchronize(kubectl: Kubectl, references: Sequence[Reference], seconds: float) -> bool:

@@ -1,6 +1,7 @@
 """A team that runs the commands on real servers, without Pods."""
 
 import io
+import re
 import shlex
 import subprocess
 
@@ -59,12 +60,23 @@ class Team:
         variables["PGPASSWORD"] = server.superuser.password
         return subprocess.check_output(command, env=variables, text=True)
 
-    def bring(self, *statements, options=()):
+    def bring(self, *statements):
         """Dump a source in which the superuser has run these statements, and create the target."""
         self.create(self.source)
         self.env.as_superuser(*statements, database=self.source)
-        self.pg_dump(self.source, "-Fc", "-f", "a.dump", *options)
+        self.pg_dump(self.source, "-Fc", "-f", "a.dump")
         self.create(self.target)
+
+    def comparable(self, database):
+        """Return the lines of a dump, without the Tenant's name."""
+        text = self.pg_dump(database, "--restrict-key=a").replace(database, "NAME")
+        # pg_dump lists a policy's roles in the physical order of pg_authid.
+        return sorted(text.replace("TO NAME_reader, NAME ", "TO NAME, NAME_reader ").splitlines())
+
+    def set_advised_search_path(self, output, *settings):
+        advised = re.search(r"add (search_path: .*) to the annotation", output)[1]
+        self.env.annotate(role_settings="\n".join([advised, *settings]))
+        self.env.settle()
 
     def rows(self, query, login=None):
         return self.env.postgres.sql(query, database=self.env.name, login=login or self.env.login())

@@ -6,36 +6,63 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hooks.plugin.data import plan, privileges
+from hooks.plugin.data import plan, privileges, transaction
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import Entry, parse_script, quote
+from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script, quote
 from hooks.plugin.kubectl import Failure
 from tests.support.tables import rows
 
+LOCALE = {"ENCODING": "UTF8", "LC_COLLATE": "en_US.utf8", "LC_CTYPE": "en_US.utf8"}
 TARGET = Database(
+    name="db",
     role="new",
     owner="new",
     contents=[],
     schemas={"public": True},
     extensions={},
-    own_extensions=[],
-    available={"postgis": False},
+    closed_schemas=[],
+    own_extensions={},
+    extension_tables=[],
+    wrappers=[],
+    routines=[],
+    built_in=["format", "="],
+    public_privileges={},
+    parameters=["jit"],
+    available={"postgis": False, "citext": True, "plpython3u": False},
     grantees=["reader"],
     defaults=[["reader", "TABLES", "SELECT"]],
     settings=[],
     search_path='"$user", public',
-    encoding="UTF8",
-    locale="en_US.utf8",
+    locale=LOCALE,
     locks=6400,
 )
 SOURCE = Entry("1", "DATABASE", "", statements=("ALTER DATABASE d OWNER TO old",))
+TABLE = Entry("2", "TABLE", "", schema="s", name="t")
 DEFAULT = "ALTER DEFAULT PRIVILEGES FOR ROLE old GRANT {} ON TABLES  TO reader"
 
 
-def planned(kind, *statements, access="ReadOnly", title="", **target):
-    entries = SOURCE, Entry("2", "RELATION", ""), Entry("3", kind, title, ("2",), statements)
-    return plan.build(Archive(entries), replace(TARGET, **target), {"reader": access}, {})
+def of(*entries, access="ReadOnly", mapped=(), excluded=(), **target):
+    archive, logins = Archive((SOURCE, *entries)), {"reader": access}
+    return plan.build(archive, replace(TARGET, **target), logins, dict(mapped), excluded)
+
+
+def planned(kind, *statements, name="", **options):
+    return of(TABLE, Entry("3", kind, "", ("2",), statements, name=name, part_of="2"), **options)
+
+
+def single(kind, name, *statements, parents=(), schema="public"):
+    return Entry(name, kind, "", parents, statements, schema, name)
+
+
+def extension(name, schema="public", parents=()):
+    statement = f"CREATE EXTENSION IF NOT EXISTS {name} WITH SCHEMA {schema}"
+    return single("EXTENSION", name, statement, parents=parents, schema="")
+
+
+def setting(text, role=""):
+    scope = role and f"ROLE {role} IN "
+    return single("DATABASE PROPERTIES", "d", f"ALTER {scope}DATABASE d SET {text}")
 
 
 @rows(
@@ -57,7 +84,7 @@ def planned(kind, *statements, access="ReadOnly", title="", **target):
     },
 )
 def test_grant_is_translated(statement, expected):
-    assert planned("ACL", statement).after == expected
+    assert planned("ACL", statement).grants == expected
 
 
 @rows(
@@ -70,7 +97,7 @@ def test_grant_is_translated(statement, expected):
 )
 def test_login_keeps_its_grants_only_with_the_same_access(access, default, is_kept):
     grant = 'GRANT INSERT ON TABLE s.t TO "reader"'
-    after = planned("ACL", grant, DEFAULT.format(default), access=access).after
+    after = planned("ACL", grant, DEFAULT.format(default), access=access).grants
     assert (f"{grant};" in after) is is_kept
 
 
@@ -85,12 +112,10 @@ def test_login_keeps_its_grants_only_with_the_same_access(access, default, is_ke
         "schema of the role": ("SCHEMA", "CREATE SCHEMA old", True),
         "setting": ("DATABASE PROPERTIES", "ALTER ROLE old IN DATABASE d SET jit TO 'off'", True),
         "of a login": ("DATABASE PROPERTIES", "ALTER ROLE x IN DATABASE d SET jit TO 'off'", False),
-        "locale": ("DATABASE", "CREATE DATABASE d WITH LOCALE = 'C'", True),
-        "its spelling": ("DATABASE", "CREATE DATABASE d WITH LOCALE = 'en_US.UTF-8'", False),
     },
 )
 def test_change_of_behaviour_needs_the_flag(kind, statement, is_lost):
-    assert bool(planned(kind, statement).losses) is is_lost
+    assert bool(planned(kind, statement, name="old").losses) is is_lost
 
 
 @rows(
@@ -103,8 +128,7 @@ def test_change_of_behaviour_needs_the_flag(kind, statement, is_lost):
 )
 def test_extension_that_the_role_cannot_install_is_refused(name, installed, message):
     statement = f"CREATE EXTENSION IF NOT EXISTS {name} WITH SCHEMA public"
-    with pytest.raises(Failure, match=message):
-        planned("EXTENSION", statement, extensions=installed)
+    assert message in planned("EXTENSION", statement, extensions=installed).problems[-1]
 
 
 def test_unknown_statement_is_refused():
@@ -125,7 +149,7 @@ def test_any_name_stays_text(name, role):
     found, _ = parse_script(f"-- TOC entry 1 (\n{grant}\n-- TOC entry 2 (\n{head} {quote(role)};\n")
     acl, policy = (Entry(id_, "", "", statements=tuple(each)) for id_, each in found.items())
     assert list(map(str, privileges.grants_of(acl))) == [grant]
-    assert list(privileges.policies([policy], {role: "new"})) == [f'{head} "new";']
+    assert privileges.policies([policy], {role: "new"}) == ([f'{head} "new";'], [])
 
 
 @rows(
@@ -146,21 +170,239 @@ def test_existing_schema_is_replaced_only_if_that_loses_nothing(name, target, is
 def test_installed_extension_is_not_created_again():
     statement = "CREATE EXTENSION IF NOT EXISTS postgis WITH SCHEMA public"
     found = planned("EXTENSION", statement, extensions={"postgis": "public"})
-    assert [each.kind for each in found.objects] == ["RELATION"]
+    assert [each.kind for each in found.objects] == ["TABLE"]
 
 
 @rows(
     ("kind", "statement", "has_rows", "is_lost"),
     {
-        "rows": ("TABLE DATA", "", True, True),
-        "no rows": ("TABLE DATA", "", False, False),
+        "rows": ("TABLE DATA", None, True, True),
+        "no rows": ("TABLE DATA", None, False, False),
         "revoke": ("ACL", "REVOKE ALL ON FUNCTION s.f() FROM PUBLIC", False, True),
         "grant": ("ACL", "GRANT ALL ON FUNCTION s.f() TO reader", False, False),
     },
 )
 def test_part_of_an_object_that_the_role_will_not_own(kind, statement, has_rows, is_lost):
-    entries = SOURCE, Entry("3", kind, "", ("2",), (statement,))
+    entries = SOURCE, Entry("3", kind, "", ("2",), (statement,) if statement else ())
     archive = Archive(entries, extension_rows=frozenset({"3"} if has_rows else ()))
     found = plan.build(archive, TARGET, {"reader": "ReadOnly"}, {})
     assert bool(found.losses) is is_lost
     assert found.objects == []
+
+
+@settings(max_examples=100)
+@given(NAMES)
+def test_any_function_body_stays_text(body):
+    script = (
+        "-- TOC entry 1 (\n-- Name: f(); Type: FUNCTION; Schema: a b; Owner: c d\n"
+        f"CREATE FUNCTION AS $_$ $$ {body}$_$;\nALTER FUNCTION;\n"
+    )
+    (entry,) = complete(parse_contents("1; 1255 7 FUNCTION a b f() c d"), script)
+    assert entry.statements == ("CREATE FUNCTION AS", "ALTER FUNCTION")
+    assert (str(entry), entry.owner) == ("FUNCTION a b.f()", "c d")
+
+
+@rows(
+    ("on", "is_advised"),
+    {
+        "function": ('FUNCTION s."a;b"(x double precision[], s."T")', True),
+        "second statement": ("TABLE t/*'*/ FROM x; SELECT 1 --'", False),
+        "psql variable": ("FUNCTION f(:USER)", False),
+        "line break": ('TABLE "a\nb"', False),
+        "outside the database": ("TABLESPACE fast", False),
+    },
+)
+def test_superuser_is_advised_only_a_plain_revoke(on, is_advised):
+    (loss,) = of(single("ACL", "a", f"REVOKE ALL ON {on} FROM PUBLIC")).losses
+    assert ("REVOKE" in loss) is is_advised
+
+
+def test_superuser_is_never_advised_to_open_a_table_that_only_the_archive_names():
+    entries = SOURCE, Entry("3", "TABLE DATA", "TABLE DATA pg_catalog pg_authid postgres")
+    (loss,) = plan.build(Archive(entries, extension_rows=frozenset("3")), TARGET, {}, {}).losses
+    assert "GRANT" not in loss
+
+
+@rows(
+    ("revoked", "held", "is_lost"),
+    {
+        "in effect": ("CREATE", ["USAGE"], False),
+        "still held": ("CREATE", ["USAGE", "CREATE"], True),
+        "partly": ("ALL", ["USAGE"], True),
+    },
+)
+def test_revoke_that_is_in_effect_is_no_loss(revoked, held, is_lost):
+    acl = single("ACL", "a", f'REVOKE {revoked} ON SCHEMA "s" FROM PUBLIC')
+    assert bool(of(acl, public_privileges={"SCHEMA s": held}).losses) is is_lost
+
+
+@rows(
+    ("entry", "target", "path"),
+    {
+        "own name": (single("FUNCTION", "f(text)"), {}, ["public", "ext"]),
+        "overload": (single("FUNCTION", "format(text)"), {}, []),
+        "operator": (single("OPERATOR", "=(json, json)", schema="ext"), {}, []),
+        "off the path": (single("FUNCTION", "format(text)", schema="app"), {}, ["public", "ext"]),
+        "in the target": (TABLE, {"routines": [["public", "format(text)"]]}, []),
+    },
+)
+def test_search_path_stays_empty_if_a_built_in_name_is_overloaded(entry, target, path):
+    assert of(extension("citext", "ext"), entry, **target).search_path == path
+
+
+CITEXT = single("SCHEMA", "ext"), extension("citext", "ext")
+COLUMN = replace(TABLE, parents=("citext",))
+APP = replace(single("SCHEMA", "app"), owner="app")
+
+
+@rows(
+    ("entries", "options", "expected"),
+    {
+        "type off the path": ([*CITEXT, COLUMN], {}, 'search_path: ["public", "ext", "$user"]'),
+        "extension moves": (
+            CITEXT,
+            {"extensions": {"citext": "public"}, "own_extensions": {"citext": 1}},
+            "the schema ext on the search path of new",
+        ),
+        "unused extension": (CITEXT, {}, None),
+        "on the path": ([*CITEXT, COLUMN], {"settings": [["", "search_path=public, ext"]]}, None),
+        "off the source's too": ([*CITEXT, COLUMN, setting("search_path TO 'public'")], {}, None),
+        "recorded path": ([APP, setting("search_path TO 'app'")], {}, "the schema app"),
+        "schema of a mapped role": ([APP], {"mapped": {"app": "new"}}, '["app", "public"'),
+        "mapped to a login": (
+            [APP],
+            {"mapped": {"app": "reader"}, "settings": [["new", "search_path=app"]]},
+            "on the search path of reader",
+        ),
+        "unmapped": ([APP], {}, None),
+        "setting of a mapped role": (
+            [setting("jit TO 'off'", "app")],
+            {"mapped": {"app": "reader"}},
+            'run as reader: ALTER ROLE "reader" IN DATABASE "db" SET "jit"',
+        ),
+    },
+)
+def test_each_mapped_role_keeps_its_schemas_and_settings(entries, options, expected):
+    losses = of(*entries, **options).losses
+    assert [expected in each for each in losses] == ([True] if expected else [])
+
+
+@rows(
+    ("options", "here", "is_lost"),
+    {
+        "other": ("LOCALE = 'C'", {}, True),
+        "spelling": ("LOCALE = 'en_US.UTF-8'", {}, False),
+        "POSIX": ("LOCALE = 'POSIX'", {"LC_COLLATE": "C", "LC_CTYPE": "C"}, False),
+        "encoding": ("LOCALE = 'en_US.utf8'", {"ENCODING": "LATIN1"}, True),
+        "ctype": ("LC_COLLATE = 'en_US.utf8' LC_CTYPE = 'C'", {}, True),
+        "ICU": ("LOCALE = 'en_US.utf8' ICU_LOCALE = 'en_US.utf8'", {}, True),
+        "builtin": ("LOCALE = 'en_US.utf8' BUILTIN_LOCALE = 'C'", {"LC_COLLATE": "C"}, True),
+        "collate under ICU": (
+            "LOCALE = 'en_US.utf8' ICU_LOCALE = 'de'",
+            {"ICU_LOCALE": "de", "LC_COLLATE": "C"},
+            False,
+        ),
+        "rules": (
+            "LOCALE = 'en_US.utf8' ICU_LOCALE = 'de' ICU_RULES = '&b<a'",
+            {"ICU_LOCALE": "de"},
+            True,
+        ),
+    },
+)
+def test_locale_is_equal_only_if_text_is_treated_alike(options, here, is_lost):
+    created = f"CREATE DATABASE d WITH ENCODING = 'UTF8' {options}"
+    assert bool(planned("DATABASE", created, locale=LOCALE | here).losses) is is_lost
+
+
+@pytest.mark.parametrize("access", ["ReadOnly", "Custom"])
+def test_function_that_a_login_loses_is_named(access):
+    acl = "REVOKE ALL ON FUNCTION s.f() FROM PUBLIC", "GRANT ALL ON FUNCTION s.f() TO reader"
+    found = planned("ACL", *acl, access=access)
+    assert "EXECUTE for reader on FUNCTION s.f()" in "".join(found.notes)
+    assert "reader" not in "".join(found.grants)
+
+
+@rows(
+    ("kind", "statement", "is_refused"),
+    {
+        "quoted C": ("FUNCTION", 'CREATE FUNCTION f()\n    LANGUAGE "c"', True),
+        "untrusted": ("PROCEDURE", "CREATE PROCEDURE f()\n    LANGUAGE plpython3u", True),
+        "leakproof": ("FUNCTION", "CREATE FUNCTION f()\n    LANGUAGE sql LEAKPROOF", True),
+        "in a name": ("FUNCTION", 'CREATE FUNCTION "\n LANGUAGE c"()\n    LANGUAGE sql', False),
+        "files": ("SERVER", "CREATE SERVER s FOREIGN DATA WRAPPER file_fdw", True),
+        "operator class": ("OPERATOR CLASS", "", True),
+        "cast of an own type": ("CAST", "CREATE CAST (s.t AS text) WITH INOUT", False),
+        "binary cast": ("CAST", "CREATE CAST (s.t AS text) WITHOUT FUNCTION", True),
+    },
+)
+def test_object_for_superusers_is_refused(kind, statement, is_refused):
+    assert bool(of(TABLE, single(kind, "x", statement, parents=("2",))).problems) is is_refused
+
+
+POLICY = Entry(
+    "4",
+    "POLICY",
+    "",
+    ("2", "f()"),
+    ("CREATE POLICY p ON s.t TO a, b",),
+    "s",
+    "p",
+    part_of="2",
+    table="t",
+)
+FUNCTION = single("FUNCTION", "f()")
+
+
+def test_all_problems_are_reported_at_once():
+    found = of(TABLE, POLICY, extension("vector"), setting("jit TO 'off'"), locks=1)
+    expected = "extension vector", "role 'a'", "role 'b'", "locks", "setting jit"
+    for text, line in zip(expected, [*found.problems, *found.losses], strict=True):
+        assert text in line
+
+
+def test_dependent_policy_is_named_without_an_option():
+    (problem,) = of(FUNCTION, TABLE, POLICY, excluded=["FUNCTION public.f()"]).problems
+    assert problem.endswith(": change POLICY p ON s.t in the source")
+
+
+def test_policy_can_be_excluded_by_its_name():
+    found = of(FUNCTION, TABLE, POLICY, excluded=["FUNCTION public.f()", "POLICY p ON s.t"])
+    assert (found.problems, found.policies) == ([], [])
+
+
+@pytest.mark.parametrize("kind", ["ACL", "TABLE DATA", "ROW SECURITY"])
+def test_property_of_an_object_cannot_be_excluded(kind):
+    entry = Entry("3", kind, f"{kind} s.t", ("2",), schema="s", name="t", part_of="2")
+    (warning,) = of(TABLE, entry, excluded=[f"{kind} s.t"]).warnings
+    assert "the archive has no object" in warning
+
+
+def test_role_that_matches_nothing_is_a_warning():
+    found = of(APP, mapped={"app": "reader", "typo": "reader"})
+    assert found.warnings == ["--role: the archive has no role typo"]
+
+
+def test_long_list_of_harmless_omissions_is_summarized():
+    found = of(*(Entry(f"c{n}", "COMMENT", str(n)) for n in range(100)))
+    assert found.notes[0] == "left out: 0, 1, 2, 3, 4 and 95 more"
+
+
+@rows(
+    ("statement", "state", "has_option"),
+    {
+        "rows": ('COPY "s".t (a) FROM stdin', "23514", True),
+        "full disk": ("COPY s.t (a) FROM stdin", "53100", False),
+        "policy": ("CREATE POLICY p ON s.t", "42883", False),
+    },
+)
+def test_failed_statement_gets_an_option_only_for_its_object(statement, state, has_option):
+    advice = transaction.remedies(of(TABLE, POLICY), statement, f"ERROR:  {state}: failed")
+    assert ("--exclude" in "".join(advice)) is has_option
+
+
+def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():
+    indexes = (single("INDEX", each, f"CREATE INDEX {each}", parents=("f()",)) for each in "ab")
+    error = 'ERROR:  42883: function public.g() does not exist\nCONTEXT:  SQL function "f"'
+    advice = "".join(transaction.remedies(of(FUNCTION, *indexes), "CREATE INDEX a", error))
+    assert "--exclude 'INDEX public.b'" in advice
+    assert "search path" not in advice

@@ -1,6 +1,5 @@
 """What `kubectl hooks restore` keeps, and who can use it afterwards."""
 
-import re
 import subprocess
 from pathlib import Path
 
@@ -8,8 +7,10 @@ import pytest
 
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import DENIED, entry
+from tests.support.docs.advice import follow
 from tests.support.docs.pages import commands
 from tests.support.postgres.fixtures import programs_of
+from tests.support.tables import rows
 
 ODD = '"odd\'s ""$(x)"" \\ é\nCOMMIT;\n-- TOC entry 1 TO x"'
 APPLICATION = (
@@ -34,17 +35,6 @@ APPLICATION = (
 )
 
 
-def comparable(team, database):
-    text = team.pg_dump(database, "--restrict-key=a").replace(database, "NAME")
-    # pg_dump lists a policy's roles in the physical order of pg_authid.
-    return sorted(text.replace("TO NAME_reader, NAME ", "TO NAME, NAME_reader ").splitlines())
-
-
-def run_advice(team, output):
-    for statements in re.findall(r"have a superuser run (.*)", output):
-        team.env.as_superuser(statements, database=team.target)
-
-
 @pytest.mark.matrix
 @pytest.mark.rotated
 def test_copy_equals_its_source_apart_from_role_names(team, env):
@@ -56,13 +46,14 @@ def test_copy_equals_its_source_apart_from_role_names(team, env):
     env.annotate(schemas="app", role_settings="default_transaction_read_only: on")
     env.settle()
     reader = team.login("reader")
+    env.as_superuser('ALTER DATABASE {me} SET search_path = public, "DATA"')
 
     unmapped = team.restore()
     ended = team.restore(f"--role {team.source}_reader={team.target}_reader")
 
     assert "--role OLD=NEW" in unmapped.stderr
     assert ended.returncode == 0, ended.stderr
-    assert comparable(team, team.target) == comparable(team, team.source)
+    assert team.comparable(team.target) == team.comparable(team.source)
     assert team.rows("SELECT attname FROM pg_stats WHERE tablename = 'files'") == [("file",)]
     with env.session(reader) as session:
         assert try_sql(session, "TABLE salaries") == DENIED
@@ -113,15 +104,13 @@ def test_archive_of_a_dba_is_restored_after_the_advised_steps(team, env):
     team.pg_dump(team.source, "-Fc", "-sf", "a.dump", programs=env.postgres.programs)
     team.create(team.target)
 
-    run_advice(team, team.restore().stderr)
     refused = team.restore().stderr
-    search_path = re.search(r"add (search_path: .*) to the annotation", refused)[1]
-    env.annotate(role_settings=f"{search_path}\nTimeZone: Asia/Tokyo")
-    env.settle()
+    follow(env.postgres, refused.partition("--skip-unrestorable")[0])
+    team.set_advised_search_path(refused, "TimeZone: Asia/Tokyo")
     ended = team.restore("--skip-unrestorable")
-    run_advice(team, ended.stderr)
+    follow(env.postgres, ended.stderr)
 
-    assert "PUBLICATION - everything" in refused
+    assert "PUBLICATION everything" in refused
     assert "the setting TimeZone" in refused
     assert "role-settings" not in ended.stderr
     assert team.rows("TABLE notes") == []
@@ -129,38 +118,41 @@ def test_archive_of_a_dba_is_restored_after_the_advised_steps(team, env):
         assert try_sql(session, "SELECT gen_random_bytes(1)") == DENIED
 
 
-@pytest.mark.exhaustive
-def test_rows_in_the_table_of_an_extension_need_the_flag(team, env):
-    """The table is set up as PostGIS sets up spatial_ref_sys."""
-    team.create(team.source, extensions=["pgcrypto"])
-    env.as_superuser(
-        "CREATE TABLE srs (id int); GRANT SELECT ON srs TO PUBLIC",
-        "ALTER EXTENSION pgcrypto ADD TABLE srs",
-        "UPDATE pg_extension SET extconfig = ARRAY['srs'::regclass], extcondition = ARRAY['']"
-        " WHERE extname = 'pgcrypto'",
-        database=team.source,
+@pytest.mark.variants("exhaustive")
+@rows(
+    "options",
+    {
+        "tar": "-Ft --quote-all-identifiers",
+        "inserts": "-Fc -Z lz4 --column-inserts --disable-dollar-quoting --encoding=WIN1252",
+        "for scripts": "-Fc -Z zstd -OCc --if-exists --use-set-session-authorization --statistics",
+    },
+)
+def test_format_and_spelling_of_a_piped_archive_do_not_change_the_result(team, options):
+    team.prepare(
+        *(each.replace("READER, ", "").replace("READER", "PUBLIC") for each in APPLICATION),
+        "REVOKE USAGE ON SCHEMA public FROM PUBLIC; COMMENT ON SCHEMA public IS 'closed'",
     )
-    team.pg_dump(team.source, "-Fc", "-f", "plain.dump")
-    env.as_superuser("INSERT INTO srs VALUES (1)", database=team.source)
-    team.dump()
-    team.create(team.target)
-    with_rows, without = team.restore(), team.restore("-f plain.dump")
-    assert "TABLE DATA public srs" in with_rows.stderr
-    assert without.returncode == 0, without.stderr
+    team.pg_dump(team.source, *options.split(), "-f", "b.dump")
+    ended = team.run(f"restore pgtenant/{team.target} -f -", Path("b.dump").read_bytes())
+    assert ended.returncode == 0, ended.stderr
+    assert team.comparable(team.target) == team.comparable(team.source)
 
 
 @pytest.mark.exhaustive
 def test_archive_in_another_encoding_keeps_its_names(team, env):
     team.prepare('CREATE SCHEMA "été" CREATE TABLE t ()', 'GRANT USAGE ON SCHEMA "été" TO PUBLIC')
+    env.as_superuser('CREATE TABLE "è" ()', database=team.source)
     team.pg_dump(team.source, "-Fc", "--encoding=LATIN1", "-f", "a.dump")
+    env.as_superuser('DROP TABLE "è"', database=team.source)
     env.as_owner('CREATE SCHEMA "été"')
-    team.restore()
-    assert comparable(team, team.target) == comparable(team, team.source)
+    team.restore("--exclude 'TABLE public.è'")
+    assert team.comparable(team.target) == team.comparable(team.source)
 
 
 @pytest.mark.exhaustive
 def test_too_many_tables_are_refused_and_take_the_documented_way(team):
-    team.prepare(*(f"CREATE TABLE t{number} (id serial)" for number in range(1300)))
+    columns = "id serial UNIQUE, a text UNIQUE, b int UNIQUE"
+    team.prepare(*(f"CREATE TABLE t{number} ({columns})" for number in range(1200)))
     refused = team.restore()
     (documented,) = commands("Many tables")
     convert, load = documented.replace("orders.dump", "a.dump").splitlines()
@@ -169,4 +161,28 @@ def test_too_many_tables_are_refused_and_take_the_documented_way(team):
     ended = team.run(line.replace("staging", team.target), Path(file).read_bytes())
     assert "max_locks_per_transaction" in refused.stderr
     assert ended.returncode == 0, ended.stderr
-    assert len(team.contents()) == 1300
+    assert len(team.contents()) == 1200
+
+
+@pytest.mark.exhaustive
+def test_role_that_becomes_a_read_write_login_keeps_its_functions(team):
+    team.bring(
+        "CREATE ROLE {aside}; CREATE FUNCTION f() RETURNS int RETURN 1",
+        "REVOKE ALL ON FUNCTION f FROM PUBLIC; GRANT EXECUTE ON FUNCTION f TO {aside}",
+    )
+    writer = team.login("writer", access="ReadWrite")
+    team.restore(f"--role aside_{team.source}={team.target}_writer")
+    assert team.rows("SELECT f()", writer) == [(1,)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix(before=15)
+def test_schema_public_of_the_superuser_needs_no_flag(team, env):
+    prepared = (
+        "ALTER SCHEMA public OWNER TO postgres",
+        "GRANT CREATE ON SCHEMA public TO {me}; REVOKE CREATE ON SCHEMA public FROM PUBLIC",
+    )
+    team.bring(*prepared, "CREATE TABLE t ()")
+    env.as_superuser(*prepared, database=team.target)
+    ended = team.restore()
+    assert ended.returncode == 0, ended.stderr

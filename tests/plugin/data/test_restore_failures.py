@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.plugin.data import database, restore
+from hooks.plugin.data import archive_file, database
 from hooks.plugin.kubectl import Usage
 from tests.support.tables import rows
 
@@ -112,11 +112,17 @@ def test_failed_analyze_says_what_to_run(team):
         "SQL": (b"--\n-- PostgreSQL database dump", "Pipe plain SQL into PSQL"),
         "gzip": (gzip.compress(b"PGDMP"), "decompress"),
         "PowerShell": ("PGDMP".encode("utf-16"), "converted as text"),
-        "tar": (b"toc.dat\0", "a tar file"),
         "empty": (b"", "empty"),
     },
 )
 def test_other_kind_of_file_is_named(tmp_path, content, message):
     (tmp_path / "file").write_bytes(content)
-    with pytest.raises(Usage, match=message):
-        restore.open_archive(tmp_path / "file", "PSQL")
+    with pytest.raises(Usage, match=message), archive_file.opened(tmp_path / "file", "PSQL"):
+        pass
+
+
+@pytest.mark.exhaustive
+def test_truncated_tar_file_is_refused(team):
+    team.pg_dump(team.source, "-Ft", "-f", "a.tar")
+    ended = team.run(f"restore pgtenant/{team.target} -f -", Path("a.tar").read_bytes()[:15000])
+    assert "the archive is damaged" in ended.stderr

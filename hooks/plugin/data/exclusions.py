@@ -1,0 +1,63 @@
+"""The option --exclude: what it matches, what goes with that, and how to advise it."""
+
+from __future__ import annotations
+
+import shlex
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+from hooks.plugin.data.entries import OF_DATABASE, PROPERTIES, Entry, plain
+
+UNDETECTED = "uses of an excluded object inside function bodies are not detected"
+_NEVER_NAMED = (*PROPERTIES, "PUBLICATION TABLE")
+
+
+class Dependencies:
+    """What depends on each entry."""
+
+    def __init__(self, entries: Iterable[Entry]) -> None:
+        self._children: dict[str, list[Entry]] = defaultdict(list)
+        for entry in entries:
+            for parent in entry.parents:
+                self._children[parent].append(entry)
+
+    def closure(self, roots: Sequence[Entry]) -> dict[str, Entry]:
+        """Return, by ID, these entries and all that cannot be restored without them."""
+        found, pending = {each.id: each for each in roots}, list(roots)
+        while pending:
+            for child in self._children[pending.pop().id]:
+                if child.id not in found:
+                    found[child.id] = child
+                    pending.append(child)
+        return found
+
+    def dependents(self, roots: Sequence[Entry]) -> list[Entry]:
+        """Return the other objects of the closure, without each one's own parts."""
+        found, named = self.closure(roots), {each.id for each in roots}
+        return [
+            each
+            for each in found.values()
+            if each.id not in named and each.kind not in _NEVER_NAMED and each.part_of not in found
+        ]
+
+    def advice(self, roots: Sequence[Entry]) -> str:
+        """Return the options that leave out these objects, and what depends on them."""
+        dependents = self.dependents(roots)
+        rest = f", and for the dependent objects, {options(dependents)}" if dependents else ""
+        return options(roots) + rest
+
+
+def options(entries: Sequence[Entry]) -> str:
+    """Advise an option for each object. A policy gets none, as its loss can expose rows."""
+    words = [f"--exclude {shlex.quote(str(each))}" for each in entries if each.kind != "POLICY"]
+    policies = [str(each) for each in entries if each.kind == "POLICY"]
+    steps = [f"change {', '.join(policies)} in the source"] if policies else []
+    return " and ".join([*steps, f"pass {' '.join(words)}"] if words else steps)
+
+
+def match(entries: Iterable[Entry], values: Sequence[str]) -> tuple[list[Entry], list[str]]:
+    """Return the objects that the options name, and the values that name none."""
+    wanted = {plain(each) for each in values}
+    found = [e for e in entries if e.kind not in (*PROPERTIES, *OF_DATABASE) and str(e) in wanted]
+    matched = set(map(str, found))
+    return found, [each for each in values if plain(each) not in matched]

@@ -1,0 +1,117 @@
+"""Run the plan of a restore, and explain a statement that fails."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from hooks.plugin.data import charset, database, exclusions, progress
+from hooks.plugin.data.archive import Archive, as_list
+from hooks.plugin.data.entries import NAME, PROPERTIES, Entry, parse_script, quote, unquote
+from hooks.plugin.data.plan import Plan
+from hooks.plugin.data.workspace import Disconnected, Workspace
+from hooks.plugin.kubectl import Failure
+from hooks.plugin.report import printable
+
+_PATH = "database_hooks.search_path"
+"""A setting takes the path into pg_restore's header, so that no name becomes part of a script."""
+# Only the last pg_restore writes COMMIT, so psql commits nothing if its input ends early, as it
+# would with its own -1. Without -1, pg_restore commits after large objects, so those come last.
+# Servers before version 17 reject transaction_timeout. The output is the statement that failed.
+_SCRIPT = f"""
+export LC_ALL=C
+sql() {{
+    {{ pg_restore --no-owner --no-tablespaces -f - "$@" archive && : >converted; }} |
+        sed "1,30{{
+            /^SET transaction_timeout = 0;/d
+            /^SELECT pg_catalog.set_config('search_path'/s/''/pg_catalog.current_setting('{_PATH}')/
+        }}" && rm converted 2>/dev/null
+}}
+{{ cat before && sql -L objects && cat after && sql -1 -L last && : >sent; }} |
+    PGCLIENTENCODING=$1 psql -wXqb -v ON_ERROR_STOP=1 -v VERBOSITY=verbose -o /dev/null 2>messages
+code=$?
+sed '/^STATEMENT:  /,$d; /^LOCATION:  /d' messages >&2
+sed -n '/^STATEMENT:  /,$p' messages | head -c 1048576
+[ $code = 0 ] || exit $code
+test -e sent
+"""
+_STATEMENT_FAILED = 3
+"""The exit code of psql after an error in SQL."""
+_UNKNOWN = "the database is either still empty or completely restored, so repeat the command"
+_OF_SERVER = ("08", "25", "40", "53", "55P03", "57", "580", "XX001", "XX002")
+"""The SQLSTATEs that are not an object's fault, such as a deadlock or a full disk."""
+_UNDEFINED = ("42883", "42P01", "42704")
+
+
+def commit(workspace: Workspace, plan: Plan, archive: Archive) -> None:
+    """Commit everything, or raise Failure."""
+    path = ", ".join(map(quote, ["pg_catalog", *plan.search_path])) if plan.search_path else ""
+    literal = path.replace("\\", "\\\\").replace("'", "''")
+    for name, lines in {
+        "before": [database.BEGIN, f"SET {_PATH} = E'{literal}';", *plan.before],
+        "objects": as_list(plan.objects),
+        # The last part repeats BEGIN, which causes a warning.
+        "after": [*plan.policies, "SET search_path = '';", *plan.grants, database.QUIET],
+        "last": as_list(plan.last),
+    }.items():
+        workspace.save(name, [charset.to_send(each, archive.encoding) for each in lines])
+    output = bytearray()
+    try:
+        result = workspace.run(_SCRIPT, archive.encoding, write=output.extend)
+    except Disconnected as cut:
+        raise Failure(f"{cut}; {_UNKNOWN}") from cut
+    if result.code == _STATEMENT_FAILED:
+        echoed = charset.received(output.decode(errors="surrogateescape"), archive.encoding)
+        error = re.sub(r"(?sm)\A.*?^(?=ERROR:  )", "", result.errors)  # without earlier warnings
+        advice = remedies(plan, echoed.removeprefix("STATEMENT:"), error)
+        raise Failure("\n".join([f"nothing was restored: {error}", *map(printable, advice)]))
+    result.check(_UNKNOWN)
+    progress.note(*dict.fromkeys(result.errors.splitlines()))
+
+
+def remedies(plan: Plan, sql: str, error: str) -> Iterator[str]:
+    """Yield what to do about a failed statement, if its object is the cause."""
+    found = re.match(r"ERROR:  (\w{5}): ([^(\n]*)", error)
+    if not found or found[1].startswith(_OF_SERVER):
+        return
+    statement = next(iter(parse_script(f"{sql};")[0][""]), "")
+    entry = _object_of(statement, [*plan.objects, *plan.last])
+    context = error.partition("\nCONTEXT: ")[2] if found[1] in _UNDEFINED else ""
+    if context and "." in found[2] and "operator" not in found[2]:  # the missing name is qualified
+        yield (
+            "The function in CONTEXT uses an object that is excluded, or is restored only later."
+            " Change it in the source, and dump again."
+        )
+        # Each other user of that function would fail in turn.
+        entry = entry and _function_in(context, entry, plan.objects)
+    elif context:
+        path = ", ".join(map(quote, plan.search_path or ["public"]))
+        yield (
+            "Unless it uses an excluded object, the function in CONTEXT relies on the search path,"
+            " which since PostgreSQL 17 has only pg_catalog for indexes and materialized views. In"
+            f" the source, run ALTER FUNCTION ... SET search_path = {path}, with any other schema"
+            " that it uses, or qualify the names in its body. Then dump again."
+        )
+    if policy := re.match(rf"CREATE (POLICY {NAME} ON {NAME}\.{NAME})", statement):
+        yield f"Change {policy[1]} in the source, and dump again."
+    elif entry:
+        yield f"To restore without {entry}, {plan.dependencies.advice([entry])}"
+        yield f"Note that {exclusions.UNDETECTED}."
+
+
+def _function_in(context: str, user: Entry, entries: Sequence[Entry]) -> Entry:
+    """Return the function of an object that an error's context names, or else that object."""
+    words = set(re.findall(r"\w+", context))
+    called = (each for each in entries if each.kind == "FUNCTION" and each.id in user.parents)
+    return next((each for each in called if each.name.partition("(")[0] in words), user)
+
+
+def _object_of(statement: str, entries: Sequence[Entry]) -> Entry | None:
+    if rows := re.match(rf"(?:COPY|INSERT INTO) ({NAME})\.({NAME})", statement):
+        table = ("TABLE", *map(unquote, rows.groups()))
+        return next((e for e in entries if (e.kind, e.schema, e.name) == table), None)
+    words = statement.split()  # psql drops empty lines
+    entry = next((e for e in entries if words in map(str.split, e.statements)), None)
+    if entry and entry.kind in PROPERTIES:
+        return next((each for each in entries if each.id == entry.part_of), None)
+    return entry

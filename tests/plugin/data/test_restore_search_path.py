@@ -1,0 +1,68 @@
+"""Unqualified names mean the same in a copy as in its source."""
+
+import re
+
+import pytest
+
+FOLD = """
+    CREATE EXTENSION unaccent;
+    CREATE FUNCTION fold(text) RETURNS text IMMUTABLE LANGUAGE plpgsql
+        AS 'BEGIN RETURN unaccent($1); END'
+"""
+
+
+@pytest.mark.matrix
+def test_names_that_pg_dump_cannot_qualify_are_resolved(team):
+    team.prepare(
+        "CREATE EXTENSION ltree; CREATE EXTENSION citext; CREATE TABLE places (path ltree)",
+        "CREATE TRIGGER moved BEFORE UPDATE ON places FOR EACH ROW"
+        " WHEN (OLD.path IS DISTINCT FROM NEW.path)"
+        " EXECUTE FUNCTION suppress_redundant_updates_trigger()",
+        "CREATE POLICY p ON places USING (path IS DISTINCT FROM 'a')",
+        FOLD,
+        "CREATE TABLE a (name citext, folded text GENERATED ALWAYS AS (fold(name)) STORED)",
+        "INSERT INTO a VALUES ('X'); CREATE TABLE b AS SELECT 'x'::citext AS name",
+        "CREATE VIEW joined AS SELECT folded FROM a JOIN b USING (name)",
+    )
+    ended = team.restore()
+    assert ended.returncode == 0, ended.stderr
+    assert team.rows("TABLE joined") == [("X",)]
+
+
+def test_overload_does_not_capture_a_built_in_function(team):
+    team.prepare(
+        "CREATE VIEW v AS SELECT format('%s', 'built-in'::text)",
+        "CREATE FUNCTION format(text, text) RETURNS text RETURN 'overload'",
+    )
+    ended = team.restore()
+    assert "empty search path, because public.format(text, text)" in ended.stderr
+    assert team.rows("TABLE v") == [("built-in",)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix(since=17)
+def test_function_of_an_index_works_after_the_advised_change(team, env):
+    team.prepare(
+        FOLD, "CREATE TABLE t (a text); CREATE INDEX i ON t (fold(a)); INSERT INTO t VALUES ('é')"
+    )
+    failed = team.restore()
+    advised = re.search(r"run (ALTER FUNCTION .*), with", failed.stderr)[1]
+    env.as_superuser(advised.replace("...", "fold"), database=team.source)
+    team.run(f"dump pgtenant/{team.source} -f a.dump")
+    ended = team.restore()
+    assert "--exclude 'INDEX public.i'" in failed.stderr
+    assert ended.returncode == 0, ended.stderr
+
+
+@pytest.mark.exhaustive
+def test_application_finds_its_schema_and_its_extension_after_the_advised_change(team, env):
+    team.bring(
+        "CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions",
+        "CREATE ROLE {aside}; CREATE SCHEMA AUTHORIZATION {aside}",
+        "CREATE TABLE {aside}.users AS SELECT 'Ab'::extensions.citext AS name",
+    )
+    env.as_owner("CREATE EXTENSION citext")
+    mapped = f"--role aside_{team.source}={team.target}"
+    team.set_advised_search_path(team.restore(mapped).stderr)
+    team.restore(mapped)
+    assert team.rows("SELECT name FROM users WHERE name = 'ab'") == [("Ab",)]
