@@ -14,6 +14,7 @@ from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure
 from hooks.plugin.report import printable
 
+_PREFIX = "psql-files-"
 DIRECTORY = "psql/files"
 ENTER = f"""
 export PSQL_HISTORY="$PWD/history" LESSHISTFILE=- HOME="$PWD/{DIRECTORY}"
@@ -54,7 +55,7 @@ def local_path(directory: Path, remote: str) -> Path:
 def _save_all(workspace: Workspace) -> None:
     if not (files := workspace.files(DIRECTORY)):
         return
-    directory, count = Path(tempfile.mkdtemp(prefix="psql-files-", dir=Path.cwd())).resolve(), 0
+    directory, count = Path(_create_directory()).resolve(), 0
     try:
         for file in files:
             _save(workspace, file, local_path(directory, file.path))
@@ -62,6 +63,13 @@ def _save_all(workspace: Workspace) -> None:
     finally:
         amount = "" if count == len(files) else f"only {count} of "
         progress.note(f"Saved {amount}psql's files in {directory}")
+
+
+def _create_directory() -> str:
+    try:
+        return tempfile.mkdtemp(prefix=_PREFIX, dir=Path.cwd())
+    except OSError:  # in a CI container, it is often read-only
+        return tempfile.mkdtemp(prefix=_PREFIX)
 
 
 def _save(workspace: Workspace, file: File, path: Path) -> None:

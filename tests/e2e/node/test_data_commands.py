@@ -200,7 +200,7 @@ def test_signal_cancels_the_statement_and_those_after_it(admin, postgres, termin
 
 def test_files_that_cannot_be_saved_are_fetched_as_advised(admin):
     command = shlex.join(["kubectl", "hooks", "psql", *ORDERS, "--", "-c", EXPORT])
-    printed = admin.run_shell(f"cd /proc; {command} 2>&1 || true")  # not writable, even for root
+    printed = admin.run_shell(f"ulimit -f 0; {command} 2>&1 || true")  # as on a full disk
     admin.run_shell(printed.partition("delete it:\n")[2])
     assert [each.read_text() for each in admin.checkout.glob("hooks-client-*/*")] == ["1\n"]
 

@@ -91,6 +91,14 @@ def test_files_of_any_name_are_saved_in_a_private_directory(files, capsys):
     assert [each.stat().st_mode & 0o777 for each in Path().glob("psql-files-*")] == [0o700]
 
 
+def test_temporary_directory_replaces_a_read_only_one(files, tmp_path, monkeypatch, capsys):
+    (files / "a").write_text("rows")
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    with exports.saved(without_server(tmp_path)):
+        monkeypatch.chdir("/proc")  # even root cannot write there
+    assert exported(capsys.readouterr().err) == {"a": "rows"}
+
+
 def test_links_are_not_followed(files, tmp_path):
     (tmp_path / "pgpass").touch()
     (files / "file").symlink_to(tmp_path / "pgpass")
