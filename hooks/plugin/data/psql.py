@@ -14,7 +14,7 @@ from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl
 
 KINDS = (kinds.TENANT, kinds.LOGIN)
-_ACTION = re.compile(r"-[aAbeEHnqsStxXz01]*[cflV?]|--(command|file|list|version|help)")
+_ACTION = re.compile(r"-[aAbeEHnqsStwWxXz01]*[cflV?]|--(command|file|list|version|help)")
 _INPUT = re.compile(r"stdin|/fd/0$|^(-\w*f|--file=)?-$", re.I)
 _PSQL = f'{exports.ENTER}exec psql "$@"'
 _FILE_ERROR = re.compile(r": (No such file or directory|Read-only file system)$", re.M)

@@ -103,7 +103,7 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
     [
         ([], True),
         (["-v", "c=1"], True),
-        (["-Atc", "TABLE t"], False),
+        (["-wAtc", "TABLE t"], False),
         (["--list"], False),
         (["-f", "local.sql"], False),
         (["-f", "/dev/stdin"], True),
