@@ -234,7 +234,7 @@ def test_dump_and_restore_complete_across_a_cut(admin, postgres, vpn):
     options = (*TEAM, option, "-f", "large.dump")
 
     with plugin(admin, "dump", "pgtenant/large", *options) as dump:
-        until(lambda: postgres.sql("SELECT FROM pg_stat_progress_copy"))
+        until(lambda: postgres.sql("SELECT pid FROM pg_stat_progress_copy"))
         cut(relay, is_noticed=True)
         (partial,) = admin.checkout.glob(".hooks-dump-*")
         while not partial.stat().st_size:  # the download is too quick for a slower poll
