@@ -80,7 +80,7 @@ def _read_live_sql(spec: Spec, source: DatabaseInitSQL, kubernetes: Kubernetes) 
 
 
 def _inactive_reason(parent: Manifest, *, managed: bool) -> str:
-    spec, status = parent.get("spec") or {}, parent.get("status") or {}
+    spec = parent.get("spec") or {}
     if manifests.deleting(parent):
         return "the cluster is being deleted"
     if spec.get("shutdown"):
@@ -90,6 +90,17 @@ def _inactive_reason(parent: Manifest, *, managed: bool) -> str:
     standby = spec.get("standby")
     if isinstance(standby, dict) and standby.get("enabled"):
         return "the cluster is a standby"
-    if managed and spec.get("users") and not status.get("usersRevision"):
+    return _pending_operator_work(parent) if managed else ""
+
+
+def _pending_operator_work(parent: Manifest) -> str:
+    """Return why a role or database from Crunchy's operator may still be missing; empty if none.
+
+    Without `spec.users`, the operator creates one of each, named after the cluster.
+    """
+    status, generation = parent.get("status") or {}, manifests.generation(parent)
+    if not status.get("usersRevision"):
         return "the operator has not created the users yet"
+    if status.get("observedGeneration", generation) < generation:
+        return "the operator has not reconciled the latest spec yet"
     return ""

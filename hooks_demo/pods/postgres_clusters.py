@@ -1,7 +1,8 @@
 """A simulator of PGO: each PostgresCluster gets one member, which is a real server.
 
-Limitations: one member, regardless of the spec. It writes no status, so any status comes from the
-hooks. `spec.users` is applied once, when the member starts, without passwords or options.
+Limitations: one member, regardless of the spec. `spec.users` is applied once, when the member
+starts, without passwords or options. Only a cluster that was exported with PGO's finalizer gets a
+status, and only the fields that the hooks wait for.
 """
 
 from __future__ import annotations
@@ -13,9 +14,10 @@ from typing import TYPE_CHECKING
 import psycopg
 from psycopg import sql
 
-from hooks.shared import manifests
+from hooks.shared import config_maps, manifests
 from hooks_demo.pods.change_worker import ChangeWorker
 from hooks_demo.pods.postgres import MemberServer, PodContext, PostgresPod
+from metalocal.cluster.edits import edit_status
 from metalocal.cluster.kinds import ApiError, ApiKind
 
 if TYPE_CHECKING:
@@ -97,11 +99,18 @@ class PostgresClusters:
                 # A terminating namespace accepts no new Pods.
                 with contextlib.suppress(ApiError):
                     self._members[uid] = self._start_member(wanted[uid])
+            for uid in self._members:
+                if config_maps.is_managed(wanted[uid]):
+                    self._report_reconciled(wanted[uid])
 
     def member(self, namespace: str, name: str) -> PostgresPod:
         """Return the member of a PostgresCluster, which must have been started."""
         cluster = self._context.cluster.get(POSTGRES_CLUSTER, namespace, name)
         return self._members[manifests.uid(cluster or {})]
+
+    def _report_reconciled(self, cluster: Manifest) -> None:
+        done = {"observedGeneration": manifests.generation(cluster), "usersRevision": "simulated"}
+        edit_status(self._context.cluster, POSTGRES_CLUSTER, cluster, lambda old: old.update(done))
 
     def _start_member(self, cluster: Manifest) -> PostgresPod:
         server = self._start_server(self._directory / manifests.uid(cluster))

@@ -5,13 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+import yaml
 
+from hooks.__main__ import main
+from hooks.initsql import ObservedInstances
 from hooks.initsql.spec import FROM, RECORD
+from hooks.initsql.status import STATE
 from hooks.shared import manifests
 from hooks_demo.pods.postgres import MemberServer
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.shipped import crds
 from metalocal.cluster.kinds import JOB
+from metalocal.recording import read
+from tests.fixtures.scenarios import CALLS
 from tests.support.initsql import pgo
 from tests.support.initsql.environment import HIPPO, SOURCE, TEAM, InitSqlEnvironment
 from tests.support.initsql.pgo import FINALIZER, MEMORY, Pgo
@@ -25,6 +31,10 @@ if TYPE_CHECKING:
 
 INSERT = "CREATE TABLE IF NOT EXISTS applied (n int);\nINSERT INTO applied VALUES (1);\n"
 ANNOTATED = {FROM: f"{SOURCE}/init.sql"}
+FAILOVER = CALLS / "initsql-pgo-failover.call.json"
+"""From tests/e2e/node/test_pgo.py, after the primary's Pod was deleted. The Pods lack their mounts,
+and their specs have only names and images.
+"""
 
 
 @pytest.fixture(scope="module")
@@ -87,6 +97,22 @@ def test_annotation_request_applies_once_and_converges_with_pgo(
     assert env.runner.statistics.of(TEAM, HIPPO).get("status") is None
     assert env.hippo()["metadata"]["finalizers"] == [FINALIZER]
     assert env.cluster.get(JOB, TEAM, manifests.name(backup)) == backup
+
+
+def test_new_primary_is_chosen_while_deleted_one_still_claims_the_role() -> None:
+    pods = read(FAILOVER).request["related"]["Pod.v1"].values()
+    assert ObservedInstances.of(pods).writable_pod("database") == "hippo-00-z7j5-0"
+
+
+@pytest.mark.servers
+@pytest.mark.exhaustive
+def test_demo_applies_script_of_pgo_cluster_saved_without_status(tmp_path: Path) -> None:
+    request = read(FAILOVER).request
+    [config_map] = request["related"]["ConfigMap.v1"].values()
+    config_map["data"]["init.sql"] = INSERT + "GRANT SELECT ON applied TO shop;"
+    del request["object"]["status"], request["object"]["metadata"]["annotations"][STATE]
+    (tmp_path / "hippo.yaml").write_text(yaml.safe_dump_all([config_map, request["object"]]))
+    assert main(["demo", "--once", str(tmp_path)]) == 0
 
 
 def test_concurrent_status_write_is_preserved(

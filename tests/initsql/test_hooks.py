@@ -264,7 +264,8 @@ def test_terminating_job_does_not_count_as_success() -> None:
         ({"spec": {"shutdown": True}}, "the cluster is shut down"),
         ({"spec": {"paused": True}}, "the cluster is paused"),
         ({"spec": {"standby": {"enabled": True}}}, "the cluster is a standby"),
-        ({"spec": {"users": [{"name": "app"}]}}, "the operator has not created the users yet"),
+        ({"status": {"usersRevision": None}}, "the operator has not created the users yet"),
+        ({"metadata": {"generation": 4}}, "the operator has not reconciled the latest spec yet"),
         ({"metadata": {"deletionTimestamp": EARLIER}}, "the cluster is being deleted"),
     ],
 )

@@ -51,7 +51,8 @@ def managed(**changes: Any) -> Manifest:
         "managedFields": [{"manager": "postgrescluster-controller", "subresource": "status"}],
         "annotations": {FROM: "seed/init.sql"},
     }
-    return merged(cluster(metadata=meta, spec={"databaseInitSQL": None}), changes)
+    status = {"observedGeneration": 3, "usersRevision": "8d969eef6e"}
+    return merged(cluster(metadata=meta, spec={"databaseInitSQL": None}, status=status), changes)
 
 
 def pod(
