@@ -52,6 +52,8 @@ def request(found: Manifest, kubernetes: Kubernetes) -> Request:
 def diagnose(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosis:
     """Observe and evaluate the cluster as a sync does, without writing anything."""
     spec = parse(found)
+    if spec.deferred and not _is_unlabelled(found):
+        return Diagnosis(ready_from_status(status.ready(status.DEFERRED)))
     if spec.source is None and not spec.problem:
         where = f"annotation {FROM}" if spec.managed else f"spec.{FIELD}"
         return diagnosis.not_called(f"no init SQL is requested: {where} is not set")

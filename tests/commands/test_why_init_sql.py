@@ -16,6 +16,7 @@ from hooks_demo.pods.postgres import MemberServer
 from hooks_demo.servers.certificates import Authority
 from metalocal.http_server import Fault
 from tests.support.initsql.environment import HIPPO, LABELS, SOURCE, TEAM, InitSqlEnvironment
+from tests.support.initsql.pgo import Pgo
 from tests.support.server.process import run_why
 
 HOME = "database-hooks"
@@ -141,6 +142,11 @@ def test_why_falls_back_to_status_without_rbac_permission(env: InitSqlEnvironmen
     assert (code, "-> " in shown) == (1, False)
     assert "Reconciling: no writable primary is running" in shown
     assert " ".join(shown.split()).endswith(why.NOT_ALLOWED)
+
+
+def test_spec_field_with_pgo_is_explained_as_deferred(env: InitSqlEnvironment) -> None:
+    Pgo(env.cluster).reconcile(env.request_sql(SQL))
+    assert "DeferredToOperator: Crunchy's operator runs spec.databaseInitSQL" in explained(env)
 
 
 def test_cluster_without_init_sql_names_field_to_set(env: InitSqlEnvironment) -> None:
