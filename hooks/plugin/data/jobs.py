@@ -33,7 +33,7 @@ esac
 """
 _CLAIM = "ln -s $$ $0.pid 2>/dev/null || exit"
 _AWAIT = """
-while [ ! -e $0.code ] && kill -0 "$(readlink $0.pid)" 2>/dev/null; do sleep 0.2; done
+while [ ! -e $0.code ] && kill -0 $(readlink $0.pid) 2>/dev/null; do sleep 0.2; done
 [ -s $0.code ] || { tail -c 16384 $0.errors >&2 2>/dev/null; exit 1; }
 """
 
