@@ -56,23 +56,33 @@ def is_installation(command: str) -> bool:
 
 def install(node: Node, admin: Administrator, command: str) -> None:
     """Run the command that installs one of the two."""
-    match = _INSTALL.match(command)
-    assert match, command
-    name, source, version = match.groups()
-    image = f"ghcr.io/{name}/{name}:v{version}"
     if binaries():
-        node.tag(CONTROLLERS, image)
-        admin.run_shell(command.replace(source, str(_supplied(name, "CHART")), 1))
+        install_chart(node, admin, command, CONTROLLERS)
         return
+    name, _, image = _parse(command)
     node.tag(PAUSE, image)
     admin.kubectl("apply", "--server-side", "-f", _crds(name))
     admin.await_crds()
     flags = re.findall(r"(?<=[{,])--[^,}]+", command)
     flags += ["--enable-vault-token-cache"] * ("vault.enableTokenCache=true" in command)
+    idle = ["sh", "-c", "exec sleep infinity", name]
+    deploy_as_cluster_admin(admin, {"name": name, "image": image, "command": idle, "args": flags})
+
+
+def install_chart(node: Node, admin: Administrator, command: str, stand_in: str) -> None:
+    """Run the command with the supplied chart, and an image that has the supplied binary."""
+    name, source, image = _parse(command)
+    node.tag(stand_in, image)
+    admin.run_shell(command.replace(source, str(_supplied(name, "CHART")), 1))
+
+
+def deploy_as_cluster_admin(admin: Administrator, container: Manifest) -> None:
+    """Run a container in a Deployment and a new namespace, both named after it."""
+    name = container["name"]
     admin.kubectl("create", "namespace", name)
     role = ("--clusterrole=cluster-admin", f"--serviceaccount={name}:default")
     admin.kubectl("create", "clusterrolebinding", name, *role)
-    admin.apply(_idle_deployment(name, image, flags))
+    admin.apply(_deployment(name, container))
     admin.kubectl("rollout", "status", f"deployment/{name}", "-n", name, "--timeout=120s")
 
 
@@ -122,6 +132,14 @@ def secret(admin: Administrator, namespace: str, name: str) -> dict[str, str]:
     return {key: base64.b64decode(text).decode() for key, text in found["data"].items()}
 
 
+def _parse(command: str) -> tuple[str, str, str]:
+    """Return the release that a command installs, the source of its chart, and its image."""
+    match = _INSTALL.match(command)
+    assert match, command
+    name, source, version = match.groups()
+    return name, source, f"ghcr.io/{name}/{name}:v{version}"
+
+
 def _crds(name: str) -> str:
     return str(third_party.crds()[_RELEASES.index(name)])
 
@@ -130,10 +148,8 @@ def _supplied(name: str, part: str) -> Path | None:
     return path_from_env(f"{name.upper().replace('-', '_')}_{part}")
 
 
-def _idle_deployment(name: str, image: str, flags: list[str]) -> Manifest:
+def _deployment(name: str, container: Manifest) -> Manifest:
     labels = {"app.kubernetes.io/name": name}
-    command = ["sh", "-c", "exec sleep infinity", name]
-    container = {"name": name, "image": image, "command": command, "args": flags}
     pod = {"containers": [container], "terminationGracePeriodSeconds": 1}
     return {
         "apiVersion": "apps/v1",
