@@ -193,7 +193,10 @@ def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironm
     env.wait(60)
     env.settle_login()
     assert env.login_resources() == set()
-    env.as_owner("TABLE app.mine")
+    (owner,) = env.query_column(
+        "SELECT tableowner FROM pg_tables WHERE tablename = 'mine'", database=env.name
+    )
+    assert owner.startswith("kept-")
 
 
 def test_unmanaged_secret_causes_conflict(env: TenantEnvironment) -> None:

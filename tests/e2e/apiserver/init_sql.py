@@ -31,6 +31,7 @@ from tests.e2e.apiserver.init_sql_objects import (
 from tests.support.cluster.administrator import Administrator
 from tests.support.cluster.control_plane import ControlPlane
 from tests.support.docs.pages import ROOT
+from tests.support.initsql import pgo
 from tests.support.server.process import records, until
 
 _heartbeats = count(1)
@@ -59,7 +60,13 @@ class InitSqlInstallation:
         """Create a cluster that requests SQL, and return it."""
         self.write(name, sql)
         self.admin.apply(postgres_cluster(name, managed=self.managed))
+        self.report_users(name)
         return self.cluster(name)
+
+    def report_users(self, name: str) -> None:
+        """Report a managed cluster's users as created, which PGO does even without spec.users."""
+        if self.managed:
+            self.write_pgo_status(name, {"usersRevision": pgo.MEMORY["usersRevision"]})
 
     def remove_request(self, name: str) -> None:
         """Remove the field and the annotation that request SQL."""

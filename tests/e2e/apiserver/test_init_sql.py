@@ -80,6 +80,7 @@ def test_restored_cluster_runs_the_sql_unless_it_is_marked_as_applied(env, is_ma
     # Without an instance nothing runs, as while Metacontroller is stopped.
     env.admin.kubectl("delete", f"postgrescluster/{name}", f"pod/{name}-00-0", "-n", TEAM)
     env.admin.apply(restored)
+    env.report_users(name)
     if env.managed and not is_marked:
         env.admin.kubectl("annotate", "postgrescluster", name, "-n", TEAM, f"{RECORD}-")
     if is_marked and not env.managed:

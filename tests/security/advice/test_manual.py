@@ -22,6 +22,7 @@ FOR_OTHERS = {
     "Disconnect the pooler's clients": 1,  # PgBouncer's console
     "Failures that are not detected": 1,  # init SQL
     "What is logged": 1,  # init SQL
+    "With Crunchy PGO": 1,  # init SQL
     "From 0.7.0": 1,  # the owner
     "Functions and columns": 1,  # the owner
     "Terminate a login's sessions": 1,  # the login

@@ -98,7 +98,7 @@ def follow(env, message, database=""):
         "the admin role": server.admin,
         f"role '{env.name}'": env.login(),
     }
-    end = r"(?: there| in '| \(\w{5}\)|\)(?:[;.]|$)|$)"
+    end = r"(?: there| in '|, with another schema| \(\w{5}\)|\)(?:[;.]|$)|$)"
     advice = re.findall(rf"(?:have|as) ({'|'.join(roles)}),? run (.*?){end}", message)
     assert advice, message
     for who, statements in advice:
