@@ -179,8 +179,14 @@ def _response(reported: Manifest, children: tuple[Manifest, ...], recheck: float
 
 
 def busy(request: Request, now: datetime) -> Response:
-    """Change nothing while another request holds the object's lock."""
+    """Change nothing while another request holds the object's lock.
+
+    The logins of a Tenant share a lock. If they backed off together, most would find it held again,
+    so their UIDs spread the retries between the shortest delay and that of the backoff.
+    """
     ready = manifests.condition(request.parent, READY)
-    later = recheck_after(ready, now=now, cap=MAX_BACKOFF_TRANSIENT)
+    longest = recheck_after(ready, now=now, cap=MAX_BACKOFF_TRANSIENT)
+    fraction = zlib.crc32(manifests.uid(request.parent).encode()) / 2**32
+    later = round(MIN_RECHECK + fraction * (longest - MIN_RECHECK), 2)
     recheck = MIN_RECHECK if ready.get("status") == "True" else later
     return _response(request.parent["status"], contract.unchanged_children(request), recheck)
