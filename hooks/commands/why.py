@@ -30,6 +30,7 @@ from hooks.core.report import SYNC_REQUEST
 from hooks.diagnosis import NOT_CALLED, Diagnosis, ExplainedKind, kubectl
 from hooks.ingestion.explain import KIND as INGESTION
 from hooks.initsql.explain import KIND as CLUSTER
+from hooks.initsql.gates import DEFERRED_TO_OPERATOR
 from hooks.instance.explain import KIND as INSTANCE
 from hooks.login.explain import KIND as LOGIN
 from hooks.serving import telemetry
@@ -155,6 +156,8 @@ def _heading(kind: ExplainedKind, found: Manifest, ready: Condition, before: Man
     if kind is CLUSTER:
         subject, good = f"The SQL of {subject}", "applied"
     how = good if ready.status == "True" else f"not {good}"
+    if ready.reason == DEFERRED_TO_OPERATOR:  # which may have applied it already
+        how = "left to Crunchy's operator"
     when = before.get("lastTransitionTime")
     since = f" since {when}" if when else ""
     deleting = ", and is being deleted" if manifests.deleting(found) else ""

@@ -146,7 +146,9 @@ def test_why_falls_back_to_status_without_rbac_permission(env: InitSqlEnvironmen
 
 def test_spec_field_with_pgo_is_explained_as_deferred(env: InitSqlEnvironment) -> None:
     Pgo(env.cluster).reconcile(env.request_sql(SQL))
-    assert "DeferredToOperator: Crunchy's operator runs spec.databaseInitSQL" in explained(env)
+    shown = explained(env)
+    assert f"{TEAM}/{HIPPO} is left to Crunchy's operator." in shown
+    assert "DeferredToOperator: Crunchy's operator runs spec.databaseInitSQL" in shown
 
 
 def test_cluster_without_init_sql_names_field_to_set(env: InitSqlEnvironment) -> None:
