@@ -17,7 +17,7 @@ MATRIX := --matrix -m "e2e or matrix"
 unexport PYTHONDONTWRITEBYTECODE
 NODE := tests/e2e/node
 IMAGE_PACKAGES := buildah debian-archive-keyring mmdebstrap
-NODE_PACKAGES := $(IMAGE_PACKAGES) containerd containernetworking-plugins nftables pgbouncer runc
+NODE_PACKAGES := $(IMAGE_PACKAGES) busybox containerd containernetworking-plugins nftables pgbouncer runc
 # .ci/run runs suites in parallel, and apt-get fails if another one is running.
 APT_INSTALL := flock /run/database-hooks-apt.lock \
 	sh -c 'apt-get update -qq && apt-get install -qq --no-install-recommends "$$@"' sh
