@@ -45,7 +45,9 @@ def await_warning(env, expected):
     until(lambda: env.sync() and env.warning() == expected)
 
 
-def test_task_without_a_slot_warns_until_it_reads(env, server, document):
+@pytest.mark.parametrize("has_records", [True, False], ids=["records", "quiet"])
+def test_task_without_a_slot_warns_until_it_starts(env, server, document, has_records):
+    document["spec"]["ioConfig"]["useEarliestOffset"] = has_records
     with without_slots(server):
         env.make(document, "kafka")
         await_warning(env, stall.NO_WORKER)
@@ -57,8 +59,11 @@ def test_task_without_a_slot_warns_until_it_reads(env, server, document):
 def test_unparseable_rows_warn_until_one_is_parsed(env, kafka, datasource, document):
     timestamp = document["spec"]["dataSchema"]["timestampSpec"]
     timestamp["column"] = "missing"
+    kafka.produce(datasource, [None])
     env.make(document, "kafka")
     await_warning(env, stall.UNPARSEABLE)
+    (task,) = env.druid.call("GET", f"{OVERLORD}/supervisor/{datasource}/stats")["0"].values()
+    assert task["totals"]["buildSegments"]["thrownAway"] == 1
     assert env.condition() == ("True", "SupervisorRunning")
     timestamp["column"] = "at"
     env.edit(document)

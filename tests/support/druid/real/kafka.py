@@ -39,11 +39,12 @@ class KafkaBroker:
         """Stop it."""
         jvm.stop_gracefully(self.process)
 
-    def produce(self, topic: str, rows: Iterable[Mapping[str, object]]) -> None:
-        """Append rows as JSON, creating the topic if needed."""
+    def produce(self, topic: str, rows: Iterable[Mapping[str, object] | None]) -> None:
+        """Append rows as JSON, creating the topic if needed. None is a tombstone."""
         lines = "".join(f"{json.dumps(row)}\n" for row in rows)
         target = ["--bootstrap-server", self.address, "--topic", topic]
         tool = ["kafka.tools.ConsoleProducer", *target, "--producer-property", "acks=all"]
+        tool += ["--property", "null.marker=null"]
         jvm.run(tool, classpath=self._classpath, text=lines)
 
     def delete_records(self, topic: str) -> None:
