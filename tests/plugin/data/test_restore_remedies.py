@@ -115,7 +115,7 @@ def test_table_of_an_extension_without_added_rows_needs_no_flag(team):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.matrix(since=15)
+@pytest.mark.matrix(since=17)  # conda-forge builds 15 and 16 without ICU
 def test_tenant_with_the_advised_annotations_has_the_sources_locale(team, env):
     options = "TEMPLATE template0 ENCODING UTF8 LOCALE 'C' LOCALE_PROVIDER icu ICU_LOCALE 'de-DE'"
     env.as_superuser(f"CREATE DATABASE {{aside}} {options}")
