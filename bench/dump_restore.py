@@ -6,6 +6,7 @@ The Pod's scripts run as local processes, so the times exclude its start and the
 from __future__ import annotations
 
 import argparse
+import io
 import multiprocessing
 import os
 import re
@@ -14,8 +15,10 @@ import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import redirect_stderr
 from functools import partial
 from importlib import import_module
+from itertools import pairwise
 from pathlib import Path
 
 from hooks.plugin.data import dump, restore
@@ -33,7 +36,7 @@ _FILL = """
 
 
 def main() -> None:
-    """Print a line for each command and size."""
+    """Print the time of each command and of its stages, for each size."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("megabytes", nargs="*", type=int, default=[100, 1000])
     for megabytes in parser.parse_args().megabytes:
@@ -67,14 +70,17 @@ def _compare(server: PostgresServer, directory: Path, megabytes: int) -> None:
             partial(subprocess.run, command, cwd=directory, check=True, capture_output=True)
         )
         with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
-            ours, memory = process.submit(_run_plugin, name, directory, env).result()
+            stages, memory = process.submit(_run_plugin, name, directory, env).result()
+        ours = sum(stages.values())
         print(
             f"{name}, {size}: {ours:.1f} s against {plain:.1f} s = {ours / plain:.2f}; {memory} MB"
         )
+        for stage, seconds in stages.items():
+            print(f"  {stage}: {seconds:.1f} s")
 
 
-def _run_plugin(name: str, directory: Path, env: list[str]) -> tuple[float, int]:
-    """Return the seconds of a command, and the peak memory of this process."""
+def _run_plugin(name: str, directory: Path, env: list[str]) -> tuple[dict[str, float], int]:
+    """Return the seconds of a command's stages, and the peak memory of this process."""
     import_module("hooks.plugin.__main__")
     work = tempfile.mkdtemp(dir=directory)
     workspace = Workspace(lambda _: ["env", "-i", "-C", work, *env])
@@ -88,9 +94,35 @@ def _run_plugin(name: str, directory: Path, env: list[str]) -> tuple[float, int]
                 restore.restore(workspace, file, {}, {})
                 assert restore.analyze(workspace)
 
-    seconds = _timed(run)
+    stages = _timed_stages(run)
     (peak,) = re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())
-    return seconds, int(peak) // 1000
+    return stages, int(peak) // 1000
+
+
+class _Terminal(io.StringIO):
+    """Records when the progress line first shows each stage."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.starts: dict[str, float] = {}
+
+    def isatty(self) -> bool:
+        return True
+
+    def write(self, text: str) -> int:
+        if stage := re.match(r"\r\x1b\[K([^:]*)", text):
+            if stage[1]:
+                self.starts.setdefault(stage[1], time.perf_counter())
+        else:
+            print(text, end="")
+        return len(text)
+
+
+def _timed_stages(run: Callable[[], object]) -> dict[str, float]:
+    with redirect_stderr(_Terminal()) as terminal:
+        run()
+    spans = pairwise([*terminal.starts.values(), time.perf_counter()])
+    return {stage: end - start for stage, (start, end) in zip(terminal.starts, spans, strict=True)}
 
 
 def _timed(run: Callable[[], object]) -> float:
