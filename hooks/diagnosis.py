@@ -158,7 +158,7 @@ def with_next_attempt(why: Diagnosis, decision: Decision[A], found: Manifest) ->
 
 def with_pending_action(why: Diagnosis, doing: str, found: Manifest) -> Diagnosis:
     """Report that an action has not begun, unless a condition of the last sync mentions it."""
-    conditions = (found.get("status") or {}).get("conditions") or ()
+    conditions = manifests.status(found).get("conditions") or ()
     if any(doing in str(each.get("message")) for each in conditions):
         return why
     message = f"a sync is needed, which starts with: {doing}"

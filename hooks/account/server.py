@@ -81,7 +81,7 @@ class Instance:
             usable=ready and current,
             edited=ready and not current,
             failed=report.has_failed(manifest),
-            server_start_time=(manifest.get("status") or {}).get("serverStartTime", ""),
+            server_start_time=manifests.status(manifest).get("serverStartTime", ""),
             options=InstanceOptions.of(manifest),
         )
 
@@ -113,7 +113,7 @@ class Previous:
     @classmethod
     def of(cls, parent: Manifest, *, has_data: bool = False) -> Previous:
         """Read the status of the parent."""
-        phase = str((parent.get("status") or {}).get("phase") or "")
+        phase = str(manifests.status(parent).get("phase") or "")
         was_published = phase in _PUBLISHED_PHASES or bool(manifests.condition(parent, PROJECTED))
         postponed = manifests.condition(parent, CLIENT_ENDPOINT_VERIFIED)
         since = manifests.timestamp(postponed.get("lastTransitionTime"))

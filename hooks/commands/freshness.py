@@ -16,7 +16,7 @@ NOT_SYNCED = (
 
 def is_outdated(found: Manifest) -> bool:
     """Return whether the status predates an edit, a deletion or a sync request."""
-    status = found.get("status") or {}
+    status = manifests.status(found)
     if status.get("observedGeneration") != manifests.generation(found):
         return True
     # Some failures leave a request unanswered, and only the PostgreSQL kinds answer at all.

@@ -106,7 +106,7 @@ def text(kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namesp
         lines += [*([""] if lines[-1] else []), "Next:"]
         lines += [f"  {_printable(each)}" for each in commands]
     lines += _details(why)
-    observed = (found.get("status") or {}).get("observedGeneration")
+    observed = manifests.status(found).get("observedGeneration")
     is_outdated = kind is not CLUSTER and observed != manifests.generation(found)
     if (not is_reported or is_outdated) and ready.reason != NOT_CALLED and why.is_observed:
         lines += ["", *_wrapped("", STATUS_OUTDATED)]

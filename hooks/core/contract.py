@@ -215,7 +215,7 @@ def must_finalize(request: Request) -> bool:
 
 def released(request: Request) -> Response:
     """Return the response that removes the finalizer and changes nothing else."""
-    return Response(request.parent.get("status") or {}, unchanged_children(request), finalized=True)
+    return Response(manifests.status(request.parent), unchanged_children(request), finalized=True)
 
 
 def unchanged_children(request: Request) -> tuple[Manifest, ...]:

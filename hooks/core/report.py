@@ -102,7 +102,7 @@ def others(
     evaluated: Mapping[str, Condition | None], parent: Manifest, now: datetime
 ) -> list[Manifest]:
     """Return the conditions other than Ready. None removes one; types not evaluated are kept."""
-    before = (parent.get("status") or {}).get("conditions") or ()
+    before = manifests.status(parent).get("conditions") or ()
     current = filter(None, evaluated.values())
     updated = set_conditions(before, current, generation=generation(parent), now=now)
     kept = [each for each in before if each.get("type") not in (READY, *evaluated)]
@@ -176,7 +176,7 @@ def write(fields: Manifest, current: Condition, parent: Manifest, now: datetime)
     Metacontroller sets observedGeneration itself. Setting it here too keeps the stored status equal
     to the response.
     """
-    before = parent.get("status") or {}
+    before = manifests.status(parent)
     if not current.conclusive and not is_current(parent):
         current = Condition(READY, "Unknown", RECONCILING, "the edited spec is not reconciled yet")
     conditions = set_conditions(

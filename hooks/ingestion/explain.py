@@ -111,7 +111,7 @@ def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> It
     if why.remedy is Remedy.EDIT:
         yield f"{here} edit druidin {name}"
         return
-    runs = from_status(found.get("status") or {})
+    runs = from_status(manifests.status(found))
     if reason == reasons.PREVIOUS_RUN_FOUND and runs:
         yield adopt_command(manifests.namespace(found), name, runs[0].id)
         return

@@ -107,7 +107,7 @@ class IngestionHooks:
             request = live(request, INGESTIONS, services)
         parent = request.parent
         if not contract.must_finalize(request) or has_orphan_policy(parent):
-            return Response(parent.get("status") or {}, finalized=True)
+            return Response(manifests.status(parent), finalized=True)
         reader = Reader(request, services, self._router_hosts)
         recorded = read_or_error(reader.recorded_for_deletion)
         if isinstance(recorded, EffectError):
@@ -151,7 +151,7 @@ class IngestionHooks:
         """Complete a deletion, and log what may still be running in Druid."""
         if facts.obsolete:
             self._on_effect(LetGo(tuple(run.id for run in facts.obsolete)), "ok")
-        return Response(parent.get("status") or {}, finalized=True)
+        return Response(manifests.status(parent), finalized=True)
 
 
 def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Response:
@@ -165,9 +165,7 @@ def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Respons
 def _stalled(parent: Manifest) -> Event:
     message = "The supervisor ingests no rows: see the Warning condition"
     # Syncs that start from the same status report the same beginning.
-    return Event(
-        SUPERVISOR_STALLED, message, (parent.get("status") or {}).get("lastUpdateTime", "")
-    )
+    return Event(SUPERVISOR_STALLED, message, manifests.status(parent).get("lastUpdateTime", ""))
 
 
 def _is_finished_batch(parent: Manifest) -> bool:

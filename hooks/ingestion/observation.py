@@ -71,7 +71,7 @@ class Reader:
         """
         parent = self.request.parent
         text = read_or_error(lambda: configmap.read(parent, self.services.kubernetes))
-        if isinstance(text, EffectError) and "history" not in (parent.get("status") or {}):
+        if isinstance(text, EffectError) and "history" not in manifests.status(parent):
             raise text
         parsed = parse(parent, None if isinstance(text, EffectError) else text)
         spec = parsed if isinstance(parsed, Spec) else None
@@ -123,7 +123,7 @@ class Reader:
     def _recorded(self, spec: Spec | None) -> Facts:
         """Return the facts in the object itself, with legacy formats converted."""
         parent = self.request.parent
-        status, is_foreign = parent.get("status") or {}, is_operator_managed(parent)
+        status, is_foreign = manifests.status(parent), is_operator_managed(parent)
         runs, applied, has_history = from_status(status), Applied.of(status), "history" in status
         if not has_history and not is_foreign:
             runs = druid_operator.submitted_runs(parent, spec)

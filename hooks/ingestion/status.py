@@ -46,7 +46,7 @@ _TASK_STATES: dict[State, str] = {
 
 def build(facts: Facts, decision: Decision[Action], parent: Manifest) -> Manifest:
     """Return the status after a sync or a finalize."""
-    previous = parent.get("status") or {}
+    previous = manifests.status(parent)
     has_read_druid = isinstance(facts.connection, ResolvedConnection) and facts.druid_error is None
     status: Manifest = {
         **previous,
@@ -68,7 +68,7 @@ def build(facts: Facts, decision: Decision[Action], parent: Manifest) -> Manifes
 
 def invalid(problem: Invalid, parent: Manifest, now: datetime) -> Manifest:
     """Return the previous status, with conditions that report the invalid spec."""
-    previous = parent.get("status") or {}
+    previous = manifests.status(parent)
     current = [
         Condition("Accepted", "False", problem.reason, problem.message),
         _unchanged("Submitted", parent),
@@ -241,7 +241,7 @@ def _complete(
     status: Manifest, current: list[Condition], parent: Manifest, now: datetime
 ) -> Manifest:
     """Add the conditions and the generation; lastUpdateTime changes only with another field."""
-    previous, generation = parent.get("status") or {}, manifests.generation(parent)
+    previous, generation = manifests.status(parent), manifests.generation(parent)
     conditions = set_conditions(
         previous.get("conditions") or (),
         [replace(one, message=one.message[:MAX_MESSAGE]) for one in current],

@@ -81,7 +81,7 @@ def _role(member: object) -> str:
 
 
 def _is_running(pod: Manifest, container: str) -> bool:
-    status = pod.get("status") or {}
+    status = manifests.status(pod)
     for kind in ("containerStatuses", "initContainerStatuses"):
         for entry in status.get(kind) or ():
             if entry.get("name") == container:

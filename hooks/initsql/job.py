@@ -280,7 +280,7 @@ def _observed(manifest: Manifest, pod: Manifest | None, *, is_deletable: bool) -
 
 def _state(pod: Manifest | None, state: str) -> Manifest:
     """Return the details of a state of the init SQL container; empty if it is in another state."""
-    for entry in ((pod or {}).get("status") or {}).get("containerStatuses") or ():
+    for entry in manifests.status(pod or {}).get("containerStatuses") or ():
         if entry.get("name") == _CONTAINER:
             found: Manifest = (entry.get("state") or {}).get(state) or {}
             return found

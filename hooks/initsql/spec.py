@@ -75,7 +75,7 @@ class Spec:
 
 def parse(parent: Manifest) -> Spec:
     """Parse a PostgresCluster."""
-    notes, status = manifests.annotations(parent), parent.get("status") or {}
+    notes, status = manifests.annotations(parent), manifests.status(parent)
     managed, annotated = config_maps.is_managed(parent), config_maps.is_annotated(parent)
     label = (manifests.metadata(parent).get("labels") or {}).get(LABEL, "")
     path = f"metadata.annotations[{FROM}]" if annotated else f"spec.{FIELD}"

@@ -103,7 +103,7 @@ def changes(
     desired = {STATE: state, RECORD: record if spec.annotated else None}
     current = manifests.annotations(parent)
     changed = {key: text for key, text in desired.items() if current.get(key) != text}
-    before: Manifest = parent.get("status") or {}
+    before: Manifest = manifests.status(parent)
     if spec.annotated:
         return changed, None
     after = {key: value for key, value in before.items() if key != FIELD}

@@ -69,7 +69,7 @@ class InstanceHooks:
             was_ready and result.decision.inconclusive
         ):  # one failed read must not affect all Tenants
             result = self._reconcile(spec, parent, services)
-        previous = parent.get("status") or {}
+        previous = manifests.status(parent)
         if result.busy and is_current(parent):
             return Response(previous, recheck=MIN_RECHECK)
         met = isinstance(ignoring_maintenance(result.decision).verdict, Met)
@@ -151,7 +151,7 @@ class InstanceHooks:
         self._reserved.release(name)
         message = self._blocking_tenants(name, services) or _blocking_logins(name, services)
         if not message:
-            return Response(parent.get("status") or {}, finalized=True)
+            return Response(manifests.status(parent), finalized=True)
         reported = status.deleting(message, parent, services.now)
         waiting = recheck_after(
             manifests.condition({"status": reported}, "Ready"),

@@ -12,12 +12,13 @@ from hooks.instance.facts import Facts
 from hooks.instance.gates import INVALID_SPEC
 from hooks.instance.spec import DELETING, PHASES
 from hooks.instance.writes import Action
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest, condition
 
 
 def present(facts: Facts, decision: Decision[Action], parent: Manifest, now: datetime) -> Manifest:
     """Return the status of a live Instance."""
-    previous = (parent.get("status") or {}).get("phase")
+    previous = manifests.status(parent).get("phase")
     fields: Manifest = {"phase": report.phase(decision, previous, PHASES[1:])}
     if isinstance(facts.server, ServerInfo):
         fields["postgresqlVersion"] = facts.server.version

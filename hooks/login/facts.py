@@ -82,7 +82,7 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
     tenant = _read_tenant(spec.identity, spec.tenant, session)
     if isinstance(tenant, EffectError):
         return LoginFacts(spec, tenant)
-    name = tenant["spec"]["instanceRef"] if tenant else (parent.get("status") or {}).get("instance")
+    name = tenant["spec"]["instanceRef"] if tenant else manifests.status(parent).get("instance")
     instance = read_instance(name, session) if name else ABSENT
     if not is_reachable(instance):
         return LoginFacts(spec, tenant, instance=instance)
@@ -169,7 +169,7 @@ def gather_deletion(
         Previous.of(parent),
         recovery(identity, tenant_name),
         config.kv_path(identity.namespace, tenant_name, identity.name),
-        instance_name=(parent.get("status") or {}).get("instance"),  # the Tenant may be deleted
+        instance_name=manifests.status(parent).get("instance"),  # the Tenant may be deleted
     )
     tenant = _read_tenant(identity, tenant_name, session)
     if isinstance(tenant, EffectError):

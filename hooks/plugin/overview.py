@@ -119,7 +119,7 @@ def _findings(objects: Sequence[Manifest]) -> Iterator[Finding]:
     for each in objects:
         key, ready = _key(each), _ready(each)
         tenant = TENANT.name, key[1], manifests.spec_text(each, "tenantRef") or ""
-        recorded = (each.get("status") or {}).get("instance", "")
+        recorded = manifests.status(each).get("instance", "")
         instance = instance_of[key] or instance_of.get(tenant) or recorded
         waits_for = {"InstanceNotReady": (INSTANCE.name, "", instance), "TenantNotReady": tenant}
         if ready["status"] != "True":

@@ -79,7 +79,7 @@ class Request:
 
 
 def _echo(found: Manifest) -> str | None:
-    return (found.get("status") or {}).get(HANDLED_SYNC_REQUEST)
+    return manifests.status(found).get(HANDLED_SYNC_REQUEST)
 
 
 def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:

@@ -152,7 +152,7 @@ def call_hook(
     try:
         response = call(request, services)
     except ParentDeleted as error:
-        unchanged, status = contract.unchanged_children(request), request.parent.get("status") or {}
+        unchanged, status = contract.unchanged_children(request), manifests.status(request.parent)
         if controller.decorates:
             return Decoration(unchanged, finalized=request.finalizing)
         logged = {"problem": f"{error}, so nothing was done"}

@@ -87,9 +87,14 @@ def controller_uid(manifest: Manifest) -> str | None:
     return None if reference is None else str(reference.get("uid") or "")
 
 
+def status(manifest: Manifest) -> Manifest:
+    """Return the status, empty when there is none."""
+    return manifest.get("status") or {}
+
+
 def condition(manifest: Manifest, type_: str) -> Manifest:
     """Return the status condition of that type, empty when there is none."""
-    for entry in (manifest.get("status") or {}).get("conditions") or ():
+    for entry in status(manifest).get("conditions") or ():
         if entry.get("type") == type_:
             found: Manifest = entry
             return found

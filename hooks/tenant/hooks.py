@@ -88,7 +88,7 @@ class TenantHooks:
             return contract.released(request)
         with connect(TENANT, self._config, services) as session:
             if deletion.wants_retain(parent) and deletion.retain(parent, session, on_effect):
-                return Response(parent.get("status") or {}, finalized=True)
+                return Response(manifests.status(parent), finalized=True)
             gather = partial(deletion.gather, parent, self._config, session)
             return self._finalizer.finalize(request, session, gather, lock=manifests.uid(parent))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from hooks.account.response import KindStatus
 from hooks.account.server import Previous, ServerFacts
 from hooks.account.status import names
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.ownership import owns_database
@@ -12,7 +13,7 @@ from hooks.tenant.ownership import owns_database
 
 def previous(parent: Manifest) -> Previous:
     """Read the previous status."""
-    return Previous.of(parent, has_data="databaseOID" in (parent.get("status") or {}))
+    return Previous.of(parent, has_data="databaseOID" in manifests.status(parent))
 
 
 def report(facts: TenantFacts) -> KindStatus:

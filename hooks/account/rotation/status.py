@@ -79,7 +79,7 @@ def fields(facts: AccountFacts, parent: Manifest) -> Manifest:
 def unobserved(parent: Manifest) -> dict[str, Condition]:
     """Return the condition for an account that was not read, if rotate-now has a new value."""
     is_requested = AccountOptions.of(parent).rotate_now and Previous.of(parent).was_published
-    if not is_requested or (parent.get("status") or {}).get(_HANDLED) == _token(parent):
+    if not is_requested or manifests.status(parent).get(_HANDLED) == _token(parent):
         return {}
     message = "rotate-now has not been handled, so nothing is revoked yet: see the Ready condition"
     return {ROTATED: Condition(ROTATED, "False", OVERDUE, message)}

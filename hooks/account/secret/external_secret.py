@@ -138,7 +138,7 @@ def with_periodic_refresh(
     The refresh reveals a broken store, and clears a failure that External Secrets does not retry.
     The result stays the same until a refresh succeeds.
     """
-    last = manifests.timestamp((observed.get("status") or {}).get("refreshTime"))
+    last = manifests.timestamp(manifests.status(observed).get("refreshTime"))
     # The time is rounded down to a second. One in the future comes from a wrong clock.
     if last is None or abs(now - last.timestamp()) < interval + 1:
         return child

@@ -152,7 +152,7 @@ def _sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
         return f"{name} is not synced ({reason}): check that {store}, and {readable}"
     if reason != "SecretSynced":
         return f"{name} reports {reason}, not SecretSynced"
-    version = str((external.get("status") or {}).get("syncedResourceVersion") or "")
+    version = str(manifests.status(external).get("syncedResourceVersion") or "")
     if not version.startswith(f"{manifests.generation(external)}-"):
         return f"{name} is not synced at its current generation"
     return None

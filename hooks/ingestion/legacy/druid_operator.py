@@ -20,6 +20,7 @@ from hooks.ingestion.spec import document
 from hooks.ingestion.spec.document import Unreadable, canonical, digest
 from hooks.ingestion.spec.masking import masked, masked_text
 from hooks.ingestion.spec.model import STREAMING, TYPES, Spec, datasource_of
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.shared.masking import MASK
 
@@ -30,7 +31,7 @@ MAX_SPEC_BYTES = 256 * 1024
 
 def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
     """Return the run that druid-operator submitted, according to the status that it wrote."""
-    status, declared = parent.get("status") or {}, parent.get("spec") or {}
+    status, declared = manifests.status(parent), parent.get("spec") or {}
     id_, text = status.get("taskId"), status.get(CURRENT_SPEC)
     if not isinstance(id_, str) or not id_:
         return ()

@@ -63,7 +63,7 @@ class Peers:
         namespace = manifests.namespace(self.parent)
         for other in self._candidates(datasource, unapplied=unapplied):
             content = _content(other, field)
-            applied = (other.get("status") or {}).get("applied") or {}
+            applied = manifests.status(other).get("applied") or {}
             if not content or (applied.get("datasource") or self._datasource(other)) != datasource:
                 continue
             name = "a DruidIngestion in another namespace"

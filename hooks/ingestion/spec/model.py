@@ -110,7 +110,7 @@ class Owner:
     @classmethod
     def of(cls, parent: Manifest) -> Owner:
         """Read it from the object."""
-        annotations, status = manifests.annotations(parent), parent.get("status") or {}
+        annotations, status = manifests.annotations(parent), manifests.status(parent)
         taken_over = status.get("taskId") if annotations.get(TAKE_OVER) == "true" else ""
         approved = frozenset({annotations.get(ADOPT_ID) or "", str(taken_over or "")} - {""})
         name, namespace = manifests.name(parent), manifests.namespace(parent)

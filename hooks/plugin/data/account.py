@@ -31,7 +31,7 @@ def select(kubectl: Kubectl, arguments: Namespace, accepted: Sequence[CliKind]) 
     if len(selected.named) != 1:
         raise Usage("specify one object, such as pgtenant/orders")
     (found,) = selected.read(kubectl, accepted)
-    reference, status = Reference.of(found), found.get("status") or {}
+    reference, status = Reference.of(found), manifests.status(found)
     if "server" in status:
         secret, server = status["credential"]["secretRef"]["name"], status["server"]
         return Account(reference, secret, server["host"], server["port"])

@@ -86,7 +86,7 @@ def problem(found: Manifest | None) -> str:
     """Return why a Pod will not run, or has ended; empty if it runs or may still start."""
     if found is None or manifests.deleting(found):
         return "the Pod was deleted"
-    status, state = found.get("status") or {}, _state(found)
+    status, state = manifests.status(found), _state(found)
     for each in (status, *state.values()):
         reason = each.get("reason")
         if reason in _FIXES or (reason and each is state.get("terminated")):
@@ -101,5 +101,5 @@ def is_running(found: Manifest | None) -> bool:
 
 
 def _state(found: Manifest) -> Manifest:
-    statuses = (found.get("status") or {}).get("containerStatuses") or ()
+    statuses = manifests.status(found).get("containerStatuses") or ()
     return next((each["state"] for each in statuses if each["name"] == CONTAINER), {})

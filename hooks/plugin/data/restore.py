@@ -26,6 +26,7 @@ from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import Reference
 from hooks.plugin.report import printable, report
 from hooks.plugin.waiting import Waiter
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _BYPASS = "row security stops applying to the following, as one role will own everything:"
@@ -106,7 +107,7 @@ def analyze(workspace: Workspace) -> bool:
 
 def _access(logins: Sequence[Manifest]) -> dict[str, str]:
     """A login without status.access may name a role that belongs to someone else."""
-    granted = (each for each in logins if "access" in (each.get("status") or {}))
+    granted = (each for each in logins if "access" in manifests.status(each))
     return {each["status"]["loginRole"]: each["spec"].get("access", "") for each in granted}
 
 

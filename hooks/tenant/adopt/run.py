@@ -179,7 +179,7 @@ def _plan_orphans(
     """Plan for the roles of a deleted Tenant's PostgreSQLLogins, so that those can be deleted."""
     namespace, tenant = target
     for login in found:
-        reported = login.get("status") or {}
+        reported = manifests.status(login)
         if reported.get("database"):
             session.instance(str(reported.get("instance")))
             rows = logins.restored(session.admin(), reported["database"], namespace)
