@@ -7,7 +7,7 @@ from dataclasses import replace
 from hooks.account.facts import Observed, Provision
 from hooks.account.reasons import DEPENDENCY_UNAVAILABLE, INSTANCE_NOT_READY
 from hooks.core.conditions import RECONCILING
-from hooks.core.decision import Met, Verdict, Wait
+from hooks.core.decision import Evidence, Met, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.reads import ABSENT, UNREAD
 
@@ -25,16 +25,14 @@ def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
     assert instance is not UNREAD  # noqa: S101  guaranteed by the order of the gates
     if instance is ABSENT:
         message = f"{subject} does not exist: create it, or correct spec.instanceRef"
-        return Wait(
-            INSTANCE_NOT_READY, message, inconclusive=True, grace=APPLY_SECONDS, definite=True
-        )
+        return Wait(INSTANCE_NOT_READY, message, evidence=Evidence.OBSTACLE, grace=APPLY_SECONDS)
     if instance.edited:
         message = f"{subject} was edited, and is being checked again"
-        return Wait(RECONCILING, message, inconclusive=True)
+        return Wait(RECONCILING, message, evidence=Evidence.NONE)
     if not (instance.usable or instance.deleting):
         message = f"{subject} is not Ready: see its status"
         grace = 0 if instance.failed else PROGRESS_SECONDS
-        return Wait(INSTANCE_NOT_READY, message, inconclusive=True, grace=grace)
+        return Wait(INSTANCE_NOT_READY, message, evidence=Evidence.NONE, grace=grace)
     if isinstance(facts.observation, EffectError):
         failed = Wait.on(facts.observation, reason=INSTANCE_NOT_READY, subject=subject)
         return replace(failed, remedy=None)  # the remedy is for the administrator of the Instance

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 from functools import wraps
 from typing import Generic, TypeVar
 
@@ -41,36 +42,49 @@ class Act(Generic[A_co]):
     message: str
 
 
+class Evidence(Enum):
+    """What a sync has observed when it decides to wait."""
+
+    STATE = auto()
+    """The state of what the object manages, such as a Secret that does not exist yet."""
+    OBSTACLE = auto()
+    """Only what prevents reading that state, such as a missing Instance. The phase is kept."""
+    NONE = auto()
+    """Nothing, as after a failed read. The phase is kept, and a sync request stays pending."""
+
+
 @dataclass(frozen=True, slots=True)
 class Wait:
     """No action is possible now, but the problem may resolve itself.
 
     Attributes:
-        inconclusive: nothing is known to have changed, usually because a read failed.
+        evidence: what the sync has observed.
         recheck: the initial seconds until the next sync; None for the usual backoff.
         overdue: the reason to report once the wait is overdue; empty if it never is.
         grace: for how many seconds a new object reports this as progress instead of a failure.
-        definite: although inconclusive, it rests on reads that succeeded, such as that of a missing
-            dependency, so it answers a sync request.
     """
 
     reason: str
     message: str
-    inconclusive: bool = False
+    evidence: Evidence = Evidence.STATE
     recheck: float | None = None
     overdue: str = ""
     remedy: Remedy | None = None
     grace: float = 0
-    definite: bool = False
+
+    @property
+    def inconclusive(self) -> bool:
+        """Whether the state was not observed, so that nothing is known to have changed."""
+        return self.evidence is not Evidence.STATE
 
     @classmethod
     def on(cls, error: EffectError, *, reason: str | None = None, subject: str = "") -> Wait:
         """Wait for a read that failed."""
         text = f"{subject}: {error}" if subject else str(error)
         if isinstance(error, OutOfTime):
-            return cls(RECONCILING, text, inconclusive=True)
+            return cls(RECONCILING, text, evidence=Evidence.NONE)
         reason, remedy = reason or error.reason, error.remedy
-        return cls(reason, text, inconclusive=True, recheck=error.retry_after, remedy=remedy)
+        return cls(reason, text, evidence=Evidence.NONE, recheck=error.retry_after, remedy=remedy)
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import Generic, TypeVar
 
 from hooks.core.conditions import RECONCILING
-from hooks.core.decision import Act, Decision, Stuck, Wait, failed
+from hooks.core.decision import Act, Decision, Evidence, Stuck, Wait, failed
 from hooks.core.errors import EffectError, OutOfTime, Taken
 
 A = TypeVar("A")
@@ -74,7 +74,7 @@ def reconcile(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
 
 def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
     """Report no result: the lock's holder was writing while these facts were read."""
-    held = Wait(RECONCILING, "another request is reconciling this object", inconclusive=True)
+    held = Wait(RECONCILING, "another request is reconciling this object", evidence=Evidence.NONE)
     return ReconcileResult(facts, replace(parts.decide(facts), verdict=held), busy=True)
 
 

@@ -18,7 +18,7 @@ from hooks.core.conditions import (
     seconds_in_state,
     set_conditions,
 )
-from hooks.core.decision import A, Act, Decision, Met, Stuck, Wait
+from hooks.core.decision import A, Act, Decision, Evidence, Met, Stuck, Wait
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest, condition, generation
 
@@ -77,8 +77,8 @@ def is_result(decision: Decision[A]) -> bool:
     match decision.verdict:
         case Act():
             return False
-        case Wait(reason=reason, inconclusive=inconclusive, definite=definite):
-            return (definite or not inconclusive) and reason != RECONCILING
+        case Wait(reason=reason, evidence=evidence):
+            return evidence is not Evidence.NONE and reason != RECONCILING
         case _:
             return True
 

@@ -12,7 +12,7 @@ from hooks.clients.postgres.errors import NotByPassword
 from hooks.clients.postgres.writability import NO_STANDBY, READ_ONLY
 from hooks.core.advice import in_database
 from hooks.core.conditions import RECONCILING
-from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
+from hooks.core.decision import Act, Decision, Evidence, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Remedy
 from hooks.instance.facts import Facts
 from hooks.instance.writes import (
@@ -96,7 +96,7 @@ def logged_in(facts: Facts) -> Verdict[Action]:
             return _not_by_password(facts, server)
         return Wait.on(server, reason=_reason(server))
     if server is None:
-        return Wait(RECONCILING, "the server was not contacted", inconclusive=True)
+        return Wait(RECONCILING, "the server was not contacted", evidence=Evidence.NONE)
     return _server_state(server)
 
 
@@ -109,7 +109,7 @@ def _rejected(facts: Facts, error: EffectError) -> Wait:
         if affected:
             text += f": in the Secret a newline follows the {affected}; remove it"
     remedy = Remedy.REPLACE_CREDENTIALS
-    return Wait(AUTHENTICATION_FAILED, text, inconclusive=True, remedy=remedy, definite=True)
+    return Wait(AUTHENTICATION_FAILED, text, evidence=Evidence.OBSTACLE, remedy=remedy)
 
 
 def _not_by_password(facts: Facts, error: EffectError) -> Wait:
@@ -121,8 +121,7 @@ def _not_by_password(facts: Facts, error: EffectError) -> Wait:
         AUTHENTICATION_FAILED,
         f"{error}{alternative}; on Amazon RDS this happens when a Tenant's role has rds_iam,"
         " because the admin role is a member of it: run REVOKE rds_iam FROM <Tenant's role>",
-        inconclusive=True,
-        definite=True,
+        evidence=Evidence.OBSTACLE,
     )
 
 

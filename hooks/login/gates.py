@@ -21,7 +21,7 @@ from hooks.account.secret import gates as secret
 from hooks.account.spec import identifier_problems
 from hooks.clients import Row
 from hooks.core import report
-from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
+from hooks.core.decision import Evidence, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.instance_options import MAX_LOGINS
 from hooks.core.reads import ABSENT
@@ -83,9 +83,8 @@ def _not_ready(message: str, *, grace: float = 0) -> Wait:
     return Wait(
         TENANT_NOT_READY,
         f"{message}. An existing Secret is kept",
-        inconclusive=True,
+        evidence=Evidence.OBSTACLE,
         grace=grace,
-        definite=True,
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
+from hooks.core.decision import Act, Decision, Evidence, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import (
     Blocked,
     EffectError,
@@ -176,11 +176,11 @@ def test_lock_error_is_reported_as_dependency_unavailable() -> None:
     {
         "unavailable": (
             Unavailable("OpenBao", "sealed", retry_after=7),
-            Wait("DependencyUnavailable", "OpenBao: sealed", inconclusive=True, recheck=7),
+            Wait("DependencyUnavailable", "OpenBao: sealed", evidence=Evidence.NONE, recheck=7),
         ),
         "out-of-time": (
             OutOfTime("OpenBao", "not asked"),
-            Wait("Reconciling", "OpenBao: not asked", inconclusive=True),
+            Wait("Reconciling", "OpenBao: not asked", evidence=Evidence.NONE),
         ),
     },
 )

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from hooks.clients.pods.values import NotFound
-from hooks.core.decision import Act, Met, Stuck, Wait
+from hooks.core.decision import Act, Evidence, Met, Stuck, Wait
 from hooks.core.errors import Unavailable
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.facts import Facts
@@ -83,7 +83,7 @@ def tried(times: int, seconds: float) -> Job:
         ),
         "api-down": (
             {"digest": Unavailable("Kubernetes", "no connection")},
-            Wait("DependencyUnavailable", "Kubernetes: no connection", inconclusive=True),
+            Wait("DependencyUnavailable", "Kubernetes: no connection", evidence=Evidence.NONE),
         ),
         "no-primary": (
             {"instances": REPLICA},

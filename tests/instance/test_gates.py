@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hooks.clients import CertificateNames, Credentials, RegistryInfo, ServerInfo
-from hooks.core.decision import Stuck, Wait
+from hooks.core.decision import Evidence, Stuck, Wait
 from hooks.core.errors import Blocked, Denied, Misconfigured, Refused, Remedy, Unavailable
 from hooks.instance.facts import Facts
 from hooks.instance.gates import GATES, evaluate
@@ -82,9 +82,8 @@ def test_trailing_newline_in_rejected_admin_password_is_reported(
     assert verdict == Wait(
         "AuthenticationFailed",
         f"spec.adminCredentialRef: {refused}{expected}",
-        inconclusive=True,
+        evidence=Evidence.OBSTACLE,
         remedy=Remedy.REPLACE_CREDENTIALS,
-        definite=True,
     )
 
 

@@ -23,7 +23,7 @@ from hooks.account.server import intent
 from hooks.account.session import AccountSession
 from hooks.clients import Row
 from hooks.core.conditions import RECONCILING
-from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
+from hooks.core.decision import Act, Evidence, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.reads import Found
 
@@ -55,16 +55,15 @@ def register(
             return Wait(
                 conflict.reason,
                 conflict.message,
-                inconclusive=True,
+                evidence=Evidence.OBSTACLE,
                 remedy=conflict.remedy,
-                definite=True,
             )
         message = (
             f"status shows a provisioned {identity.kind.asset}, but the registry of"
             f" PostgreSQLInstance {facts.instance.name} has no row for this {identity.kind.noun}:"
             f" point spec.endpoint of the Instance back to its old server; or {lost.text}"
         )
-        return Wait(CONFLICT, message, inconclusive=True, remedy=lost.remedy, definite=True)
+        return Wait(CONFLICT, message, evidence=Evidence.OBSTACLE, remedy=lost.remedy)
     for row in facts.server.conflicts:
         if identity.has_name_of(row) and row.role_oid is None and row.database_oid is None:
             return Act(DiscardRow(row.uid), PROVISIONING_FAILED, "removing an unused registry row")
@@ -109,7 +108,7 @@ def verify(
             " (another UID):"
         )
     if row.state == "deleting":
-        return Wait(RECONCILING, f"this {kind.noun} is being deleted", inconclusive=True)
+        return Wait(RECONCILING, f"this {kind.noun} is being deleted", evidence=Evidence.NONE)
     if row.kv_path != spec.kv_path:
         return Stuck(
             CONFLICT,
@@ -158,7 +157,7 @@ def deleted(facts: AccountFacts) -> Wait | None:
         return Wait.on(facts.live, reason=DEPENDENCY_UNAVAILABLE)
     if isinstance(facts.live, Found) and not facts.live.value:
         message = f"this {facts.spec.identity.kind.noun} was deleted"
-        return Wait(RECONCILING, message, inconclusive=True)
+        return Wait(RECONCILING, message, evidence=Evidence.NONE)
     return None
 
 

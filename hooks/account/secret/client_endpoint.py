@@ -18,7 +18,7 @@ from hooks.account.server import CLIENT_ENDPOINT_VERIFIED, NOT_VERIFIED, Previou
 from hooks.clients import Endpoint, SessionInfo
 from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition
-from hooks.core.decision import Met, Verdict, Wait
+from hooks.core.decision import Evidence, Met, Verdict, Wait
 from hooks.core.errors import EffectError, OutOfTime
 from hooks.core.options import PREFIX
 
@@ -76,7 +76,7 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
         problem += "; the Secret keeps its previous address"
     if endpoint == instance.endpoint:
         return Met(problem)
-    return Wait(reason, problem, inconclusive=True)
+    return Wait(reason, problem, evidence=Evidence.NONE)
 
 
 def _postponed(facts: AccountFacts, message: str, *, is_direct: bool) -> Verdict[Provision]:
@@ -84,7 +84,8 @@ def _postponed(facts: AccountFacts, message: str, *, is_direct: bool) -> Verdict
     before = facts.previous.ready
     has_failed = (before.get("status"), before.get("reason")) == ("False", DEPENDENCY_UNAVAILABLE)
     if not is_direct and (has_failed or _awaits_first_login(facts)):
-        return Wait(RECONCILING, message, inconclusive=has_failed, recheck=POSTPONED_RECHECK)
+        evidence = Evidence.NONE if has_failed else Evidence.STATE
+        return Wait(RECONCILING, message, evidence=evidence, recheck=POSTPONED_RECHECK)
     fix = "raise max_connections, or reduce the pool sizes"
     return Met(f"{message}: {fix}" if _is_overdue(facts) else "")
 
