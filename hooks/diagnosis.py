@@ -137,7 +137,7 @@ def of_decision(
     """Return the diagnosis for a decision."""
     if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
         decision = replace(decision, verdict=replace(decision.verdict, grace=0))
-    ready = report.ready(decision, ready_of(found), met="all checks passed", now=now)
+    ready = report.ready_condition(decision, ready_of(found), met="all checks passed", now=now)
     warning = decision.verdict.note if isinstance(decision.verdict, Met) else ""
     details = {"warning": warning} if warning else {}
     why = Diagnosis(ready, gate_steps(gates, decision), remedy=decision.remedy, details=details)

@@ -59,7 +59,7 @@ class Finalizer(Generic[D]):
             return Response(reported, finalized=True)
         keep = result.busy or decision.gate in self.keeps_child
         children = contract.unchanged_children(request) if keep else ()
-        return Response(reported, children, report.recheck(decision, reported, now))
+        return Response(reported, children, report.seconds_until_recheck(decision, reported, now))
 
     def explain(self, facts: D, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a deletion without changing anything."""

@@ -80,7 +80,7 @@ class Responder:
         )
         kept = self._keep(None)
         others = {PROJECTED: kept.condition, **rotation_status.unobserved(parent)}
-        reported = report.acknowledged(self._status({}, decision, others), parent)
+        reported = report.acknowledge_sync_request(self._status({}, decision, others), parent)
         return _response(reported, kept.children, MAX_BACKOFF_MANUAL)
 
     def to_result(
@@ -95,11 +95,11 @@ class Responder:
             own.fields | status.server(facts) | rotation_fields, decision, others
         )
         if report.is_result(decision) and not result.busy:
-            reported = report.acknowledged(reported, self.request.parent)
+            reported = report.acknowledge_sync_request(reported, self.request.parent)
         if isinstance(decision.verdict, Met):
             recheck = min(_ready_recheck(facts.account, last), own.recheck)
         else:
-            recheck = report.recheck(decision, reported, self.services.now)
+            recheck = report.seconds_until_recheck(decision, reported, self.services.now)
         return _response(reported, children, recheck)
 
     def _status(
@@ -107,10 +107,10 @@ class Responder:
     ) -> Manifest:
         parent, now = self.request.parent, self.services.now
         reported = status.present(fields, decision, parent, self.phases, now)
-        others = others | report.warning(decision, reported)
+        others = others | report.evaluate_warning(decision, reported)
         if report.is_ready(reported) and PROJECTED in others:  # Ready covers the Secret
             others[PROJECTED] = None
-        reported["conditions"] += report.others(others, parent, now)
+        reported["conditions"] += report.merge_other_conditions(others, parent, now)
         return reported
 
     def _rotation(

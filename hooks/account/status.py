@@ -33,16 +33,16 @@ def present(
 ) -> Manifest:
     """Return the status of a live object, with the fields of its kind."""
     previous, verdict = Previous.of(parent), decision.verdict
-    phase = report.phase(decision, previous.phase, phases)
+    phase = report.reached_phase(decision, previous.phase, phases)
     rejected = isinstance(verdict, Stuck) and verdict.reason in (INVALID_SPEC, IMMUTABLE_FIELD)
     if rejected and previous.phase in phases:  # a rejected edit undoes nothing
         phase = previous.phase
     if previous.phase in phases and phases.index(phase) > phases.index(previous.phase):
         decision = replace(decision, reasons=frozenset())  # the gate that failed is met now
-    current = report.ready(
+    current = report.ready_condition(
         _of_this_spec(decision, parent), previous.ready, met=READY_MESSAGE, now=now
     )
-    return report.write(fields | {"phase": phase}, current, parent, now)
+    return report.build_status(fields | {"phase": phase}, current, parent, now)
 
 
 def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[object]:
@@ -71,6 +71,6 @@ def deleting(decision: Decision[object], parent: Manifest, now: datetime) -> Man
         # Not Ready: another finalizer can keep the object for a long time.
         decision = replace(decision, verdict=Wait(RECONCILING, "nothing is left to delete"))
     before = manifests.condition(parent, READY)
-    current = report.ready(_of_this_spec(decision, parent), before, met="", now=now)
+    current = report.ready_condition(_of_this_spec(decision, parent), before, met="", now=now)
     fields = {} if decision.gate == KNOWN else {"phase": DELETING}
-    return report.write(fields, current, parent, now)
+    return report.build_status(fields, current, parent, now)

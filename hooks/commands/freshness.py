@@ -22,4 +22,4 @@ def is_outdated(found: Manifest) -> bool:
     # Some failures leave a request unanswered, and only the PostgreSQL kinds answer at all.
     is_ready = manifests.condition(found, READY).get("status") == "True"
     answers = str(found.get("apiVersion")).startswith(f"{GROUP}/")
-    return is_ready and answers and report.acknowledged(status, found) != status
+    return is_ready and answers and report.acknowledge_sync_request(status, found) != status

@@ -34,7 +34,9 @@ HANDLED_SYNC_REQUEST = "lastHandledSyncRequest"
 _MAX_SYNC_REQUEST = 253
 
 
-def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -> Condition:
+def ready_condition(
+    decision: Decision[A], before: Manifest, *, met: str, now: datetime
+) -> Condition:
     """Return the Ready condition, given the previous one; `met` is the message for success."""
     match decision.verdict:
         case Met(note=note):
@@ -59,15 +61,15 @@ def ready(decision: Decision[A], before: Manifest, *, met: str, now: datetime) -
     return current.or_last_failure(before, decision.reasons)
 
 
-def warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | None]:
-    """Return the Warning condition for `others`; it is kept while an earlier Ready=True is."""
+def evaluate_warning(decision: Decision[A], reported: Manifest) -> dict[str, Condition | None]:
+    """Return the Warning condition to merge; it is kept while an earlier Ready=True is."""
     if isinstance(decision.verdict, Met):
         note = decision.verdict.note
-        return {WARNING: needs_attention(note) if note else None}
+        return {WARNING: warning_condition(note) if note else None}
     return {} if is_ready(reported) else {WARNING: None}
 
 
-def needs_attention(message: str) -> Condition:
+def warning_condition(message: str) -> Condition:
     """Return the Warning condition with a message."""
     return Condition(WARNING, "True", "NeedsAttention", message)
 
@@ -83,7 +85,7 @@ def is_result(decision: Decision[A]) -> bool:
             return True
 
 
-def acknowledged(reported: Manifest, parent: Manifest) -> Manifest:
+def acknowledge_sync_request(reported: Manifest, parent: Manifest) -> Manifest:
     """Return the status of a sync that reached a result, with the request that the sync saw."""
     request = manifests.annotations(parent).get(SYNC_REQUEST)
     # A new object reports some failures as progress at first.
@@ -98,7 +100,7 @@ def is_ready(status: Manifest) -> bool:
     return condition({"status": status}, READY).get("status") == "True"
 
 
-def others(
+def merge_other_conditions(
     evaluated: Mapping[str, Condition | None], parent: Manifest, now: datetime
 ) -> list[Manifest]:
     """Return the conditions other than Ready. None removes one; types not evaluated are kept."""
@@ -119,23 +121,23 @@ def _is_new(before: Manifest, seconds: float, now: datetime) -> bool:
     )
 
 
-def is_current(found: Manifest) -> bool:
+def is_current(manifest: Manifest) -> bool:
     """Return whether an object's Ready condition can be repeated for its current generation.
 
     Metacontroller updates status.observedGeneration with every response, so kstatus would take a
     missing or an outdated Ready=True for success.
     """
-    current = condition(found, READY)
-    is_outdated = current.get("observedGeneration") != generation(found)
+    current = condition(manifest, READY)
+    is_outdated = current.get("observedGeneration") != generation(manifest)
     return bool(current) and not (is_outdated and current.get("status") == "True")
 
 
-def has_failed(found: Manifest) -> bool:
+def has_failed(manifest: Manifest) -> bool:
     """Return whether an object is Ready=False for its current generation."""
-    current = condition(found, READY)
+    current = condition(manifest, READY)
     return (current.get("status"), current.get("observedGeneration")) == (
         "False",
-        generation(found),
+        generation(manifest),
     )
 
 
@@ -144,7 +146,7 @@ def _is_overdue(before: Manifest, now: datetime) -> bool:
     return in_flight and seconds_in_state(before, now=now) >= OVERDUE_SECONDS
 
 
-def phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
+def reached_phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str:
     """Return the phase; it moves back only if something was found missing."""
     reached = decision.phase or phases[0]
     if decision.inconclusive and isinstance(previous, str) and previous in phases:
@@ -152,7 +154,7 @@ def phase(decision: Decision[A], previous: object, phases: Sequence[str]) -> str
     return reached
 
 
-def recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
+def seconds_until_recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
     """Return the seconds until the next sync of an object that is not Ready.
 
     Work in progress is checked often at first, and less often the longer it takes.
@@ -170,7 +172,7 @@ def recheck(decision: Decision[A], status: Manifest, now: datetime) -> float:
     )
 
 
-def write(fields: Manifest, current: Condition, parent: Manifest, now: datetime) -> Manifest:
+def build_status(fields: Manifest, current: Condition, parent: Manifest, now: datetime) -> Manifest:
     """Return the whole status: the previous one, updated with these fields and the condition.
 
     Metacontroller sets observedGeneration itself. Setting it here too keeps the stored status equal

@@ -18,7 +18,7 @@ from hooks.core.decision import Met
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.events import SUPERVISOR_STALLED, Event, Events
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
-from hooks.core.report import recheck
+from hooks.core.report import seconds_until_recheck
 from hooks.diagnosis import Diagnosis
 from hooks.ingestion import explain, gates, reasons, status, writes
 from hooks.ingestion.facts import Facts
@@ -159,7 +159,7 @@ def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Respons
     updated = status.build(facts, decision, parent)
     if isinstance(decision.verdict, Met):
         return Response(updated, finalized=facts.spec is None)
-    return Response(updated, recheck=recheck(decision, updated, facts.now))
+    return Response(updated, recheck=seconds_until_recheck(decision, updated, facts.now))
 
 
 def _stalled(parent: Manifest) -> Event:

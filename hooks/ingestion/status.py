@@ -9,7 +9,7 @@ from typing import Literal
 
 from hooks.core.conditions import READY, Condition, format_time, set_conditions
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
-from hooks.core.report import WARNING, needs_attention
+from hooks.core.report import WARNING, warning_condition
 from hooks.ingestion import reasons
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
@@ -148,7 +148,7 @@ def _conditions(facts: Facts, decision: Decision[Action], parent: Manifest) -> l
         conditions.append(
             _unmet(type_, decision, parent) if is_evaluated else _unchanged(type_, parent)
         )
-    warnings = [needs_attention(facts.stall)] if facts.stall else []
+    warnings = [warning_condition(facts.stall)] if facts.stall else []
     return [*conditions, _suspended_condition(facts, parent), *warnings]
 
 

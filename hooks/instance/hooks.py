@@ -22,7 +22,7 @@ from hooks.core.decision import Met
 from hooks.core.errors import EffectError
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
-from hooks.core.report import acknowledged, is_current, is_result, recheck
+from hooks.core.report import acknowledge_sync_request, is_current, is_result, seconds_until_recheck
 from hooks.diagnosis import Diagnosis
 from hooks.instance import connections, explain, facts, status, warnings
 from hooks.instance.facts import Facts
@@ -62,7 +62,7 @@ class InstanceHooks:
         spec = parse(parent)
         if not isinstance(spec, Spec):
             reported = status.invalid(spec, parent, services.now)
-            return Response(acknowledged(reported, parent), recheck=MAX_BACKOFF_MANUAL)
+            return Response(acknowledge_sync_request(reported, parent), recheck=MAX_BACKOFF_MANUAL)
         result = self._reconcile(spec, parent, services)
         was_ready = manifests.condition(parent, "Ready").get("status") == "True"
         if (
@@ -81,9 +81,10 @@ class InstanceHooks:
         decision = warnings.with_warnings(result.decision, observed, options)
         reported = status.present(observed, decision, parent, services.now)
         if is_result(decision) and not result.busy:
-            reported = acknowledged(reported, parent)
+            reported = acknowledge_sync_request(reported, parent)
         return Response(
-            reported, recheck=None if met else recheck(decision, reported, services.now)
+            reported,
+            recheck=None if met else seconds_until_recheck(decision, reported, services.now),
         )
 
     def _limit_connections(

@@ -19,24 +19,26 @@ from hooks.shared.manifests import Manifest, condition
 def present(facts: Facts, decision: Decision[Action], parent: Manifest, now: datetime) -> Manifest:
     """Return the status of a live Instance."""
     previous = manifests.status(parent).get("phase")
-    fields: Manifest = {"phase": report.phase(decision, previous, PHASES[1:])}
+    fields: Manifest = {"phase": report.reached_phase(decision, previous, PHASES[1:])}
     if isinstance(facts.server, ServerInfo):
         fields["postgresqlVersion"] = facts.server.version
         fields["serverStartTime"] = facts.server.start_time
     message = "the server is reachable and its registry is usable"
-    current = report.ready(decision, condition(parent, READY), met=message, now=now)
-    reported = report.write(fields, current, parent, now)
-    reported["conditions"] += report.others(report.warning(decision, reported), parent, now)
+    current = report.ready_condition(decision, condition(parent, READY), met=message, now=now)
+    reported = report.build_status(fields, current, parent, now)
+    reported["conditions"] += report.merge_other_conditions(
+        report.evaluate_warning(decision, reported), parent, now
+    )
     return reported
 
 
 def invalid(problems: list[str], parent: Manifest, now: datetime) -> Manifest:
     """Return the status of an Instance whose spec cannot be used."""
     current = Condition(READY, "False", INVALID_SPEC, "; ".join(problems))
-    return report.write({"phase": PHASES[0]}, current, parent, now)
+    return report.build_status({"phase": PHASES[0]}, current, parent, now)
 
 
 def deleting(message: str, parent: Manifest, now: datetime) -> Manifest:
     """Return the status of an Instance that waits for its Tenants."""
     current = Condition(READY, "Unknown", RECONCILING, message)
-    return report.write({"phase": DELETING}, current, parent, now)
+    return report.build_status({"phase": DELETING}, current, parent, now)

@@ -81,7 +81,7 @@ def maintain(facts: AccountFacts, parent: Manifest, now: datetime) -> Projection
         secret.PROJECTION_GATES, replace(facts, previous=replace(facts.previous, ready=before))
     )
     met = "the Secret has the current credential and endpoint"
-    current = report.ready(decision, before, met=met, now=now)
+    current = report.ready_condition(decision, before, met=met, now=now)
     return Projection((child,), replace(current, type=PROJECTED))
 
 
