@@ -27,6 +27,7 @@ from hooks.core.conditions import READY, Condition
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError
 from hooks.core.report import SYNC_REQUEST
+from hooks.core.text import printable
 from hooks.diagnosis import NOT_CALLED, Diagnosis, ExplainedKind, kubectl
 from hooks.ingestion.explain import KIND as INGESTION
 from hooks.initsql.explain import KIND as CLUSTER
@@ -104,7 +105,7 @@ def text(kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namesp
         lines += ["", *result]
     if commands := _commands(kind, found, why, controller_namespace):
         lines += [*([""] if lines[-1] else []), "Next:"]
-        lines += [f"  {_printable(each)}" for each in commands]
+        lines += [f"  {_excerpt(each)}" for each in commands]
     lines += _details(why)
     observed = manifests.status(found).get("observedGeneration")
     is_outdated = kind is not CLUSTER and observed != manifests.generation(found)
@@ -168,15 +169,15 @@ def _qualified_name(found: Manifest) -> str:
     return "/".join(filter(None, (manifests.namespace(found), manifests.name(found))))
 
 
-def _printable(words: str) -> str:
-    """Replace control characters, because the text is untrusted."""
-    return "".join(one if one.isprintable() else " " for one in words[:MAX_MESSAGE])
+def _excerpt(words: str) -> str:
+    """Return the beginning of an untrusted text, without control characters."""
+    return printable(words[:MAX_MESSAGE])
 
 
 def _wrapped(start: str, words: str) -> list[str]:
     """Wrap a text, indented by the length of its prefix."""
     return textwrap.wrap(
-        _printable(words),
+        _excerpt(words),
         WIDTH,
         initial_indent=start,
         subsequent_indent=" " * len(start),

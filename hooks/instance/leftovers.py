@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from hooks.clients import LOGINS
 from hooks.clients.instances import InstanceSession
-from hooks.clients.postgres.privileges.model import quote
+from hooks.core.text import quote
 from hooks.shared import manifests
 
 

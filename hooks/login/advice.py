@@ -10,7 +10,8 @@ from operator import attrgetter
 from hooks.clients import Privileges
 from hooks.clients.postgres.privileges.access import Access, Level
 from hooks.clients.postgres.privileges.catalog import MAX_GRANTED_FUNCTIONS
-from hooks.clients.postgres.privileges.model import FunctionName, Need, ObjectGroup, quote
+from hooks.clients.postgres.privileges.model import FunctionName, Need, ObjectGroup
+from hooks.core.text import quote
 from hooks.login import drift
 from hooks.login.drift import Difference
 from hooks.login.grants import MAX_ENTRIES, MAX_NAMES, is_system_schema

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from hooks.clients import Privileges
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core.conditions import Condition
 from hooks.core.errors import EffectError
 from hooks.core.reads import UNREAD
+from hooks.core.text import quote
 from hooks.login import advice, drift
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import REAPPLY

@@ -8,8 +8,9 @@ from dataclasses import dataclass, replace
 from hooks.clients import Privileges
 from hooks.clients.postgres.privileges.access import INCLUDED
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
-from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote
+from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote_grantee
 from hooks.core.advice import in_database
+from hooks.core.text import quote
 
 _MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
 _MAX_SHOWN = 5
@@ -75,7 +76,7 @@ def _excess_grants(
         option = " WITH GRANT OPTION" if option_only else ""
         description = f"{group.listed(privileges)}{option} on {objects(group)}"
         if grantee != found.role:
-            description += f" through {quote(grantee)}"
+            description += f" through {quote_grantee(grantee)}"
         if grantee == found.role or (grantee is None and group.is_definer):
             revoke = group.revoke(privileges, _names(group), grantee, option_only=option_only)
             fix = _fix_on(found, group, revoke, revoker)

@@ -14,11 +14,12 @@ from functools import partial
 from hooks.commands import EXIT_FAILURE, USAGE, adopt_text, print_errors
 from hooks.core import messages
 from hooks.core.conditions import READY
+from hooks.core.text import printable
 from hooks.plugin import adopt_targets, controller, external_secrets, objects, sync_requests
 from hooks.plugin.adopt_targets import Targets
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import INSTANCE, LOGIN, TENANT, Reference
-from hooks.plugin.report import printable, report
+from hooks.plugin.report import report
 from hooks.plugin.sync_requests import Result
 from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests

@@ -16,8 +16,8 @@ from hooks.commands import EXIT_FAILURE, freshness, kinds, print_errors
 from hooks.commands.kinds import CLUSTER, INSTANCE, LOGIN, MANAGED, TENANT, CliKind
 from hooks.core.conditions import READY
 from hooks.core.report import WARNING
+from hooks.core.text import printable
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
-from hooks.plugin.report import printable
 from hooks.plugin.selection import Selection
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from typing import TextIO
 
 from hooks.commands import EXIT_FAILURE
+from hooks.core.text import printable
 from hooks.plugin.objects import Reference
 
 
@@ -26,8 +27,3 @@ def report(
         lines.append(f"{count} of {len(problems)} objects are Ready{but}.")
     stream.writelines(f"{printable(line)}\n" for line in lines)
     return EXIT_FAILURE if failed else 0
-
-
-def printable(text: str) -> str:
-    """Replace control characters, because teams can influence the messages in a status."""
-    return "".join(each if each.isprintable() else " " for each in text)

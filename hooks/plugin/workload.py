@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from hooks.core.text import printable
 from hooks.plugin.kubectl import Failure, Kubectl
-from hooks.plugin.report import printable
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 

@@ -10,10 +10,10 @@ from hooks.account.role import limits
 from hooks.account.session import AccountSession
 from hooks.clients import Available, Database, Row
 from hooks.clients.postgres.databases import locales
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import events
 from hooks.core.decision import Act, Met, Stuck, Verdict
 from hooks.core.events import Event
+from hooks.core.text import quote
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.schemas import missing_schemas, schemas_verified

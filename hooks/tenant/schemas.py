@@ -8,12 +8,12 @@ from hooks.account.facts import AccountFacts, Provision, current_credentials
 from hooks.account.reasons import PROVISIONING_FAILED
 from hooks.account.session import AccountSession
 from hooks.clients.postgres.errors import LimitReached
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import advice, messages
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.reads import UNREAD, Found
+from hooks.core.text import quote
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.options import SCHEMAS
 

@@ -9,7 +9,7 @@ import random
 
 import pytest
 
-from hooks.clients.postgres.privileges.model import quote
+from hooks.core.text import quote
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import (
     DENIED,

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from hooks.clients.postgres.privileges.model import quote
+from hooks.core.text import quote
 from tests.support.accounts.adoption import IMPORT, adopt, create_role, create_unmanaged, has_access
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.privileges import close_public_schema

@@ -13,12 +13,12 @@ from hooks.account.secret import external_secret
 from hooks.account.server import ServerFacts
 from hooks.account.session import AccountSession
 from hooks.clients import Membership, Role, Row
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import events, messages
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused, Remedy
 from hooks.core.events import Event
 from hooks.core.instance_options import ALLOWABLE
+from hooks.core.text import quote
 
 INVALID_PASSWORD = "28P01"  # noqa: S105  a SQLSTATE
 

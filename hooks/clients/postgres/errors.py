@@ -12,7 +12,6 @@ from typing import Literal
 
 import psycopg
 
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core.errors import (
     Blocked,
     Denied,
@@ -22,6 +21,7 @@ from hooks.core.errors import (
     Taken,
     Unavailable,
 )
+from hooks.core.text import quote
 
 SYSTEM = "PostgreSQL"
 

@@ -11,8 +11,9 @@ from ipaddress import ip_address
 from typing import Any, Literal
 
 from hooks.clients.postgres.privileges.access import LoginAccess
-from hooks.clients.postgres.privileges.model import Privileges, quote
+from hooks.clients.postgres.privileges.model import Privileges
 from hooks.core.errors import EffectError
+from hooks.core.text import quote
 
 SslMode = Literal["disable", "require", "verify-ca", "verify-full"]
 RowState = Literal["planned", "managed", "deleting", "unmanaged"]

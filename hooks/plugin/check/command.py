@@ -16,6 +16,7 @@ from hooks.commands.check.results import (
     Result,
     failed,
 )
+from hooks.core.text import printable
 from hooks.plugin import selection
 from hooks.plugin.check import installation
 from hooks.plugin.check.cluster import BoundedKubectl
@@ -23,7 +24,6 @@ from hooks.plugin.check.installation import Outcome
 from hooks.plugin.check.provision import Trial
 from hooks.plugin.controller import Controller
 from hooks.plugin.kubectl import Kubectl, Usage
-from hooks.plugin.report import printable
 
 _LABELS = {"passed": "ok", "warning": "warning", "failed": "FAILED", "not checked": "not checked"}
 

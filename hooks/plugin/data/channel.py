@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
+from hooks.core.text import printable
 from hooks.plugin.data.call import TICK_SECONDS, Call, Write, with_keepalives
 from hooks.plugin.kubectl import Failure, is_forbidden
-from hooks.plugin.report import printable
 from hooks.plugin.waiting import Waiter
 
 OUTAGE_SECONDS = 90

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from hooks.plugin.report import printable
+from hooks.core.text import printable
 
 NAME = r'(?:(?:"[^"]*")+|\w+)'
 """The pattern of an identifier."""
@@ -169,11 +169,6 @@ def summary(items: Sequence[object], limit: int = 5) -> str:
     """Name the first items of a list, and count the others."""
     rest = f" and {len(items) - limit} more" if len(items) > limit else ""
     return ", ".join(map(str, items[:limit])) + rest
-
-
-def quote(name: str) -> str:
-    """Return a name as an SQL identifier."""
-    return '"' + name.replace('"', '""') + '"'
 
 
 def unquote(identifier: str) -> str:

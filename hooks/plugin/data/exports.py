@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from hooks.core.text import printable
 from hooks.plugin.data import progress
 from hooks.plugin.data.channel import File
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure
-from hooks.plugin.report import printable
 
 _PREFIX = "psql-files-"
 DIRECTORY = "psql/files"

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from hooks.core import advice
+from hooks.core.text import quote
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, Entry, quote, unquote
+from hooks.plugin.data.entries import NAME, Entry, unquote
 from hooks.plugin.data.exclusions import Dependencies
 
 _CREATE = rf"CREATE EXTENSION IF NOT EXISTS ({NAME}) WITH SCHEMA ({NAME})"

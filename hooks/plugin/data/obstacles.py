@@ -7,8 +7,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hooks.core import advice
+from hooks.core.text import quote
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, PROPERTIES, ROUTINES, Entry, plain, quote, unquote
+from hooks.plugin.data.entries import NAME, PROPERTIES, ROUTINES, Entry, plain, unquote
 
 _FOR_SUPERUSERS = (
     *("ACCESS METHOD", "OPERATOR CLASS", "OPERATOR FAMILY", "PROCEDURAL LANGUAGE", "SHELL TYPE"),

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hooks.core import advice
+from hooks.core.text import quote
 from hooks.plugin.data import privileges
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, OF_DATABASE, Entry, plain, quote, unquote
+from hooks.plugin.data.entries import NAME, OF_DATABASE, Entry, plain, unquote
 from hooks.plugin.data.extensions import Extension
 
 _OF_OBJECT = ("ACL", "COMMENT", "SECURITY LABEL", "TABLE DATA", "SEQUENCE SET")

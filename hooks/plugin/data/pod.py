@@ -12,12 +12,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 
+from hooks.core.text import printable
 from hooks.plugin.data import exports, interrupts, pod_spec, progress
 from hooks.plugin.data.account import Account
 from hooks.plugin.data.pod_spec import CONTAINER, GUIDE, problem
 from hooks.plugin.data.workspace import Disconnected, Workspace
 from hooks.plugin.kubectl import Failure, Kubectl, Usage, is_forbidden
-from hooks.plugin.report import printable
 from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import shlex
 
+from hooks.core.text import printable
 from hooks.plugin.data import exports, jobs
 from hooks.plugin.data.account import Account
-from hooks.plugin.report import printable
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 

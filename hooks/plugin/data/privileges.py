@@ -8,8 +8,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from hooks.core import advice
+from hooks.core.text import quote
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import NAME, PUBLIC, Entry, plain, quote, summary, unquote
+from hooks.plugin.data.entries import NAME, PUBLIC, Entry, plain, summary, unquote
 from hooks.plugin.kubectl import Failure
 
 _GRANT = re.compile(

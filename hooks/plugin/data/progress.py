@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from contextlib import suppress
 
-from hooks.plugin.report import printable
+from hooks.core.text import printable
 
 
 def stage(text: str, transferred: int | None = None) -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import IO
 
 from hooks.commands import EXIT_FAILURE, kinds
+from hooks.core.text import printable
 from hooks.plugin import sync, sync_requests
 from hooks.plugin.data import (
     account,
@@ -24,7 +25,7 @@ from hooks.plugin.data import (
 from hooks.plugin.data.workspace import Workspace
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
 from hooks.plugin.objects import Reference
-from hooks.plugin.report import printable, report
+from hooks.plugin.report import report
 from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from hooks.core.text import quote
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import quote
 
 
 def losses(archive: Archive, target: Database, roles: Mapping[str, str]) -> Iterator[str]:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from hooks.core.text import printable, quote
 from hooks.plugin.data import charset, database, exclusions, progress
 from hooks.plugin.data.archive import Archive, as_list
-from hooks.plugin.data.entries import NAME, PROPERTIES, Entry, parse_script, quote, unquote
+from hooks.plugin.data.entries import NAME, PROPERTIES, Entry, parse_script, unquote
 from hooks.plugin.data.plan import Plan
 from hooks.plugin.data.workspace import Disconnected, Workspace
 from hooks.plugin.kubectl import Failure
-from hooks.plugin.report import printable
 
 _PATH = "database_hooks.search_path"
 """A setting takes the path into pg_restore's header, so that no name becomes part of a script."""

@@ -15,10 +15,10 @@ from hooks.account.facts import AccountFacts
 from hooks.account.role.gates import describe_memberships
 from hooks.clients import Database, Role
 from hooks.clients.postgres.databases.adoption import Owner
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import advice
 from hooks.core.instance_options import ALLOWABLE, ALLOWED_ATTRIBUTES, LIMIT_EXCEPTIONS
 from hooks.core.names import IDENTIFIER
+from hooks.core.text import quote
 from hooks.tenant.adopt.model import Findings, Plan
 
 

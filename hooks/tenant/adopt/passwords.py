@@ -12,9 +12,9 @@ from hooks.account.secret.facts import secret_credentials
 from hooks.account.session import AccountSession
 from hooks.account.spec import login_child_name
 from hooks.clients import EXTERNAL_SECRETS, Credentials, Endpoint, Row, Secret, StoredCredential
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.reads import ABSENT
+from hooks.core.text import quote
 from hooks.shared import manifests
 from hooks.tenant.adopt.model import Choices, LoginPlan, Step
 

@@ -11,9 +11,9 @@ from hooks.account.secret.gates import name_conflict
 from hooks.clients import Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.connecting.scram import ITERATIONS
 from hooks.clients.postgres.databases.extensions import manual_install
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
+from hooks.core.text import quote
 from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
 from hooks.tenant.adopt.model import Findings, Plan, another_owner

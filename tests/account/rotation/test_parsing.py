@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.roles.slots import parse_setting
 from hooks.clients.postgres.values import slot_names
 from hooks.core import durations
+from hooks.core.text import quote
 
 seeded = settings(derandomize=True, max_examples=100, deadline=None)
 

@@ -6,10 +6,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from hooks.core.text import quote
 from hooks.plugin.data import plan, privileges, transaction
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script, quote
+from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script
 from hooks.plugin.kubectl import Failure
 from tests.support.tables import rows
 

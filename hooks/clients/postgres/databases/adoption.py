@@ -10,13 +10,13 @@ from psycopg import sql
 from hooks.clients.postgres.connecting import scram
 from hooks.clients.postgres.databases.lifecycle import Databases
 from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
-from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.registry.rows import LoginRows, TenantRows
 from hooks.clients.postgres.registry.table import Table
 from hooks.clients.postgres.roles.lifecycle import Roles
 from hooks.clients.postgres.roles.memberships import V16
 from hooks.clients.postgres.values import Credentials, Row
 from hooks.core.errors import Denied, Taken
+from hooks.core.text import quote
 
 _OWNER = """
     WITH owner AS (SELECT r.* FROM pg_roles r JOIN pg_database d ON d.datdba = r.oid

@@ -9,9 +9,9 @@ from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import EXTENSIONS, NAME_CLASHES, SYSTEM, translating, with_fix
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import advice
 from hooks.core.errors import Denied, EffectError, Misconfigured
+from hooks.core.text import quote
 
 _ATTEMPTS = 3
 

@@ -8,8 +8,8 @@ from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import translating
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core.errors import Denied
+from hooks.core.text import quote
 
 # Since PostgreSQL 15, schema public belongs to pg_database_owner.
 _OWNED = """

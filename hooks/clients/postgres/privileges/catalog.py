@@ -26,10 +26,10 @@ from hooks.clients.postgres.privileges.model import (
     Grant,
     ObjectGroup,
     Privileges,
-    quote,
 )
 from hooks.clients.postgres.values import slot_names
 from hooks.core.errors import Blocked, read_or_error
+from hooks.core.text import quote
 
 MAX_GROUPS = 2000
 MAX_GRANTED_FUNCTIONS = 200

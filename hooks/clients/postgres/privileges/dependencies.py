@@ -6,9 +6,10 @@ from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM
 from hooks.clients.postgres.privileges import catalog
 from hooks.clients.postgres.privileges.access import NO_ACCESS
-from hooks.clients.postgres.privileges.model import Privileges, quote
+from hooks.clients.postgres.privileges.model import Privileges
 from hooks.clients.postgres.roles.owned_objects import removal_advice
 from hooks.core.errors import Blocked
+from hooks.core.text import quote
 
 _MAX_STATEMENTS = 5
 

@@ -8,13 +8,14 @@ from typing import Literal, NamedTuple
 
 from hooks.clients.postgres.privileges.access import Access
 from hooks.core.errors import EffectError
+from hooks.core.text import quote
 
 FIRST_USER_OID = 16384
 
 
-def quote(role: str | None) -> str:
+def quote_grantee(role: str | None) -> str:
     """Return a role name as an SQL identifier; None is PUBLIC."""
-    return "PUBLIC" if role is None else '"' + role.replace('"', '""') + '"'
+    return "PUBLIC" if role is None else quote(role)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +88,7 @@ class ObjectGroup:
     ) -> str:
         """Return the REVOKE statement. It cascades, or passing a privilege on would prevent it."""
         verb = "REVOKE GRANT OPTION FOR" if option_only else "REVOKE"
-        return f"{self._statement(verb, privileges, name)} FROM {quote(role)} CASCADE"
+        return f"{self._statement(verb, privileges, name)} FROM {quote_grantee(role)} CASCADE"
 
     def listed(self, privileges: Iterable[str]) -> str:
         """Return privileges as GRANT lists them."""

@@ -11,7 +11,6 @@ from psycopg import sql
 
 from hooks.clients.postgres.connecting import scram
 from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
-from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.registry.table import ATTEMPTS, Table, composed, from_json, row_changed
 from hooks.clients.postgres.roles import owned_objects
 from hooks.clients.postgres.roles.memberships import V16, Memberships
@@ -19,6 +18,7 @@ from hooks.clients.postgres.roles.sessions import RoleSessions
 from hooks.clients.postgres.values import RETIRED_AT, Credentials, Role
 from hooks.core import messages
 from hooks.core.errors import Blocked, Denied, Taken
+from hooks.core.text import quote
 
 # pg_has_role reads all memberships of the admin role, one per tenant, so the direct grant is
 # checked first.

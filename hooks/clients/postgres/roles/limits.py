@@ -11,9 +11,9 @@ from psycopg import sql
 from hooks.clients.postgres.connecting import idle
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.locks import Blockers
-from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.registry.table import Table
 from hooks.core.errors import Denied
+from hooks.core.text import quote
 
 # Each role and slot that has its recorded OID, with its account's row and its Tenant.
 _ROLES = """

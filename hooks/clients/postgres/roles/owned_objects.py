@@ -10,9 +10,9 @@ from typing import Any
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM
-from hooks.clients.postgres.privileges.model import quote
 from hooks.core import advice, messages
 from hooks.core.errors import Blocked
+from hooks.core.text import quote
 
 _SHOWN_STATEMENTS = 3
 

@@ -17,7 +17,6 @@ from psycopg.rows import TupleRow
 
 from hooks.clients.postgres.connecting import scram
 from hooks.clients.postgres.errors import PASSWORDS, SYSTEM, translating
-from hooks.clients.postgres.privileges.model import quote
 from hooks.clients.postgres.registry.table import Table, row_changed
 from hooks.clients.postgres.roles.account_roles import AccountRoles, Member
 from hooks.clients.postgres.roles.lifecycle import Roles, role_query
@@ -25,6 +24,7 @@ from hooks.clients.postgres.roles.memberships import V16
 from hooks.clients.postgres.roles.sessions import CLIENTS
 from hooks.clients.postgres.values import RETIRED_AT, Credentials, Rotation, Row, slot_names
 from hooks.core.errors import Denied
+from hooks.core.text import quote
 
 MAX_SETTINGS = 64 * 1024
 """Bytes of role settings that are copied."""
