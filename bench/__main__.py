@@ -104,7 +104,7 @@ def _logins_against(commit: str, directory: Path, scale: Scale) -> list[Result]:
         return logins.measure_against(baseline, current, scale.idle // 30, scale.tables)
 
 
-def _measure(directory: Path, scale: Scale) -> list[Result]:  # noqa: PLR0915  a flat list
+def _measure(directory: Path, scale: Scale) -> list[Result]:
     results: list[Result] = []
     with ExitStack() as stack:
         with _step("start two environments"):
