@@ -9,6 +9,7 @@ from typing import Generic, TypeVar
 from hooks import diagnosis
 from hooks.account import status
 from hooks.account.deletion import Removal
+from hooks.account.lock import Lock
 from hooks.account.response import busy
 from hooks.account.session import AccountSession
 from hooks.clients import Services
@@ -38,26 +39,28 @@ class Finalizer(Generic[D]):
     on_effect: Callable[[object, str], None]
 
     def finalize(
-        self, request: Request, session: AccountSession, gather: Callable[[], D], *, lock: str
+        self, request: Request, session: AccountSession, gather: Callable[[], D], *, lock: Lock
     ) -> Response:
-        """Take the next steps of a deletion, under the advisory lock with this key."""
+        """Take the next steps of a deletion, under the lock."""
         parent, now = request.parent, session.services.now
         result = reconcile(
             Reconciliation(
                 gather=gather,
                 decide=self.evaluate,
                 act=lambda action, _facts: action(session),
-                lock=lambda: session.admin().try_lock(lock),
+                lock=lock.take,
                 on_effect=self.on_effect,
             )
         )
         if result.busy and manifests.condition(parent, READY):
-            return busy(request, now)
+            return busy(request, lock.retry_after)
         decision = result.decision.reworded(session.services.credentials.named)
         reported = status.deleting(decision, parent, now)
         if isinstance(decision.verdict, Met):
             return Response(reported, finalized=True)
-        keep = result.busy or decision.gate in self.keeps_child
+        if result.busy:
+            return Response(reported, contract.unchanged_children(request), lock.retry_after)
+        keep = decision.gate in self.keeps_child
         children = contract.unchanged_children(request) if keep else ()
         return Response(reported, children, report.seconds_until_recheck(decision, reported, now))
 

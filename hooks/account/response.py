@@ -6,7 +6,6 @@ import math
 import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
 from functools import partial
 
 from hooks.account import status
@@ -23,11 +22,7 @@ from hooks.clients import Services
 from hooks.core import contract, report
 from hooks.core.conditions import (
     MAX_BACKOFF_MANUAL,
-    MAX_BACKOFF_TRANSIENT,
-    MIN_RECHECK,
-    READY,
     Condition,
-    recheck_after,
 )
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Decision, Met, Stuck, Verdict
@@ -178,15 +173,6 @@ def _response(reported: Manifest, children: tuple[Manifest, ...], recheck: float
     return Response(reported, children, recheck, logged=logged)
 
 
-def busy(request: Request, now: datetime) -> Response:
-    """Change nothing while another request holds the object's lock.
-
-    The logins of a Tenant share a lock. If they backed off together, most would find it held again,
-    so their UIDs spread the retries between the shortest delay and that of the backoff.
-    """
-    ready = manifests.condition(request.parent, READY)
-    longest = recheck_after(ready, now=now, cap=MAX_BACKOFF_TRANSIENT)
-    fraction = zlib.crc32(manifests.uid(request.parent).encode()) / 2**32
-    later = round(MIN_RECHECK + fraction * (longest - MIN_RECHECK), 2)
-    recheck = MIN_RECHECK if ready.get("status") == "True" else later
+def busy(request: Request, recheck: float) -> Response:
+    """Change nothing while another request holds the object's lock."""
     return _response(request.parent["status"], contract.unchanged_children(request), recheck)

@@ -7,7 +7,7 @@ The loop of `hooks.core.reconcile` then runs these steps:
 1. Observe the Instance, the server, OpenBao and the Secret. That takes no lock and writes nothing.
 2. Decide what comes next, by priority. Unless it is an action, go to step 5.
 3. Lock the account on its server, and observe and decide again: only facts that were read under
-   the lock lead to a write. If another request holds the lock, go to step 5.
+   the lock lead to a write. A login waits for its turn. Without the lock, go to step 5.
 4. Act, and decide again, until no action is left, one fails or time runs out.
 5. Respond with the status, the ExternalSecret and the time of the next sync.
 
@@ -24,6 +24,7 @@ from typing import Generic
 
 from hooks.account.credential import gates as credential
 from hooks.account.facts import F, Provision
+from hooks.account.lock import Lock
 from hooks.account.reasons import INSTANCE_NOT_READY
 from hooks.account.response import KindStatus, Responder, busy
 from hooks.account.role import gates as role
@@ -67,16 +68,16 @@ class AccountSync(Generic[F]):
         session: AccountSession,
         observe: Callable[[], F],
         *,
-        lock: str,
+        lock: Lock,
         writes_expected: bool = False,
     ) -> Response:
-        """Sync an object. `lock` is the key of an advisory lock, which lasts for the session."""
+        """Sync an object."""
         done: list[Provision] = []
         result = reconcile(
             Reconciliation(
                 gather=observe,
                 decide=self.decide,
-                lock=lambda: session.admin().try_lock(lock),
+                lock=lock.take,
                 act=partial(self._act, session, done),
                 refresh=lambda facts: self.refresh(facts, session),
                 on_effect=self.on_effect,
@@ -85,7 +86,10 @@ class AccountSync(Generic[F]):
         )
         if changed := role.password_changed(done, result.facts):
             session.services.events.add(changed)
-        return self.respond(request, result, session.services)
+        if result.busy and report.is_current(request.parent):
+            return busy(request, lock.retry_after)  # the holder of the lock has newer information
+        response = self.respond(request, result, session.services)
+        return replace(response, recheck=lock.retry_after) if result.busy else response
 
     def decide(self, facts: F) -> Decision[Provision]:
         """Return what comes next. The first of these that applies has priority."""
@@ -137,8 +141,6 @@ class AccountSync(Generic[F]):
         self, request: Request, result: ReconcileResult[F, Provision], services: Services
     ) -> Response:
         """Report the last facts and the last decision."""
-        if result.busy and report.is_current(request.parent):
-            return busy(request, services.now)  # the holder of the lock has newer information
         last = result.decision.reworded(services.credentials.named)
         # A step of a rotation has its own condition, and never affects Ready.
         is_rotation = any(gate.name == last.gate for gate in rotation.GATES)

@@ -42,3 +42,17 @@ def live(request: Request, resource: Resource, services: Services) -> Request:
         raise ParentDeleted("the parent is being deleted")
     services.events.subject = found
     return replace(request, parent=found)
+
+
+def is_unchanged(request: Request, resource: Resource, services: Services) -> bool:
+    """Read the parent again, and return whether it still asks for what the request has.
+
+    Raises:
+        ParentUnreadable: the read failed.
+    """
+    try:
+        current = live(request, resource, services)
+    except ParentDeleted:
+        return False
+    parts = (manifests.generation, manifests.annotations, manifests.deleting)
+    return all(part(current.parent) == part(request.parent) for part in parts)

@@ -1,4 +1,4 @@
-"""A cache of the checks that passed in the last minute, shared by all threads."""
+"""A cache of recent findings, shared by all threads."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ MAX_ENTRIES = 1000
 
 
 class Recent:
-    """A set whose keys expire after one minute."""
+    """A set whose keys expire, by default after one minute."""
 
-    def __init__(self) -> None:
+    def __init__(self, seconds: float | None = None) -> None:
+        self._seconds = seconds
         self._seen: dict[Hashable, float] = {}
 
     def add(self, key: Hashable) -> None:
@@ -23,4 +24,5 @@ class Recent:
 
     def __contains__(self, key: Hashable) -> bool:
         seen = self._seen.get(key)
-        return seen is not None and time.monotonic() - seen < TTL_SECONDS
+        lifetime = TTL_SECONDS if self._seconds is None else self._seconds
+        return seen is not None and time.monotonic() - seen < lifetime

@@ -11,7 +11,7 @@ from hooks.account.finalize import Finalizer
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.secret import external_secret
 from hooks.account.session import connect
-from hooks.account.spec import Config, logins_lock
+from hooks.account.spec import Config
 from hooks.account.sync import AccountSync
 from hooks.clients import LOGINS, TENANTS, Services
 from hooks.clients.parents import live
@@ -23,6 +23,7 @@ from hooks.login import facts, privileges, status
 from hooks.login.deletion import DELETION_GATES, KEEPS_CHILD
 from hooks.login.explain import KIND
 from hooks.login.gates import PROVISIONING_GATES
+from hooks.login.lock import LoginLocks
 from hooks.login.spec import LOGIN, parse
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -38,6 +39,7 @@ class LoginHooks:
 
     def __init__(self, config: Config, on_effect: Callable[[object, str], None]) -> None:
         self._config = config
+        self._locks = LoginLocks()
         self._sync = AccountSync(
             gates=PROVISIONING_GATES,
             urgent=privileges.urgent,
@@ -68,7 +70,7 @@ class LoginHooks:
             return self._sync.responder(request, services).to_invalid_spec(spec)
         with connect(spec.kind, self._config, services) as session:
             gather = partial(facts.gather, spec, parent, session)
-            lock = logins_lock(spec.identity.namespace, spec.tenant)
+            lock = self._locks.for_request(request, spec.tenant, session)
             return self._sync.run(request, session, gather, lock=lock)
 
     def finalize(self, request: Request, services: Services) -> Response:
@@ -79,7 +81,7 @@ class LoginHooks:
             return contract.released(request)
         with connect(LOGIN, self._config, services) as session:
             gather = partial(facts.gather_deletion, parent, tenant, self._config, session)
-            lock = logins_lock(manifests.namespace(parent), tenant)
+            lock = self._locks.for_request(request, tenant, session)
             return self._finalizer.finalize(request, session, gather, lock=lock)
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:

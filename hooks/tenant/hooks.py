@@ -8,6 +8,7 @@ from functools import partial
 from hooks import diagnosis
 from hooks.account.explain import diagnose
 from hooks.account.finalize import Finalizer
+from hooks.account.lock import own_lock
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.role import gates as role
 from hooks.account.secret import external_secret
@@ -77,8 +78,9 @@ class TenantHooks:
                 decision = decide(ADMISSION_GATES, new)
                 if isinstance(decision.verdict, Stuck):
                     return self._sync.respond(request, ReconcileResult(new, decision), services)
-            gather, uid = partial(facts.gather, spec, previous, session), spec.account.identity.uid
-            return self._sync.run(request, session, gather, lock=uid, writes_expected=bool(new))
+            gather = partial(facts.gather, spec, previous, session)
+            lock = own_lock(request.parent, session)
+            return self._sync.run(request, session, gather, lock=lock, writes_expected=bool(new))
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Apply the deletion policy. A deletion that has begun continues if the policy changes."""
@@ -90,7 +92,8 @@ class TenantHooks:
             if deletion.wants_retain(parent) and deletion.retain(parent, session, on_effect):
                 return Response(manifests.status(parent), finalized=True)
             gather = partial(deletion.gather, parent, self._config, session)
-            return self._finalizer.finalize(request, session, gather, lock=manifests.uid(parent))
+            lock = own_lock(parent, session)
+            return self._finalizer.finalize(request, session, gather, lock=lock)
 
     def explain(self, found: Manifest, services: Services) -> Diagnosis:
         """Diagnose a Tenant without changing anything."""

@@ -23,6 +23,7 @@ FAULTS: tuple[Fault, ...] = ("killed before", "killed after", "refused", "reply 
 READS = frozenset(
     {
         "try_lock",
+        "wait_for_lock",
         "server",
         "info",
         "row",

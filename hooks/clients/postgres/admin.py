@@ -172,6 +172,17 @@ class Admin:
         writability.require(self._connection)
         return locks.take(self._connection, key, self.blockers)
 
+    @translating("cannot take the tenant's lock")
+    def wait_for_lock(self, key: str, seconds: float) -> locks.WaitOutcome:
+        """Wait for a lock that `try_lock` found held.
+
+        Raises:
+            Unavailable: the server can no longer complete a write.
+        """
+        outcome = locks.wait(self._connection, key, seconds)
+        writability.require(self._connection)
+        return outcome
+
     def release_waiting_sessions(self) -> None:
         """Free the connections of the controller's commits that wait for a standby."""
         writability.release_connections(self._connection)

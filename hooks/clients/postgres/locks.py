@@ -4,25 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from enum import Enum, auto
 
 import psycopg
+from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.errors import SYSTEM, translating
 from hooks.clients.postgres.values import slot_names
+from hooks.core.deadline import CALL_SECONDS
 from hooks.core.errors import Blocked
+
+_HOLDERS = """
+    SELECT pid FROM pg_locks
+    WHERE locktype = 'advisory' AND granted AND objsubid = 1
+        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+        AND (classid::bigint << 32) | objid::bigint = hashtextextended(%s, 0)
+"""
 
 # Any role that can connect to a database can take any advisory lock in it. A prepared transaction
 # has no pid. A lock whose session is missing from pg_stat_activity has just been released.
-_FOREIGN_HOLDER = """
-    SELECT l.pid, a.usename::text FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)
-    WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1
-        AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
-        AND (l.classid::bigint << 32) | l.objid::bigint = hashtextextended(%s, 0)
-        AND (l.pid IS NULL OR a.pid IS NOT NULL)
+_FOREIGN_HOLDER = f"""
+    SELECT l.pid, a.usename::text FROM ({_HOLDERS}) l LEFT JOIN pg_stat_activity a USING (pid)
+    WHERE (l.pid IS NULL OR a.pid IS NOT NULL)
         AND a.usename IS DISTINCT FROM session_user
         AND NOT coalesce((SELECT rolsuper FROM pg_roles WHERE oid = a.usesysid), false)
-"""
+"""  # noqa: S608  a constant
 
 _BLOCKING = """
     WITH RECURSIVE blocking (pid) AS (
@@ -70,6 +77,31 @@ def take(connection: PostgresConnection, key: str, blockers: Blockers) -> bool:
                 " connect to the Instance's database",
             )
     return connection.rows(query, [key]) == [(True,)]
+
+
+class WaitOutcome(Enum):
+    """How a wait for an advisory lock has ended."""
+
+    TAKEN = auto()
+    TIMED_OUT = auto()
+    """The queue has moved, but not far enough, or the request has no time to wait."""
+    STALLED = auto()
+    """One session has held the lock for the whole wait."""
+
+
+def wait(connection: PostgresConnection, key: str, seconds: float) -> WaitOutcome:
+    """Wait for a session advisory lock in the server's queue, which is first in, first out."""
+    if connection.deadline.left() < seconds + CALL_SECONDS:  # no time would be left to act
+        return WaitOutcome.TIMED_OUT
+    holders = set(connection.rows(_HOLDERS, [key]))
+    timeouts = sql.SQL("SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = {}")
+    try:
+        with connection.atomic(timeouts.format(f"{seconds}s")):
+            connection.rows("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [key])
+    except psycopg.errors.LockNotAvailable:
+        still_holding = holders.intersection(connection.rows(_HOLDERS, [key]))
+        return WaitOutcome.STALLED if still_holding else WaitOutcome.TIMED_OUT
+    return WaitOutcome.TAKEN
 
 
 @contextmanager

@@ -1,0 +1,57 @@
+"""The lock that the logins of one Tenant share, and for which they wait in turn."""
+
+from __future__ import annotations
+
+import zlib
+
+from hooks.account.lock import Lock
+from hooks.account.session import AccountSession
+from hooks.account.spec import logins_lock
+from hooks.clients import LOGINS, Admin
+from hooks.clients.parents import is_unchanged
+from hooks.clients.postgres.locks import WaitOutcome
+from hooks.clients.recent import Recent
+from hooks.core.conditions import MIN_RECHECK
+from hooks.core.contract import Request
+from hooks.shared import manifests
+
+WAIT_SECONDS = 2.5
+"""Enough for the four other workers of Metacontroller to take their turns."""
+STALLED_SECONDS = 15.0
+"""For how long no request waits for a lock that one session has held for a whole wait."""
+MAX_RETRY_SECONDS = 10.0
+
+
+class LoginLocks:
+    """Remembers which locks are stalled, so that they do not occupy Metacontroller's workers."""
+
+    def __init__(self) -> None:
+        self._stalled = Recent(STALLED_SECONDS)
+
+    def for_request(self, request: Request, tenant: str, session: AccountSession) -> Lock:
+        """Return the lock for a sync or finalize request about a login of this Tenant."""
+        key = logins_lock(manifests.namespace(request.parent), tenant)
+
+        def take() -> bool:
+            if not self._take_in_turn(key, session.admin()):
+                return False
+            # A request that has waited must not grant what was withdrawn meanwhile.
+            return is_unchanged(request, LOGINS, session.services)
+
+        return Lock(take, retry_after(manifests.uid(request.parent)))
+
+    def _take_in_turn(self, key: str, admin: Admin) -> bool:
+        if admin.try_lock(key):
+            return True
+        if key in self._stalled:
+            return False
+        outcome = admin.wait_for_lock(key, WAIT_SECONDS)
+        if outcome is WaitOutcome.STALLED:
+            self._stalled.add(key)
+        return outcome is WaitOutcome.TAKEN
+
+
+def retry_after(uid: str) -> float:
+    """Return the seconds until a login tries the lock again; UIDs spread the retries over time."""
+    fraction = zlib.crc32(uid.encode()) / 2**32
+    return round(MIN_RECHECK + fraction * (MAX_RETRY_SECONDS - MIN_RECHECK), 2)
