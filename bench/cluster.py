@@ -6,6 +6,7 @@ import json
 import subprocess
 import time
 from collections.abc import Sequence
+from itertools import groupby
 
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -24,6 +25,22 @@ def tenants(count: int, namespace: str = "team-a", **spec: str) -> list[Manifest
     return found
 
 
+def application(login_count: int) -> list[Manifest]:
+    """Return a Tenant, followed by its logins."""
+    (owner,) = tenants(1)
+    name = manifests.name(owner)
+    logins = [
+        {
+            "apiVersion": owner["apiVersion"],
+            "kind": "PostgreSQLLogin",
+            "metadata": {"name": f"{name}-{number}", "namespace": manifests.namespace(owner)},
+            "spec": {"tenantRef": name, "access": "ReadWrite"},
+        }
+        for number in range(login_count)
+    ]
+    return [owner, *logins]
+
+
 def create(cluster: Installation, objects: Sequence[Manifest]) -> None:
     """Create objects with one kubectl command."""
     listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
@@ -31,11 +48,19 @@ def create(cluster: Installation, objects: Sequence[Manifest]) -> None:
 
 
 def create_ready(cluster: Installation, objects: Sequence[Manifest]) -> float:
-    """Create Tenants of one namespace, and return the seconds until all have been Ready."""
-    pending = {f"{manifests.name(each)} True\n" for each in objects}
-    command = ["kubectl", "get", "pgtenant", "-n", manifests.namespace(objects[0]), "--watch"]
-    environment, started = dict(cluster.administrator.environment), time.perf_counter()
+    """Create objects of one namespace, and return the seconds until all have been Ready."""
+    started = time.perf_counter()
     create(cluster, objects)
+    for kind, of_kind in groupby(objects, key=lambda each: each["kind"]):
+        _await_ready(cluster, kind, list(of_kind))
+    return time.perf_counter() - started
+
+
+def _await_ready(cluster: Installation, kind: str, objects: Sequence[Manifest]) -> None:
+    pending = {f"{manifests.name(each)} True\n" for each in objects}
+    command = ["kubectl", "get", kind, "-n", manifests.namespace(objects[0]), "--watch"]
+    environment = dict(cluster.administrator.environment)
+    started = time.perf_counter()
     while time.perf_counter() - started < _TIMEOUT_SECONDS:  # the server can end a watch
         with subprocess.Popen(
             [*command, "--request-timeout=1m", "-o", _READY],
@@ -47,8 +72,8 @@ def create_ready(cluster: Installation, objects: Sequence[Manifest]) -> float:
                 pending.discard(line)
                 if not pending:
                     watch.kill()
-                    return time.perf_counter() - started
-    raise AssertionError(f"{len(pending)} Tenants are not Ready")
+                    return
+    raise AssertionError(f"{len(pending)} of kind {kind} are not Ready")
 
 
 def discard(cluster: Installation, resource: str, *selection: str) -> None:

@@ -1,8 +1,9 @@
 """Provisioning on a real API server: `python -m bench.end_to_end`.
 
-It measures a burst of new Tenants, and how long another team delays a single one. The variants that
---baseline and --tuned add run alternately with this checkout. Metacontroller and External Secrets
-are simulated unless their binaries are configured, as in the end-to-end tests.
+It measures a burst of new Tenants, a Tenant with its logins, and how long another team delays a
+single Tenant. The variants that --baseline and --tuned add run alternately with this checkout.
+Metacontroller and External Secrets are simulated unless their binaries are configured, as in the
+end-to-end tests.
 """
 
 from __future__ import annotations
@@ -99,12 +100,14 @@ def _run(cluster: Installation, authority: Authority, variant: Variant, count: i
     ):
         burst = team_delays.burst(cluster, log, server, count)
         alone = team_delays.alone(cluster)
+        with_logins = team_delays.with_logins(cluster, 5)
         hung = team_delays.beside_hung_server(cluster, log, server, count)
     with _running(cluster, variant) as log:
         behind = team_delays.behind_stuck_tenants(cluster, log, stuck)
     return {
         f"{count} new Tenants": burst,
         "Alone": alone,
+        "A Tenant with five logins": with_logins,
         f"Behind {stuck} with an unavailable extension": behind,
         f"While the server of {count} others hangs": hung,
     }
@@ -126,6 +129,7 @@ def _running(cluster: Installation, variant: Variant) -> Iterator[Path]:
         with _metacontroller(cluster, directory, variant.flags):
             create_ready(cluster, tenants(1))  # opens the connections, and starts the watches
             yield running.log
+        discard(cluster, "pglogin", "-A")
         discard(cluster, "pgtenant", "-A")
         discard(
             cluster, "pginstance", f"--field-selector=metadata.name={team_delays.OTHER_INSTANCE}"

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from bench.cluster import create, create_ready, tenants
+from bench.cluster import application, create, create_ready, tenants
 from bench.usage import Figures, Usage, await_quiet
 from hooks_demo.samples import LocalServer, localized
 from hooks_demo.servers.postgres import PostgresServer
@@ -33,6 +33,11 @@ def burst(cluster: Installation, log: Path, server: PostgresServer, count: int) 
 def alone(cluster: Installation) -> Figures:
     """Create one Tenant while nothing else happens."""
     return {_SECONDS: create_ready(cluster, tenants(1))}
+
+
+def with_logins(cluster: Installation, count: int) -> Figures:
+    """Create one Tenant together with its logins, which share a lock."""
+    return {_SECONDS: create_ready(cluster, application(count))}
 
 
 def beside_hung_server(
