@@ -59,7 +59,8 @@ class Condition:
         failing = before.get("status") == "False" and before.get("reason") in reasons
         if self.status != "Unknown" or not failing:
             return self
-        reason, message = str(before["reason"]), str(before.get("message"))
+        reason = str(before["reason"])
+        message = str(before.get("message"))
         return replace(self, status="False", reason=reason, message=message, conclusive=False)
 
 

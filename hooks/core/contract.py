@@ -40,7 +40,7 @@ class Request:
     """A sync or finalize request, in the format of `version: v2` hooks.
 
     Attributes:
-        decorates: it is from a DecoratorController, whose `object` is the parent and whose
+        decorates: the request is from a DecoratorController, whose `object` is the parent and whose
             `attachments` are the children. Always false for customize requests.
     """
 
@@ -87,7 +87,7 @@ class Decoration:
 
     Attributes:
         children: all attachments that should exist; those left out are deleted.
-        annotations: to set on the object; None removes one, others stay.
+        annotations: the annotations to set on the object; None removes one, others stay.
         status: replaces the object's whole status, unless the object was changed since it
             was observed; None leaves it.
         recheck: seconds until the next sync, or None.
@@ -153,9 +153,9 @@ def render(
     """Serialize a response deterministically.
 
     Args:
-        response: from the hook.
+        response: what the hook has returned.
         kinds: the (apiVersion, kind) pairs that the controller's manifest lists as children.
-        finalizing: from the request.
+        finalizing: whether the request was for the finalize hook.
 
     Raises:
         UnsafeResponse: the response would crash Metacontroller, or delete a child by mistake.

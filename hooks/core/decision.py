@@ -23,7 +23,10 @@ F_contra = TypeVar("F_contra", contravariant=True)
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """The gate's requirement is met; a note is appended to the message of a Ready object."""
+    """The gate's requirement is met; a note is appended to the message of a Ready object.
+
+    Example: `Met()` if the role can log in, or `Met("annotation x is unknown")` with a warning.
+    """
 
     note: str = ""
 
@@ -32,8 +35,11 @@ class Met:
 class Act(Generic[A_co]):
     """An action is needed to meet the gate.
 
+    Example: the database is missing, so the gate asks for `CreateDatabase`, with a message such as
+    "creating the database". The controller performs it, and evaluates the gates again.
+
     Attributes:
-        action: data without secrets.
+        action: what to do, as data that holds no secrets.
         reason: the condition reason if the action fails; empty to use that of the error.
     """
 
@@ -56,6 +62,9 @@ class Evidence(Enum):
 @dataclass(frozen=True, slots=True)
 class Wait:
     """No action is possible now, but the problem may resolve itself.
+
+    Example: External Secrets has not created the Secret yet. If OpenBao could not be read, the
+    gate returns `Wait.on(error)`.
 
     Attributes:
         evidence: what the sync has observed.
@@ -83,13 +92,18 @@ class Wait:
         text = f"{subject}: {error}" if subject else str(error)
         if isinstance(error, OutOfTime):
             return cls(RECONCILING, text, evidence=Evidence.NONE)
-        reason, remedy = reason or error.reason, error.remedy
-        return cls(reason, text, evidence=Evidence.NONE, recheck=error.retry_after, remedy=remedy)
+        reason = reason or error.reason
+        return cls(
+            reason, text, evidence=Evidence.NONE, recheck=error.retry_after, remedy=error.remedy
+        )
 
 
 @dataclass(frozen=True, slots=True)
 class Stuck:
-    """The problem needs a manual fix."""
+    """The problem needs a manual fix.
+
+    Example: a database with the requested name exists, and belongs to another Tenant.
+    """
 
     reason: str
     message: str
@@ -133,7 +147,7 @@ class Decision(Generic[A_co]):
     Attributes:
         phase: the phase of the last gate that was met; empty when none was.
         gate: the name of the first unmet gate; empty when all are met.
-        verdict: its verdict, or Met.
+        verdict: the verdict of that gate; Met when all are met.
         reasons: the failures that the unmet gate can report.
     """
 
@@ -171,7 +185,8 @@ class Decision(Generic[A_co]):
 
 def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
     """Evaluate the gates in order, and stop at the first that is not met."""
-    phase, notes = "", []
+    phase = ""
+    notes = []
     for gate in gates:
         verdict = gate.check(facts)
         if not isinstance(verdict, Met):

@@ -84,8 +84,9 @@ class Events:
 
     def add(self, event: Event, *, about: Manifest | None = None) -> None:
         """Record an Event of the subject, or of another object from the API server."""
-        if self._record and (found := about or self.subject):
-            self._record(found, event)
+        subject = about or self.subject
+        if self._record and subject:
+            self._record(subject, event)
 
     def add_ready(self, ready: Manifest) -> None:
         """Record a Warning if this condition ends the subject's readiness.
@@ -94,7 +95,8 @@ class Events:
         status does not tell whether it began at `True`. If it began at `False`, the same failure is
         reported at most once per generation.
         """
-        before, reason = manifests.condition(self.subject or {}, READY), ready.get("reason")
+        before = manifests.condition(self.subject or {}, READY)
+        reason = ready.get("reason")
         if ready.get("status") != "False" or before.get("status") == "False":
             return
         if before.get("status") == "True":

@@ -34,11 +34,13 @@ _ANY_LENGTH = 256 * 1024
 """What Kubernetes allows for all annotations of an object."""
 
 _NAMESPACE_GUESSES = "[^/]*dupan[^/]*/.*namespace.*|allow(ed)?.?namespaces?"
+"""Keys that mean allowed-namespaces, such as `ddupan.top/namespaces` or `allow_namespace`."""
 
 
 def _patterns(text: str) -> tuple[str, ...]:
     patterns = tuple(filter(None, map(str.strip, re.split("[,\n]", text.lower()))))
     for number, pattern in enumerate(patterns, start=1):
+        # A shell pattern, such as team-*, team-? or team-[!a-c].
         if not re.fullmatch(r"([-a-z0-9*?]|\[!?[-a-z0-9]+\])+", pattern):
             raise ValueError(
                 f"write entry {number} as a namespace or a pattern such as team-*, and separate"

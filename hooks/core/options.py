@@ -54,8 +54,11 @@ class Options:
     @classmethod
     def of(cls, manifest: Manifest) -> Self:
         """Parse the annotations of an object."""
-        declared, given = cls.declared(), manifests.annotations(manifest)
-        values, problems, invalid = {}, [], set()
+        declared = cls.declared()
+        given = manifests.annotations(manifest)
+        values = {}
+        problems = []
+        invalid = set()
         for name in filter(lambda name: PREFIX + name in given, declared):
             try:
                 values[name.replace("-", "_")] = _parse(given[PREFIX + name], declared[name])

@@ -9,6 +9,13 @@ found nothing:
 
     instance: Instance | EffectError | Absent | Unread = UNREAD
 
+For example, a login's `instance` is:
+
+    UNREAD          if the Tenant, which names the Instance, could not be read
+    ABSENT          if the API server responded with 404
+    an EffectError  if the API server did not respond, so the Instance may well exist
+    an Instance     otherwise
+
 mypy rejects both `instance is None` and `if instance:`, so a gate has to name the case that it
 means. It would allow the latter for a value that can be false itself, so a str, bool or dict is
 wrapped in Found.
@@ -58,5 +65,5 @@ class Found(Generic[T]):
 
 def read_or_absent(read: Callable[[], T | None]) -> T | Absent | EffectError:
     """Return the result of a read, ABSENT if it found nothing, or its error as a value."""
-    found = read_or_error(read)
-    return ABSENT if found is None else found
+    result = read_or_error(read)
+    return ABSENT if result is None else result

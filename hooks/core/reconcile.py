@@ -80,27 +80,30 @@ def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
 
 def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
     done: list[A] = []
-    seen: F | None = None
+    updated_facts: F | None = None
     refreshed = False
     while True:
-        refreshed = refreshed or seen is None
-        facts = parts.gather() if seen is None else seen
+        refreshed = refreshed or updated_facts is None
+        facts = parts.gather() if updated_facts is None else updated_facts
         decision = parts.decide(facts)
         verdict = decision.verdict
         if not isinstance(verdict, Act):
             if refreshed:
                 return ReconcileResult(facts, decision)
-            seen, refreshed = parts.refresh(facts), True
+            updated_facts = parts.refresh(facts)
+            refreshed = True
             continue
         if verdict.action in done:  # it had no effect
             stuck = Stuck(verdict.reason, verdict.message)
             return ReconcileResult(facts, replace(decision, verdict=stuck))
         try:
-            seen, outcome = parts.act(verdict.action, facts), "ok"
+            updated_facts = parts.act(verdict.action, facts)
+            outcome = "ok"
         except OutOfTime:
             return ReconcileResult(facts, decision)
         except Taken:
-            seen, outcome = None, "Taken"  # lost a race: observe again
+            updated_facts = None
+            outcome = "Taken"
         except EffectError as error:
             parts.on_effect(verdict.action, type(error).__name__)
             return ReconcileResult(facts, replace(decision, verdict=failed(error, verdict)))

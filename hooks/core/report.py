@@ -135,10 +135,8 @@ def is_current(manifest: Manifest) -> bool:
 def has_failed(manifest: Manifest) -> bool:
     """Return whether an object is Ready=False for its current generation."""
     current = condition(manifest, READY)
-    return (current.get("status"), current.get("observedGeneration")) == (
-        "False",
-        generation(manifest),
-    )
+    is_up_to_date = current.get("observedGeneration") == generation(manifest)
+    return is_up_to_date and current.get("status") == "False"
 
 
 def _is_overdue(before: Manifest, now: datetime) -> bool:
@@ -159,15 +157,16 @@ def seconds_until_recheck(decision: Decision[A], status: Manifest, now: datetime
 
     Work in progress is checked often at first, and less often the longer it takes.
     """
-    verdict, current = decision.verdict, condition({"status": status}, READY)
-    soon = verdict.recheck if isinstance(verdict, Wait) else None
+    verdict = decision.verdict
+    current = condition({"status": status}, READY)
+    first_delay = verdict.recheck if isinstance(verdict, Wait) else None
     if isinstance(verdict, Act):
-        soon = MIN_RECHECK
-    if soon is None:
+        first_delay = MIN_RECHECK
+    if first_delay is None:
         return recheck_after(current, now=now, cap=decision.cap)
     return backoff(
-        first=soon,
-        cap=max(soon, decision.cap),
+        first=first_delay,
+        cap=max(first_delay, decision.cap),
         failing_for=seconds_in_state(current, now=now) // 10,
     )
 
