@@ -24,8 +24,9 @@ def of_ingestion(parent: Manifest) -> tuple[str, str]:
     holder: object = parent
     for step in ("spec", "ingestion", "specFrom", "configMapKeyRef"):
         holder = holder.get(step) if isinstance(holder, dict) else None
-    found = holder if isinstance(holder, dict) else {}
-    name, key = found.get("name"), found.get("key")
+    fields = holder if isinstance(holder, dict) else {}
+    name = fields.get("name")
+    key = fields.get("key")
     return (name, key) if isinstance(name, str) and isinstance(key, str) else ("", "")
 
 
@@ -34,7 +35,10 @@ def of_cluster(cluster: Manifest) -> tuple[str, str] | None:
     if not is_annotated(cluster):
         return in_spec(cluster)
     text = manifests.annotations(cluster).get(FROM)
-    return None if text is None else text.partition("/")[::2]
+    if text is None:
+        return None
+    name, _, key = text.partition("/")
+    return name, key
 
 
 def in_spec(cluster: Manifest) -> tuple[str, str] | None:
@@ -43,8 +47,8 @@ def in_spec(cluster: Manifest) -> tuple[str, str] | None:
     reference = spec.get(FIELD) if isinstance(spec, dict) else None
     if reference is None:
         return None
-    found = reference if isinstance(reference, dict) else {}
-    return str(found.get("name") or ""), str(found.get("key") or "")
+    fields = reference if isinstance(reference, dict) else {}
+    return str(fields.get("name") or ""), str(fields.get("key") or "")
 
 
 def is_annotated(cluster: Manifest) -> bool:
@@ -52,7 +56,8 @@ def is_annotated(cluster: Manifest) -> bool:
     label = (manifests.metadata(cluster).get("labels") or {}).get(LABEL)
     # Until the operator first writes to a cluster, only the annotation shows that it manages it.
     is_requested = FROM in manifests.annotations(cluster)
-    return is_managed(cluster) or (is_requested and (not in_spec(cluster) or label == DECORATOR))
+    prefers_annotation = not in_spec(cluster) or label == DECORATOR
+    return is_managed(cluster) or (is_requested and prefers_annotation)
 
 
 def is_managed(cluster: Manifest) -> bool:

@@ -96,8 +96,8 @@ def condition(manifest: Manifest, type_: str) -> Manifest:
     """Return the status condition of that type, empty when there is none."""
     for entry in status(manifest).get("conditions") or ():
         if entry.get("type") == type_:
-            found: Manifest = entry
-            return found
+            matching: Manifest = entry
+            return matching
     return {}
 
 

@@ -11,10 +11,12 @@ MASK = "***"
 SECRET_KEY = re.compile(
     r"(?i)passw|passphrase|secret|credential|jaas|token|(access|api|private|storage)[_.\-]?key"
 )
+"""Occurs in keys such as `password`, `sasl.jaas.config` and `accessKeyId`."""
 PROVIDER_KEYS = ("type", "variable")
 """Inside a secret object, these only refer to a provider."""
 
 FREE_FORM_MAP = re.compile(r"(?i).*(properties|headers)|(client)?config")
+"""The keys of maps with arbitrary content, such as `consumerProperties`."""
 HARMLESS_KEY = re.compile(
     r"""(?ix) type | variables?
     | bootstrap\.servers | (client|group)\.id | client\.(rack|dns\.lookup) | security\.protocol
@@ -24,22 +26,29 @@ HARMLESS_KEY = re.compile(
     | accept | content-type | user-agent | protocol | region | assumeRoleArn
     """
 )
-"""The keys that keep their values in a free-form map of an ingestion spec."""
+"""The keys that keep their values in a free-form map of an ingestion spec, such as `group.id`."""
 
 JSON_TOKEN = re.compile(
     r'(?P<string>"(?:[^"\\\n{]|\\.|\{(?!\s*+"\w))*+"?)(?:\s*+(?P<colon>:)(?=\s*+(?P<opens>\{)|))?'
     r"|(?P<number>-?\d[\d.eE+-]*+)|[{}\[\],]"
 )
-"""A string ends where an object begins, so that a stray quote in the SQL cannot hide its keys."""
+"""A token of JSON that may be embedded in SQL: `{"port": 1}` has `{`, `"port":`, `1` and `}`.
+
+A string ends where an object begins, so that a stray quote in the SQL cannot hide its keys.
+"""
 
 _AFTER_SCHEME = re.compile(r'(?<=://)(?:(?!://)[^\s"])++')
+"""The `host/path` of `https://host/path`."""
 _USER_INFO = re.compile(r"([^/:\[]*+:(?!\d++(?![\w@:+=-]))\S*|[^/?]*)@")
-"""A password may contain an unescaped slash, unless it looks like a port."""
-QUERY_VALUE, PROPERTY_VALUE = r"(?:(?!&){0})++", r"(?:(?!;[\w.-]++=){0})++"
+"""A password may contain an unescaped slash, unless it looks like a port: this finds `user:a/b` in
+`user:a/b@host`, and nothing in `host:8080/a@b`."""
+QUERY_VALUE = r"(?:(?!&){0})++"
+PROPERTY_VALUE = r"(?:(?!;[\w.-]++=){0})++"
 """A value in a query ends at an ampersand, and a JDBC property at the next property. Format them
-with the pattern of one character."""
+with the pattern of one character. They match the `a` of `a&b`, and the `a;b` of `a;b;user=c`."""
 BEFORE_CLOSING_QUOTE = r"(?:[^']|''|'(?=\w))"
-"""After an apostrophe in the text, a value also ends at what looks like the closing one."""
+"""After an apostrophe in the text, a value also ends at what looks like the closing one.
+Repeated, this matches the `it's` of `it's')`."""
 
 
 def user_infos(text: str) -> Iterator[tuple[int, int]]:

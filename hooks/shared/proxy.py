@@ -13,7 +13,9 @@ from urllib.parse import urlsplit
 
 _DEFAULT_PORTS = {"http": "80", "https": "443"}
 _HOST_AND_PORT = re.compile(r"\[(.*)\]:([^:]*)|([^:]*):([^:]*)")
+"""Matches `[::1]:6443` and `example.com:6443`, but not `::1`."""
 _LEADING_ZEROS = re.compile(r"(?<![^./])0+(?=\d)")
+"""The zeros whose removal turns `010.0.0.0/08` into `10.0.0.0/8`."""
 
 
 def from_environment(server: str) -> str:
@@ -23,9 +25,11 @@ def from_environment(server: str) -> str:
         port = str(url.port or _DEFAULT_PORTS[url.scheme])
     except (ValueError, KeyError):
         return ""  # the client reports the invalid URL
-    proxy, host = _variable(f"{url.scheme}_proxy"), _ascii(url.hostname or "")
+    proxy = _variable(f"{url.scheme}_proxy")
+    host = _ascii(url.hostname or "")
     address = _address(host)
-    if not proxy or host == "localhost" or (address and address.is_loopback):
+    is_local = host == "localhost" or (address is not None and address.is_loopback)
+    if not proxy or is_local:
         return ""
     for rule in _variable("no_proxy").lower().split(","):
         if _matches(rule.strip(), host, port):
