@@ -65,7 +65,8 @@ class LoginHooks:
     def sync(self, request: Request, services: Services) -> Response:
         """Reconcile a login."""
         request = live(request, LOGINS, services)
-        parent, spec = request.parent, parse(request.parent, self._config)
+        parent = request.parent
+        spec = parse(request.parent, self._config)
         if isinstance(spec, list):
             return self._sync.responder(request, services).to_invalid_spec(spec)
         with connect(spec.kind, self._config, services) as session:
@@ -76,7 +77,8 @@ class LoginHooks:
     def finalize(self, request: Request, services: Services) -> Response:
         """Drop the role. A login without a tenantRef, which is immutable, never had one."""
         request = live(request, LOGINS, services)
-        parent, tenant = request.parent, manifests.spec_text(request.parent, "tenantRef")
+        parent = request.parent
+        tenant = manifests.spec_text(request.parent, "tenantRef")
         if tenant is None or not contract.must_finalize(request):
             return contract.released(request)
         with connect(LOGIN, self._config, services) as session:
@@ -84,19 +86,20 @@ class LoginHooks:
             lock = self._locks.for_request(request, tenant, session)
             return self._finalizer.finalize(request, session, gather, lock=lock)
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, login: Manifest, services: Services) -> Diagnosis:
         """Diagnose a login without changing anything."""
-        spec, tenant = parse(found, self._config), manifests.spec_text(found, "tenantRef")
+        spec = parse(login, self._config)
+        tenant = manifests.spec_text(login, "tenantRef")
         kind = LOGIN if isinstance(spec, list) else spec.kind
         with connect(kind, self._config, services) as session:
-            if tenant and manifests.deleting(found):
-                left = facts.gather_deletion(found, tenant, self._config, session)
-                return self._finalizer.explain(left, found, services)
+            if tenant and manifests.deleting(login):
+                left = facts.gather_deletion(login, tenant, self._config, session)
+                return self._finalizer.explain(left, login, services)
             if isinstance(spec, list):
                 return diagnosis.invalid(INVALID_SPEC, spec)
-            observed = facts.gather(spec, found, session)
-            return diagnose(self._sync, observed, found, services)
+            observed = facts.gather(spec, login, session)
+            return diagnose(self._sync, observed, login, services)
 
-    def _kv_path(self, found: Manifest) -> str:
-        tenant = manifests.spec_text(found, "tenantRef") or ""
-        return self._config.kv_path(manifests.namespace(found), tenant, manifests.name(found))
+    def _kv_path(self, login: Manifest) -> str:
+        tenant = manifests.spec_text(login, "tenantRef") or ""
+        return self._config.kv_path(manifests.namespace(login), tenant, manifests.name(login))
