@@ -42,7 +42,8 @@ class Finalizer(Generic[D]):
         self, request: Request, session: AccountSession, gather: Callable[[], D], *, lock: Lock
     ) -> Response:
         """Take the next steps of a deletion, under the lock."""
-        parent, now = request.parent, session.services.now
+        parent = request.parent
+        now = session.services.now
         result = reconcile(
             Reconciliation(
                 gather=gather,
@@ -64,7 +65,7 @@ class Finalizer(Generic[D]):
         children = contract.unchanged_children(request) if keep else ()
         return Response(reported, children, report.seconds_until_recheck(decision, reported, now))
 
-    def explain(self, facts: D, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, facts: D, manifest: Manifest, services: Services) -> Diagnosis:
         """Diagnose a deletion without changing anything."""
         decision = self.evaluate(facts).reworded(services.credentials.named)
-        return diagnosis.of_decision(self.gates, decision, found, services.now)
+        return diagnosis.of_decision(self.gates, decision, manifest, services.now)
