@@ -116,8 +116,8 @@ class Accounts(Generic[R_co]):
             since16=self._table.since(V16),
         )
         values = wanted | {"uid": uid, "connect_roles": self._connect_roles}
-        found = self._table.connection.prepared(query, values)[0]
-        row, conflicts, role, database, admin_role, other_name = found
+        columns = self._table.connection.prepared(query, values)[0]
+        row, conflicts, role, database, admin_role, other_name = columns
         renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)
         is_new = not (row and row["role_oid"])
         return Snapshot(
@@ -143,7 +143,8 @@ class Admin:
     def __init__(
         self, connection: PostgresConnection, schema: str, keep_connect: frozenset[str]
     ) -> None:
-        tenants, logins = Table(connection, schema, "tenant"), Table(connection, schema, "login")
+        tenants = Table(connection, schema, "tenant")
+        logins = Table(connection, schema, "login")
         self.registry = Registry(tenants)
         self.tenants = Accounts(tenants, TenantRows, sorted(keep_connect))
         self.logins = Accounts(logins, LoginRows, sorted(keep_connect))
@@ -200,8 +201,10 @@ class Admin:
         except LimitReached as reached:
             of_role = reached.of == "role"
             name = role if of_role else database
-            found = self.tenants.roles.role(role) if of_role else self.databases.database(database)
-            more = found.connection_limit + 1 if found else -1
+            limited = (
+                self.tenants.roles.role(role) if of_role else self.databases.database(database)
+            )
+            more = limited.connection_limit + 1 if limited else -1
             fix = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
             if of_role and advice:
                 fix = advice
