@@ -1,4 +1,4 @@
-"""Selects tests by their tier, as CONTRIBUTING.md describes.
+"""Selects tests by their tier, as docs/develop/testing.md describes.
 
 By default, pytest runs the tests without a tier's marker, and all tests of a file that the command
 line names. An option -m that names such a marker replaces this default. `.ci/run` narrows the

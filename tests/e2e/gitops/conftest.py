@@ -1,6 +1,6 @@
 """Each module gets its own cluster and servers, because it installs database-hooks in its own way.
 
-The suite needs the real External Secrets and Flux; see CONTRIBUTING.md.
+The suite needs the real External Secrets and Flux; see docs/develop/testing.md.
 """
 
 import pytest
@@ -15,7 +15,9 @@ from tests.support.tools.programs import path_from_env
 @pytest.fixture(scope="module")
 def installation(tmp_path_factory, authority):
     """A cluster that has only the prerequisites."""
-    assert path_from_env("EXTERNAL_SECRETS_BIN"), "set EXTERNAL_SECRETS_BIN; see CONTRIBUTING.md"
+    assert path_from_env("EXTERNAL_SECRETS_BIN"), (
+        "set EXTERNAL_SECRETS_BIN; see docs/develop/testing.md"
+    )
     directory = tmp_path_factory.mktemp
     with (
         control_planes.started(directory("control-plane"), authority) as control_plane,

@@ -34,8 +34,8 @@ spec:
 def bootstrapped(installation: Installation, url: str) -> Iterator[None]:
     """Run Flux, with the objects that `flux bootstrap` creates for a repository."""
     programs, crds = path_from_env("FLUX_BIN"), path_from_env("FLUX_CRDS")
-    assert programs, "set FLUX_BIN; see CONTRIBUTING.md"
-    assert crds, "set FLUX_CRDS; see CONTRIBUTING.md"
+    assert programs, "set FLUX_BIN; see docs/develop/testing.md"
+    assert crds, "set FLUX_CRDS; see docs/develop/testing.md"
     admin, directory = installation.administrator, installation.directory
     admin.kubectl("apply", "--server-side", "-f", str(crds))
     admin.await_crds()

@@ -30,7 +30,9 @@ RELOAD_SECONDS = 2
 
 @pytest.fixture(autouse=True, scope="session")
 def _require_external_secrets():
-    assert path_from_env("EXTERNAL_SECRETS_BIN"), "set EXTERNAL_SECRETS_BIN; see CONTRIBUTING.md"
+    assert path_from_env("EXTERNAL_SECRETS_BIN"), (
+        "set EXTERNAL_SECRETS_BIN; see docs/develop/testing.md"
+    )
 
 
 class Client:
