@@ -72,7 +72,7 @@ class Facts:
         task, supervisor: the state of the current run in Druid, if it was read.
         supervisor_tasks: the running and the recent tasks of that supervisor.
         stall: why the supervisor ingests nothing; from the status, until `Reader.with_stall`.
-        drift: how the current supervisor was changed in Druid.
+        drift: the possible causes, if the current supervisor has changed in Druid.
         stored_offsets: what is known about the offsets that Druid stores for the supervisor.
         offsets: the problem that they cause, or why they could not be checked.
         had_offsets_conflict: the status reports that tasks fail on them.

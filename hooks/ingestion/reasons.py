@@ -128,8 +128,8 @@ docs/guides/druid.md#deletion.
 """
 DRIFTED = "Drifted"
 """The supervisor, rules or compaction in Druid differ from the spec. Revert the change in Druid,
-update the spec, or set `drift` to `Restore`. If the message refers to another DruidIngestion, see
-docs/guides/druid.md#shared-datasources.
+update the spec, or set `drift` to `Restore`. If an upgrade of Druid dropped a field, remove it. If
+the message refers to another DruidIngestion, see docs/guides/druid.md#shared-datasources.
 """
 SUSPENDED = "Suspended"
 """`suspend` is true. Set it to false to start or resume the ingestion."""

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 
+from hooks_demo.druid import specs
 from hooks_demo.druid.server import Fault
 from hooks_demo.druid.supervisors import SimulatedSupervisor
 from tests.support.druid.environment import KAFKA, KINESIS, IngestionEnvironment, edited, text_of
@@ -267,6 +270,16 @@ class TestDrift:
         round_of(env)
         assert env.writes == written
 
+    def test_reverting_the_edit_in_druid_ends_the_drift(self, env: IngestionEnvironment) -> None:
+        run(env)
+        original = deepcopy(env.druid.supervisors[CLICKS].spec)
+        edit_in_console(env)
+        env.settle()
+        assert "revert it in Druid" in env.message()
+        env.druid.supervisors.submit(original, skip_unmodified=False)
+        env.settle()
+        assert env.condition() == ("True", "SupervisorRunning")
+
     def test_externally_edited_supervisor_is_restored(self, env: IngestionEnvironment) -> None:
         run(env, drift="Restore")
         edit_in_console(env)
@@ -292,6 +305,71 @@ class TestDrift:
         written = env.writes
         round_of(env)
         assert env.writes == written
+
+
+@pytest.mark.parametrize(
+    ("section", "field", "value"),
+    [
+        ("ioConfig", "taskCount", 4),
+        ("dataSchema", "transformSpec", {"filter": {"type": "null", "column": "user"}}),
+    ],
+    ids=["task count", "row filter"],
+)
+def test_field_that_only_the_console_sets_is_not_drift(env, section, field, value):
+    run(env, edited(KAFKA, "spec", section, field, value=None))
+    copy = deepcopy(env.druid.supervisors[CLICKS].spec)
+    copy["spec"][section][field] = value
+    env.druid.supervisors.submit(copy, skip_unmodified=False)
+    env.settle()
+    assert env.condition() == ("True", "SupervisorRunning")
+    assert env.druid.supervisors[CLICKS].spec[section][field] == value
+
+
+class TestUpgradeThatDropsAField:
+    @pytest.fixture(autouse=True)
+    def upgraded(self, env, monkeypatch):
+        """Run a supervisor with chatAsync, which Druid then neither returns nor stores."""
+        run(env, edited(KAFKA, "spec", "tuningConfig", "chatAsync", value=True))
+        normalize = specs.supervisor
+
+        def without_chat_async(document, *, own_id):
+            copy = normalize(document, own_id=own_id)
+            copy["spec"]["tuningConfig"].pop("chatAsync", None)
+            return copy
+
+        monkeypatch.setattr(specs, "supervisor", without_chat_async)
+        del env.druid.supervisors[CLICKS].spec["spec"]["tuningConfig"]["chatAsync"]
+        env.settle()
+
+    def test_upgrade_is_named_as_a_possible_cause(self, env):
+        assert env.condition() == ("False", "Drifted")
+        assert "or an upgrade of Druid dropped a field" in env.message()
+        assert env.runs == [CLICKS]
+
+    @pytest.mark.parametrize(
+        ("advice", "edit"),
+        [
+            ("remove that field from the ingestion spec", {"text": KAFKA}),
+            ("set spec.drift to Restore", {"drift": "Restore"}),
+        ],
+        ids=["remove the field", "restore"],
+    )
+    def test_remedy_ends_the_drift_with_one_submission(self, env, advice, edit):
+        assert advice in env.message()
+        env.edit(**edit)
+        env.settle()
+        sent = round_of(env)
+        assert env.condition() == ("True", "SupervisorRunning")
+        assert env.runs == [CLICKS, CLICKS]
+        assert [request for request in sent if request.startswith("POST")] == []
+
+    def test_later_edit_in_druid_is_still_reported(self, env):
+        env.edit(KAFKA)
+        env.settle()
+        assert env.condition() == ("True", "SupervisorRunning")
+        edit_in_console(env)
+        env.settle()
+        assert env.condition() == ("False", "Drifted")
 
 
 def test_rejected_datasource_change_keeps_old_supervisor(

@@ -267,7 +267,8 @@ spec:
                   description: >-
                     How to handle changes made directly in Druid to the supervisor, retention rules
                     or compaction. Report (the default) shows them in the status; Restore reverts
-                    them. Missing rules and compaction are always restored.
+                    them. Missing rules and compaction are always restored. For supervisors and
+                    compaction, only the fields that you set are compared.
                   type: string
                   enum: [Report, Restore]
                   default: Report

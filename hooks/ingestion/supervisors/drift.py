@@ -11,6 +11,9 @@ from hooks.ingestion.legacy import first_release
 from hooks.ingestion.runs import Run
 from hooks.ingestion.spec.document import canonical, digest
 
+_CAUSES = "its spec was edited, or an upgrade of Druid dropped a field that the ingestion spec sets"
+"""Only a digest of the earlier copy is stored, so the two cannot be told apart."""
+
 
 def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     """Compare the supervisor with Druid's copy right after the submission.
@@ -28,7 +31,7 @@ def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     actual_hash = digest(canonical(projected))
     if first_release.is_digest_of(run.copy_hash or actual_hash, projected, current=actual_hash):
         return facts.with_run(run, replace(run, copy_hash=actual_hash))
-    return replace(facts, drift="its spec was edited")
+    return replace(facts, drift=_CAUSES)
 
 
 def _is_autoscaled(document: Document) -> bool:

@@ -12,30 +12,36 @@ from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
 
-_OFFSETS_EXPIRE = (
-    ". Until then, Druid may delete a stream's offsets: see docs/guides/druid.md#deletion"
+_LOST_FIX = (
+    "Set spec.drift to Restore, or revert the change in Druid. Until then, Druid may delete a"
+    " stream's offsets: see docs/guides/druid.md#deletion"
+)
+_DRIFT_FIX = (
+    "After an edit, revert it in Druid. After an upgrade, remove that field from the ingestion"
+    " spec. In either case, you can instead set spec.drift to Restore"
 )
 
 
 def in_sync(facts: Facts) -> Verdict[Action]:
     """The supervisor in Druid matches the ingestion spec and spec.suspend."""
-    run, restore = facts.run, facts.spec is not None and facts.spec.restore_drift
+    run = facts.run
     if facts.druid_error:
         return Wait.on(facts.druid_error)
-    problem = ""
     if run.state == "Lost":
+        reason = reasons.SUPERVISOR_LOST
         problem = f"supervisor {run.id} was terminated outside Kubernetes"
+        fix = _LOST_FIX
     elif facts.drift:
-        problem = f"supervisor {run.id} was changed in Druid: {facts.drift}"
-    if not problem:
+        reason = reasons.DRIFTED
+        problem = f"supervisor {run.id} has changed in Druid: {facts.drift}"
+        fix = _DRIFT_FIX
+    else:
         return suspension(facts) or Met()
-    reason = reasons.SUPERVISOR_LOST if run.state == "Lost" else reasons.DRIFTED
     if facts.resubmit_error:
         return Stuck(reason, f"{problem}, and restoring it failed: {facts.resubmit_error}")
-    if restore:
+    if facts.desired.restore_drift:
         return Act(Submit(run.id), "", problem)
-    fix = "Set spec.drift to Restore, or revert the change in Druid"
-    return Stuck(reason, f"{problem}. {fix}{_OFFSETS_EXPIRE if run.state == 'Lost' else ''}")
+    return Stuck(reason, f"{problem}. {fix}")
 
 
 def suspension(facts: Facts) -> Verdict[Action] | None:
