@@ -51,24 +51,25 @@ _DRUID_REASONS = (
 )
 
 
-def request(found: Manifest, kubernetes: Kubernetes) -> Request:
+def request(ingestion: Manifest, kubernetes: Kubernetes) -> Request:
     """Return the request that Metacontroller would send now, with the Routers' Services."""
-    namespace = manifests.namespace(found)
+    namespace = manifests.namespace(ingestion)
     services = kubernetes.labelled(router.SERVICES, namespace, "component=router")
-    return Request(found, related={"Service.v1": services})
+    return Request(ingestion, related={"Service.v1": services})
 
 
-def by_facts(found: Manifest, facts: Facts | Invalid) -> Diagnosis:
+def by_facts(ingestion: Manifest, facts: Facts | Invalid) -> Diagnosis:
     """Diagnose an object from its observed state."""
     if isinstance(facts, Invalid):
         return diagnosis.invalid(facts.reason, [facts.message])
-    decision, applicable = gates.evaluate(facts), gates.of(facts)
+    decision = gates.evaluate(facts)
+    applicable = gates.of(facts)
     steps = diagnosis.gate_steps(applicable, decision)
     if decision.inconclusive and facts.druid_error:
         steps = _steps_without_druid(facts)
-    updated = {**found, "status": status.build(facts, decision, found)}
+    updated = {**ingestion, "status": status.build(facts, decision, ingestion)}
     return diagnosis.with_next_attempt(
-        replace(by_status(updated), steps=steps, remedy=decision.remedy), decision, found
+        replace(by_status(updated), steps=steps, remedy=decision.remedy), decision, ingestion
     )
 
 
@@ -85,37 +86,39 @@ def _steps_without_druid(facts: Facts) -> tuple[Step, ...]:
     return diagnosis.steps(named, index)
 
 
-def by_status(found: Manifest) -> Diagnosis:
+def by_status(ingestion: Manifest) -> Diagnosis:
     """Diagnose an object from the status of its last sync."""
-    ready = diagnosis.ready_of(found)
+    ready = diagnosis.ready_of(ingestion)
     if not ready.get("reason"):
         return diagnosis.never_synced()
-    if manifests.deleting(found):
+    if manifests.deleting(ingestion):
         return Diagnosis(ready_from_status(ready))
-    met = [manifests.condition(found, type_).get("status") == "True" for type_, _ in CONDITIONS]
-    supervisor = found["status"].get("supervisor") or {}
+    met = [manifests.condition(ingestion, type_).get("status") == "True" for type_, _ in CONDITIONS]
+    supervisor = ingestion["status"].get("supervisor") or {}
     unhealthy = ready["reason"] == reasons.SUPERVISOR_UNHEALTHY
     errors = tuple(f"Druid: {error}" for error in supervisor.get("errors", ()) if unhealthy)
     steps = diagnosis.steps(CONDITIONS, [*met, False].index(False))
     return Diagnosis(
-        ready_from_status(ready), steps, errors, details=diagnosis.reported_warning(found)
+        ready_from_status(ready), steps, errors, details=diagnosis.reported_warning(ingestion)
     )
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  part of the interface
+def next_steps(ingestion: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  part of the interface
     """Yield the commands to run next."""
-    name, here, reason = manifests.name(found), kubectl(found), why.ready.reason
+    name = manifests.name(ingestion)
+    here = kubectl(ingestion)
+    reason = why.ready.reason
     if reason == druid.values.Unauthorized.reason:
-        yield from _fix_credentials(found)
+        yield from _fix_credentials(ingestion)
         return
     if why.remedy is Remedy.EDIT:
         yield f"{here} edit druidin {name}"
         return
-    runs = from_status(manifests.status(found))
+    runs = from_status(manifests.status(ingestion))
     if reason == reasons.PREVIOUS_RUN_FOUND and runs:
-        yield adopt_command(manifests.namespace(found), name, runs[0].id)
+        yield adopt_command(manifests.namespace(ingestion), name, runs[0].id)
         return
-    cluster = (found.get("spec") or {}).get("druidCluster")
+    cluster = (ingestion.get("spec") or {}).get("druidCluster")
     patch = f"{here} patch druidin {name} --type=merge -p"
     known = {
         **dict.fromkeys(reasons.IN_FLIGHT, f"{here} get druidin {name} --watch"),
@@ -136,13 +139,13 @@ def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> It
     yield known.get(reason, f"{here} describe druidin {name}")
 
 
-def _fix_credentials(found: Manifest) -> Iterator[str]:
-    auth = found["spec"].get("auth") or {}
+def _fix_credentials(ingestion: Manifest) -> Iterator[str]:
+    auth = ingestion["spec"].get("auth") or {}
     secret = auth.get("secretRef") or {}
     if not secret.get("name"):
-        yield f"{kubectl(found)} edit druidin {manifests.name(found)}"
+        yield f"{kubectl(ingestion)} edit druidin {manifests.name(ingestion)}"
         return
-    where = secret.get("namespace") or manifests.namespace(found)
+    where = secret.get("namespace") or manifests.namespace(ingestion)
     user = auth.get("usernameKey") or "OperatorUserName"
     password = auth.get("passwordKey") or "OperatorPassword"
     yield from diagnosis.replace_credentials(where, secret["name"], user, password)

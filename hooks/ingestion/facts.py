@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from typing import Literal
 
 from hooks.clients.druid.values import Document, Supervisor, Task
 from hooks.core.errors import EffectError
@@ -33,8 +34,7 @@ MAX_MESSAGE_BYTES = 4096
 class SentWrite:
     """A write that this request sent to Druid, and Druid's response."""
 
-    verb: str
-    """Submit or ShutDown."""
+    verb: Literal["Submit", "ShutDown"]
     ok: bool
     response: str = field(repr=False)
 
@@ -59,7 +59,7 @@ class Facts:
     """The observed state.
 
     Attributes:
-        spec: None while the object is being deleted.
+        spec: the parsed spec; None while the object is being deleted.
         runs: the known runs, newest first.
         applied: the rules and the compaction config that this object has written to Druid.
         has_history: status.history exists, even if empty. If not, the status may have been lost.
@@ -187,6 +187,10 @@ class Facts:
         if self.spec is not None and (run is None or not run.accepted):
             return False
         return is_managed(self.spec, self.applied)
+
+    def find_run(self, id_: str) -> Run | None:
+        """Return the newest run with this task or supervisor ID, if any."""
+        return next((run for run in self.runs if run.id == id_), None)
 
     def with_new_run(self, run: Run) -> Facts:
         """Return a copy with this run as the newest."""

@@ -119,15 +119,19 @@ class IngestionHooks:
             return self._skip_cleanup(result.facts, parent)
         return _report(result, parent)
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, manifest: Manifest, services: Services) -> Diagnosis:
         """Diagnose an object without writing anything."""
-        is_deleting = manifests.deleting(found)
-        if is_deleting and (has_orphan_policy(found) or has_let_go_annotation(found)):
-            return explain.by_status(found)
-        reader = Reader(explain.request(found, services.kubernetes), services, self._router_hosts)
+        is_deleting = manifests.deleting(manifest)
+        if is_deleting and (has_orphan_policy(manifest) or has_let_go_annotation(manifest)):
+            return explain.by_status(manifest)
+        reader = Reader(
+            explain.request(manifest, services.kubernetes), services, self._router_hosts
+        )
         if is_deleting:
-            return explain.by_facts(found, reader.with_live_state(reader.recorded_for_deletion()))
-        return explain.by_facts(found, reader.observe())
+            return explain.by_facts(
+                manifest, reader.with_live_state(reader.recorded_for_deletion())
+            )
+        return explain.by_facts(manifest, reader.observe())
 
     def _reconcile(
         self, recorded: Facts, reader: Reader, events: Events
@@ -155,7 +159,8 @@ class IngestionHooks:
 
 
 def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Response:
-    facts, decision = result.facts, result.decision
+    facts = result.facts
+    decision = result.decision
     updated = status.build(facts, decision, parent)
     if isinstance(decision.verdict, Met):
         return Response(updated, finalized=facts.spec is None)

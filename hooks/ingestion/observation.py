@@ -76,7 +76,8 @@ class Reader:
         parsed = parse(parent, None if isinstance(text, EffectError) else text)
         spec = parsed if isinstance(parsed, Spec) else None
         facts = self._recorded(spec)
-        if spec and not (facts.has_history or facts.runs or is_operator_managed(parent)):
+        has_run_before = facts.has_history or bool(facts.runs) or is_operator_managed(parent)
+        if spec and not has_run_before:
             # Either the status was lost or nothing was submitted: look up the first run in Druid.
             facts = replace(facts, runs=(next_run((), spec, facts.now),))
         return replace(facts, spec=None, generation_submitted=False)
@@ -100,7 +101,8 @@ class Reader:
             return replace(facts, findings=())
         if facts.druid_error:
             return replace(facts, findings=(facts.druid_error,))
-        kubernetes, url = self.services.kubernetes, facts.connection.router.url
+        kubernetes = self.services.kubernetes
+        url = facts.connection.router.url
         peers = Peers(self.request.parent, url, kubernetes, self.router_hosts)
         wanted = comparison.policies(facts.spec, facts.applied, facts.written)
         readings = policies.read(wanted, self.druid(facts), peers)
@@ -109,7 +111,8 @@ class Reader:
 
     def with_stall(self, facts: Facts) -> Facts:
         """Find out whether a supervisor ingests rows. This can be slow, so it is read last."""
-        supervisor, counts = facts.supervisor, None
+        supervisor = facts.supervisor
+        counts = None
         if supervisor and supervisor.active_tasks and not supervisor.suspended:
             with suppress(EffectError):
                 counts = self.druid(facts).supervisor_rows(supervisor.id)
@@ -123,14 +126,18 @@ class Reader:
     def _recorded(self, spec: Spec | None) -> Facts:
         """Return the facts in the object itself, with legacy formats converted."""
         parent = self.request.parent
-        status, is_foreign = manifests.status(parent), is_operator_managed(parent)
-        runs, applied, has_history = from_status(status), Applied.of(status), "history" in status
+        status = manifests.status(parent)
+        is_foreign = is_operator_managed(parent)
+        runs = from_status(status)
+        applied = Applied.of(status)
+        has_history = "history" in status
         if not has_history and not is_foreign:
             runs = druid_operator.submitted_runs(parent, spec)
             applied = druid_operator.applied_policies(status, spec)
         owner, runs = first_release.upgrade(runs, Owner.of(parent))
         if spec is not None and not any(run.hash == spec.hash for run in runs):
             spec = replace(spec, legacy_hash=first_release.digest(spec.content))
+        ready_reason = manifests.condition(parent, READY).get("reason")
         return Facts(
             owner=owner,
             spec=spec,
@@ -141,8 +148,7 @@ class Reader:
             generation_submitted=is_generation_submitted(parent),
             stall=manifests.condition(parent, WARNING).get("message", ""),
             stored_offsets=StoredOffsets.of(status),
-            had_offsets_conflict=manifests.condition(parent, READY).get("reason")
-            == OFFSETS_CONFLICT,
+            had_offsets_conflict=ready_reason == OFFSETS_CONFLICT,
         )
 
     def _connection(self, facts: Facts) -> ResolvedConnection | Fault:
@@ -156,13 +162,15 @@ class Reader:
         clusters = [run.cluster for run in facts.obsolete if run.cluster]
         if facts.spec is None and clusters:
             target = target.model_copy(update={"druid_cluster": clusters[0]})
-        related, kubernetes = self.request.related, self.services.kubernetes
+        related = self.request.related
+        kubernetes = self.services.kubernetes
         return secrets.find(facts.owner, target, related, kubernetes, self.router_hosts)
 
     def _namespace(self, facts: Facts) -> Manifest | None:
         """Read the Namespace if an appending batch has yet to be submitted, and RBAC allows it."""
         run = facts.current
-        if facts.spec is None or not facts.spec.appends or (run is not None and run.accepted):
+        is_submitted = run is not None and run.accepted
+        if facts.spec is None or not facts.spec.appends or is_submitted:
             return None
         try:
             return self.services.kubernetes.get(NAMESPACES, facts.owner.namespace)
@@ -210,7 +218,8 @@ def _is_blocked(facts: Facts) -> bool:
 
 def _is_idle(facts: Facts) -> bool:
     """Return whether nothing can have changed in Druid and nothing is due to be sent."""
-    spec, run = facts.spec, facts.current
+    spec = facts.spec
+    run = facts.current
     if spec is None:
         return not facts.obsolete and not facts.manages_policies
     if spec.streaming or not facts.has_history or facts.obsolete:
@@ -220,4 +229,5 @@ def _is_idle(facts: Facts) -> bool:
     is_lost = run.state == "Lost" and seconds_since(run.ended_at, facts.now) >= VISIBILITY_SECONDS
     has_ended = is_lost or run.state in ("Succeeded", "Failed")
     is_due = facts.retry_in == 0 or facts.manages_policies
-    return has_ended and not is_due and (facts.generation_submitted or facts.is_batch_suspended)
+    has_nothing_to_submit = facts.generation_submitted or facts.is_batch_suspended
+    return has_ended and not is_due and has_nothing_to_submit

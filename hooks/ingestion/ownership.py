@@ -50,7 +50,8 @@ _NESTED_CONTEXTS = {"autocompact": "taskContext", "scheduled_batch": "context"}
 
 def _with_nested_ownership(content: Document, ownership: str) -> Document:
     """Add the ownership metadata to the nested context, if this supervisor type needs that."""
-    key, inner = _NESTED_CONTEXTS.get(str(content.get("type"))), content.get("spec")
+    key = _NESTED_CONTEXTS.get(str(content.get("type")))
+    inner = content.get("spec")
     if key is None or not isinstance(inner, dict):
         return content
     context = inner.get(key) or {}

@@ -180,8 +180,8 @@ _NO_INGESTION = Fault(
 
 def permanent_failure(error: str) -> Fault | None:
     """Explain a task error that no retry can fix; return None for any other."""
-    found = (fault for text, fault in _PERMANENT_ERRORS.items() if text.lower() in error.lower())
-    fault = _NO_INGESTION if error == sql.SELECT_DATASOURCE else next(found, None)
+    known = (fault for text, fault in _PERMANENT_ERRORS.items() if text.lower() in error.lower())
+    fault = _NO_INGESTION if error == sql.SELECT_DATASOURCE else next(known, None)
     if fault is None:
         return None
     return Fault(fault.reason, f"{fault.message}. Druid: {error}")

@@ -52,7 +52,7 @@ class Run:
     Attributes:
         id: the requested ID, or the one that Druid assigned.
         number: counts the object's runs from 1; 0 for a run that was submitted elsewhere.
-        hash: of the content; empty if another controller submitted different content.
+        hash: the digest of the content; empty if another controller submitted different content.
         type, cluster, datasource: the target of the submission.
         submitted_at: when the run was recorded.
         ended_at: when it was first observed as finished or missing.
@@ -64,7 +64,7 @@ class Run:
         retries: how many consecutive runs of the same content failed before it.
         adopted: it was taken over through an annotation, which applies only once.
         requested_id: the supervisor ID that was requested, if Druid assigned another.
-        copy_hash: of Druid's copy of a supervisor right after the submission, to detect drift.
+        copy_hash: the digest of Druid's copy of a supervisor after its submission, to detect drift.
         suspended: the value of spec.suspend that was last applied to a supervisor.
         rows: the row counts of the task's report, formatted for the status.
     """
@@ -130,22 +130,20 @@ _REQUIRED = ("id", "attempt", "specHash", "state")
 def to_status(runs: Iterable[Run]) -> list[Manifest]:
     """Return status.history: the newest runs, and any that may be active."""
     wanted = [run for index, run in enumerate(runs) if index < HISTORY_LENGTH or run.is_active]
-    kept = wanted[:MAX_HISTORY_ENTRIES]
-    entries = ({key: getattr(run, name) for key, name in _KEYS.items()} for run in kept)
-    return [
-        {
-            key: value
-            for key, value in entry.items()
-            if value or key in _REQUIRED or (key == "suspended" and value is not None)
-        }
-        for entry in entries
-    ]
+    return [_entry(run) for run in wanted[:MAX_HISTORY_ENTRIES]]
+
+
+def _entry(run: Run) -> Manifest:
+    """Return an entry without its empty optional fields. `suspended: false` is not empty."""
+    fields = {key: getattr(run, name) for key, name in _KEYS.items()}
+    always_kept = _REQUIRED if run.suspended is None else (*_REQUIRED, "suspended")
+    return {key: value for key, value in fields.items() if value or key in always_kept}
 
 
 def from_status(status: Manifest) -> tuple[Run, ...]:
     """Parse status.history, skipping malformed entries."""
-    found = (_parse_run(entry) for entry in status.get("history") or () if isinstance(entry, dict))
-    return tuple(run for run in found if run is not None)
+    parsed = (_parse_run(entry) for entry in status.get("history") or () if isinstance(entry, dict))
+    return tuple(run for run in parsed if run is not None)
 
 
 def _parse_run(entry: Manifest) -> Run | None:

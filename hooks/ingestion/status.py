@@ -107,7 +107,9 @@ def _is_suspended(facts: Facts) -> bool | None:
 
 def _task(facts: Facts, previous: Manifest) -> Manifest | None:
     """Return status.task for the current run, or else for the last one that Druid accepted."""
-    run, task, stored = facts.current, facts.task, previous.get("task")
+    run = facts.current
+    task = facts.task
+    stored = previous.get("task")
     if facts.spec is None or facts.spec.streaming:
         return None
     if run is None or run.state not in _TASK_STATES:
@@ -153,7 +155,8 @@ def _conditions(facts: Facts, decision: Decision[Action], parent: Manifest) -> l
 
 
 def _met(facts: Facts, type_: str) -> Condition:
-    run, spec = facts.current, facts.desired
+    run = facts.current
+    spec = facts.desired
     if type_ == "Accepted":
         message = ". ".join(_warnings(facts)) or "the spec is valid"
         return Condition(type_, "True", reasons.ACCEPTED, message)
@@ -210,13 +213,14 @@ def _unchanged(type_: str, parent: Manifest) -> Condition:
     status: Literal["True", "False", "Unknown"] = "Unknown"
     if before.get("status") in ("True", "False"):
         status = before["status"]
-    reason, message = before.get("reason"), before.get("message")
-    reason, message = reason or reasons.RECONCILING, message or "not checked yet"
+    reason = before.get("reason") or reasons.RECONCILING
+    message = before.get("message") or "not checked yet"
     return Condition(type_, status, str(reason), str(message), conclusive=False)
 
 
 def _suspended_condition(facts: Facts, parent: Manifest) -> Condition:
-    suspended, streaming = _is_suspended(facts), facts.spec is not None and facts.spec.streaming
+    suspended = _is_suspended(facts)
+    streaming = facts.spec is not None and facts.spec.streaming
     if suspended is None:
         return _unchanged(SUSPENSION, parent)
     if suspended:
@@ -241,7 +245,8 @@ def _complete(
     status: Manifest, current: list[Condition], parent: Manifest, now: datetime
 ) -> Manifest:
     """Add the conditions and the generation; lastUpdateTime changes only with another field."""
-    previous, generation = manifests.status(parent), manifests.generation(parent)
+    previous = manifests.status(parent)
+    generation = manifests.generation(parent)
     conditions = set_conditions(
         previous.get("conditions") or (),
         [replace(one, message=one.message[:MAX_MESSAGE]) for one in current],

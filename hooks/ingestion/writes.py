@@ -93,7 +93,8 @@ def _act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
             return read_druid(replace(facts, resubmit_error=error), druid)
         case Suspend(id_) | Resume(id_):
             suspend = isinstance(action, Suspend)
-            (druid.suspend if suspend else druid.resume)(id_)
+            send = druid.suspend if suspend else druid.resume
+            send(id_)
             run = next(run for run in facts.runs if run.id == id_)
             return read_druid(facts.with_run(run, replace(run, suspended=suspend)), druid)
         case WritePolicy(pending):
@@ -106,7 +107,8 @@ def _act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
 
 
 def _submit(facts: Facts, druid: Cluster, record: Record) -> Facts:
-    run, spec = facts.run, facts.desired
+    run = facts.run
+    spec = facts.desired
     result = druid.submit(spec.endpoint, request_body(run, spec, facts.namespace), id=run.id)
     if result.accepted:
         reason = events.SUPERVISOR_SUBMITTED if spec.streaming else events.TASK_SUBMITTED
@@ -140,15 +142,16 @@ def _stop(action: Action, id_: str, facts: Facts, druid: Cluster, record: Record
     That can take longer than the request's deadline, so a timeout is not a failure. The next read
     shows the result.
     """
+    stop = druid.terminate if isinstance(action, Terminate) else druid.shut_down
     try:
-        (druid.terminate if isinstance(action, Terminate) else druid.shut_down)(id_)
+        stop(id_)
     except DruidUnavailable as error:
         if type(error) is not DruidUnavailable:  # a subclass means that Druid refused
             raise
     reason = events.SUPERVISOR_STOPPED if isinstance(action, Terminate) else events.TASK_STOPPED
     occurrence = f"{id_} {facts.fingerprint}"  # the request is repeated until the run has stopped
     record(events.Event(reason, f"Asked Druid to stop {id_}", occurrence))
-    run = next((run for run in facts.runs if run.id == id_), None)
+    run = facts.find_run(id_)
     if run is not None:
         facts = facts.with_run(run, transitions.stop_requested(run, facts.now))
     sent = SentWrite("ShutDown", ok=True, response=f"ended: {id_}")

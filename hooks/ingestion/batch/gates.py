@@ -45,7 +45,8 @@ def succeeded(facts: Facts) -> Verdict[Action]:
     if run.state == "Running":
         note = "; spec.suspend does not stop a submitted task" if facts.is_batch_suspended else ""
         return Wait(reasons.TASK_RUNNING, f"task {run.id} is running{note}")
-    reason, text = reasons.TASK_FAILED, f"task {run.id} failed: {run.error}"
+    reason = reasons.TASK_FAILED
+    text = f"task {run.id} failed: {run.error}"
     if run.state == "Lost":
         reason = reasons.TASK_LOST
         text = (

@@ -59,8 +59,8 @@ def _tasks_of_same_name(spec: Spec, druid: Cluster) -> list[Task]:
     # Subtasks inherit the context, so only the ID tells them from the submitted task.
     pattern = re.compile(re.escape(task_prefix(spec.owner, spec.type)) + "[0-9a-f]{32}")
     tasks = druid.tasks(type_, spec.datasource)
-    found = (task for task in tasks if task.state != "FAILED" and pattern.fullmatch(task.id))
-    return sorted(found, key=lambda task: task.created, reverse=True)
+    matching = (task for task in tasks if task.state != "FAILED" and pattern.fullmatch(task.id))
+    return sorted(matching, key=lambda task: task.created, reverse=True)
 
 
 def _is_from_other_namespace(task: Task, ownership: Ownership, namespace: Manifest) -> bool:

@@ -43,7 +43,8 @@ def observe(facts: Facts, druid: Cluster) -> Facts:
 
 def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
     """Update a run from its task, after verifying that the task belongs to this object."""
-    task, is_current = druid.task(run.id), run == facts.current
+    task = druid.task(run.id)
+    is_current = run == facts.current
     if task is None:
         return facts.with_run(run, transitions.unlisted(run, facts.now, is_current=is_current))
     # A derived ID includes the object's UID, so the task is ours. But while the run is Submitting,
@@ -59,13 +60,15 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
                 return replace(facts, conflict=_id_conflict(run.id))
             return replace(facts.with_run(run, None), conflict=None)
         identified = replace(run, hash=ownership.hash if ownership else run.hash)
-        facts, run = facts.with_run(run, identified), identified
+        facts = facts.with_run(run, identified)
+        run = identified
     if run != facts.current:  # its hash may have changed
         return facts.with_run(run, transitions.obsolete_task_listed(run, task, facts.now))
     report = _report(task, druid)
     if isinstance(report, OutOfTime):  # a result is recorded only once, so wait for its report
         return facts
-    rows, error = _row_counts(report), _failure(run, task, report, facts)
+    rows = _row_counts(report)
+    error = _failure(run, task, report, facts)
     updated = transitions.task_listed(run, task, facts.now, rows=rows, error=error)
     return replace(facts.with_run(run, updated), task=task)
 
@@ -130,15 +133,15 @@ def _find_unrecorded_runs(facts: Facts, druid: Cluster) -> Facts:
     if template is None:
         return facts
     first = next_number(facts.runs)
-    found = None
+    unrecorded = None
     for number in range(first, first + MAX_LOOKUPS):
         id_ = task_id(facts.owner, number, template.type)
         if druid.task(id_) is None:
             break
-        found = Run(
+        unrecorded = Run(
             id_, number, "", template.type, template.cluster, datasource=template.datasource
         )
-    return _observe_run(found, facts.with_new_run(found), druid) if found else facts
+    return _observe_run(unrecorded, facts.with_new_run(unrecorded), druid) if unrecorded else facts
 
 
 def _select_run(facts: Facts, druid: Cluster) -> Facts:
@@ -170,18 +173,25 @@ def _record_new_run(facts: Facts, druid: Cluster, *, retries: int = 0) -> Facts:
     if any(run.id == spec.explicit_id and run.accepted for run in facts.runs):
         return replace(facts, conflict=_id_conflict(spec.explicit_id))
     # An unconfirmed run with the same ID need not be waited for: Druid accepts only one of the two.
-    reused = next((run for run in facts.runs if run.id == new.id), None)
+    reused = facts.find_run(new.id)
     if any(run != reused for run in facts.obsolete):
         return facts
     if not facts.runs and spec.adopt_id:
         return _adopt(new, facts, druid)
-    if spec.appends and not spec.explicit_id and not any(run.accepted for run in facts.runs):
+    if _needs_rebuild_check(facts):
         new = rebuild.check(new, spec, facts.namespace, druid)
     if new.state == "Held":
         # An unconfirmed run of other content may still reach Druid: wait until that is settled.
         return facts if reused else facts.with_new_run(new)
     facts = facts.with_run(reused, None) if reused else facts
     return replace(facts.with_new_run(new), just_recorded=True)
+
+
+def _needs_rebuild_check(facts: Facts) -> bool:
+    """Return whether this is the first run of an appending batch whose ID a rebuild changes."""
+    spec = facts.desired
+    has_run_before = any(run.accepted for run in facts.runs)
+    return spec.appends and not spec.explicit_id and not has_run_before
 
 
 def _adopt(new: Run, facts: Facts, druid: Cluster) -> Facts:
@@ -193,8 +203,8 @@ def _adopt(new: Run, facts: Facts, druid: Cluster) -> Facts:
             " druid.apache.org/adopt-id"
         )
         return replace(facts, conflict=Fault(TASK_LOST, text))
-    found = transitions.adopted(new, id_)
-    return _observe_run(found, replace(facts, runs=(found,)), druid)
+    adopted = transitions.adopted(new, id_)
+    return _observe_run(adopted, replace(facts, runs=(adopted,)), druid)
 
 
 def _id_conflict(id_: str) -> Fault:

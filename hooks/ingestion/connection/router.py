@@ -66,9 +66,11 @@ def find(
         EffectError: a Kubernetes read failed.
     """
     services = related.get("Service.v1", {}).values()
-    found = [service for service in services if _is_router_service(service, namespace, connection)]
+    routers = [
+        service for service in services if _is_router_service(service, namespace, connection)
+    ]
     fault = None
-    for candidate in sorted(found, key=lambda one: (_is_headless(one), manifests.name(one))):
+    for candidate in sorted(routers, key=lambda one: (_is_headless(one), manifests.name(one))):
         service = kubernetes.get(SERVICES, manifests.name(candidate), namespace)
         if service is not None and _is_router_service(service, namespace, connection):
             address = _address(service, hosts, tls=connection.tls is not None)
@@ -96,7 +98,8 @@ def _is_headless(service: Manifest) -> bool:
 
 
 def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address | Fault:
-    name, spec = manifests.name(service), service.get("spec") or {}
+    name = manifests.name(service)
+    spec = service.get("spec") or {}
     ports = [port for port in spec.get("ports") or () if port.get("protocol", "TCP") == "TCP"]
     port = _port(ports, tls=tls)
     if port is None:
@@ -128,7 +131,7 @@ def _port(ports: Sequence[Manifest], *, tls: bool) -> Manifest | None:
     encrypted = [port for port in ports if _is_tls_port(port)]
     plain = [port for port in ports if not _is_tls_port(port)]
     named = _well_known_port(plain)
-    if named is None and len(plain) == 1 and (len(ports) == 1 or encrypted):
+    if named is None and len(plain) == 1:
         named = plain[0]
     choices = (_first(encrypted), named) if tls else (named, _first(encrypted))
     return next((port for port in choices if port is not None), None)

@@ -80,7 +80,8 @@ def find(
     address = router.find(related, kubernetes, owner.namespace, connection, hosts)
     if isinstance(address, Fault):
         return address
-    auth, tls = connection.auth or Auth(), connection.tls or Tls()
+    auth = connection.auth or Auth()
+    tls = connection.tls or Tls()
     verified = address.url.startswith("https:") and not tls.insecure_skip_verify
     if auth.secret_ref.name and address.outside and not verified:
         return Fault(
@@ -103,11 +104,13 @@ def _router_with_tls(url: str, tls: Tls, owner: Owner, kubernetes: Kubernetes) -
     """Return the Router with the CA and client certificate from the object's namespace."""
     ca_pem = client_pem = None
     if name := tls.ca_secret_ref.name:
-        key, path = tls.ca_secret_ref.key or "ca.crt", "spec.tls.caSecretRef"
+        key = tls.ca_secret_ref.key or "ca.crt"
+        path = "spec.tls.caSecretRef"
         secret = _read_allowed(owner, kubernetes, (owner.namespace, name), (key,), path)
         ca_pem = _value(secret, owner.namespace, key, f"{path}.key")
     if name := tls.client_cert_secret_ref.name:
-        keys, path = ("tls.crt", "tls.key"), "spec.tls.clientCertSecretRef"
+        keys = ("tls.crt", "tls.key")
+        path = "spec.tls.clientCertSecretRef"
         secret = _read_allowed(owner, kubernetes, (owner.namespace, name), keys, path)
         chain, private = (_value(secret, owner.namespace, key, path) for key in keys)
         client_pem = (chain, private)
@@ -180,7 +183,8 @@ def _credentials(auth: Auth, owner: Owner, kubernetes: Kubernetes) -> tuple[Secr
             text = ""
         text = text.removesuffix("\n").removesuffix("\r")
         is_username = not texts  # in basic authentication, the first colon ends the username
-        if not text or "\0" in text or (is_username and ":" in text):
+        has_invalid_character = "\0" in text or (is_username and ":" in text)
+        if not text or has_invalid_character:
             raise _UnusableSecret(_key_fault(secret, namespace, key, path))
         texts.append(text)
     username, password = texts

@@ -31,8 +31,10 @@ MAX_SPEC_BYTES = 256 * 1024
 
 def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
     """Return the run that druid-operator submitted, according to the status that it wrote."""
-    status, declared = manifests.status(parent), parent.get("spec") or {}
-    id_, text = status.get("taskId"), status.get(CURRENT_SPEC)
+    status = manifests.status(parent)
+    declared = parent.get("spec") or {}
+    id_ = status.get("taskId")
+    text = status.get(CURRENT_SPEC)
     if not isinstance(id_, str) or not id_:
         return ()
     if spec is None:
@@ -59,7 +61,8 @@ def submitted_runs(parent: Manifest, spec: Spec | None) -> tuple[Run, ...]:
 
 def applied_policies(status: Manifest, spec: Spec | None) -> Applied:
     """Return what druid-operator applied: it recorded only the rules, without their datasource."""
-    applied, rules = Applied.of(status), status.get("rules")
+    applied = Applied.of(status)
+    rules = status.get("rules")
     if isinstance(status.get("applied"), dict) or spec is None or not spec.datasource:
         return applied
     if not isinstance(rules, list) or not rules:
@@ -96,7 +99,9 @@ def previous_fields(status: Manifest) -> dict[str, str]:
 
 def status_fields(facts: Facts, previous: Manifest, decision: Decision[object]) -> Manifest:
     """Return druid-operator's status fields; the two that the CRD requires are always present."""
-    run, spec, sent = facts.current, facts.spec, facts.sent
+    run = facts.current
+    spec = facts.spec
+    sent = facts.sent
     verb = "Update" if previous.get("taskId") else "Create"
     if run is not None and run.accepted and spec is not None:
         required = {"taskId": run.id, CURRENT_SPEC: _spec_for_status(spec)}

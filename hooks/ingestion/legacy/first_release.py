@@ -22,12 +22,12 @@ def upgrade(runs: Sequence[Run], owner: Owner) -> tuple[Owner, tuple[Run, ...]]:
     """Return the runs in today's format, and an owner that has adopted that release's tasks."""
     legacy = [run for run in runs if _has_legacy_id(run, owner)]
     # That release numbered runs per content, so the number also counts the retries.
-    found = (
+    upgraded = (
         replace(run, retries=run.retries or run.number - 1) if run in legacy else run
         for run in runs
     )
     approved = owner.approved | {run.id for run in legacy}
-    return replace(owner, approved=approved), tuple(found)
+    return replace(owner, approved=approved), tuple(upgraded)
 
 
 def _has_legacy_id(run: Run, owner: Owner) -> bool:
@@ -77,4 +77,8 @@ def _number(number: Decimal) -> str:
     sign, digits, exponent = number.as_tuple()
     text = "".join(map(str, digits)).lstrip("0")
     kept = text.rstrip("0")
-    return f"{'-' if sign else ''}{kept}e{int(exponent) + len(text) - len(kept)}" if kept else "0"
+    if not kept:
+        return "0"
+    minus = "-" if sign else ""
+    zeros = int(exponent) + len(text) - len(kept)
+    return f"{minus}{kept}e{zeros}"

@@ -22,7 +22,7 @@ class Refusal:
     """A write that Druid did not accept.
 
     Attributes:
-        digest: of the content and of Facts.fingerprint; a change triggers another attempt.
+        digest: the digest of the content and Facts.fingerprint; a change triggers another attempt.
         error: Druid's message, without secrets.
         since, tried_at: the times of the first and the last transient failure; empty if the
             rejection is permanent.
@@ -50,7 +50,7 @@ class Applied:
 
     Attributes:
         datasource: the datasource that the rules and the compaction config belong to.
-        compaction, rules: digests; empty if this object has applied none.
+        compaction, rules: the digest of each applied value; empty if this object has applied none.
         compactor: what runs the compaction; empty until that has been observed.
         refusals: the failed writes, at most one per kind.
         contents: status.rules and status.compaction, the values behind the digests.
@@ -84,12 +84,12 @@ class Applied:
 
     def to_status(self) -> Manifest:
         """Return status.applied, without empty fields."""
-        found: Manifest = {name: getattr(self, name) for name in _STRING_FIELDS}
-        found["refusals"] = [
+        entry: Manifest = {name: getattr(self, name) for name in _STRING_FIELDS}
+        entry["refusals"] = [
             {key: text for key, name in _REFUSAL_KEYS.items() if (text := getattr(one, name))}
             for one in self.refusals
         ]
-        return {name: value for name, value in found.items() if value}
+        return {name: value for name, value in entry.items() if value}
 
 
 _STRING_FIELDS = ("datasource", "compaction", "rules", "compactor")

@@ -33,7 +33,7 @@ class PendingWrite:
     """A pending write.
 
     Attributes:
-        hash: digest of the content; empty for a removal.
+        hash: the digest of the content; empty for a removal.
     """
 
     kind: Kind
@@ -43,8 +43,10 @@ class PendingWrite:
     def refusal(self, applied: Applied, fingerprint: str) -> Refusal | None:
         """Return the recorded failure of this write, unless its inputs have changed since."""
         expected = digest(self.datasource, self.hash, fingerprint)
-        found = (one for one in applied.refusals if (one.kind, one.digest) == (self.kind, expected))
-        return next(found, None)
+        matching = (
+            one for one in applied.refusals if (one.kind, one.digest) == (self.kind, expected)
+        )
+        return next(matching, None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +90,8 @@ def is_managed(spec: Spec | None, applied: Applied) -> bool:
     """Return whether there are rules or a compaction config to apply, verify or remove."""
     if spec is None:
         return bool(applied.compaction)
-    return bool(applied.to_status() or (spec.datasource and (spec.rules or spec.compaction)))
+    is_specified = bool(spec.datasource and (spec.rules or spec.compaction))
+    return bool(applied.to_status()) or is_specified
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +99,7 @@ class Policy:
     """The rules or the compaction config of one datasource, as this object wants them.
 
     Attributes:
-        desired: None if the object specifies none, so that what it applied is removed.
+        desired: the value in the spec; None if it has none, so that what was applied is removed.
         applied: what it has written to this datasource.
         is_left_behind: the spec now names another datasource, or the object is being deleted.
         restore_drift: a change that was made in Druid is overwritten.
@@ -153,7 +156,8 @@ def policies(
     spec: Spec | None, applied: Applied, written: frozenset[PendingWrite]
 ) -> tuple[Policy, ...]:
     """Return the policies to read: first any that a previous datasource has, then the spec's."""
-    datasource, previous = spec.datasource if spec else "", []
+    datasource = spec.datasource if spec else ""
+    previous = []
     if applied.datasource != datasource:
         previous = [Policy("compaction", None, applied, is_left_behind=True)]
         applied = Applied(datasource)
@@ -174,26 +178,30 @@ def compare(applied: Applied, readings: Sequence[Reading]) -> tuple[Applied, tup
         if finding := mismatch(previous):
             return applied, (finding,)
         applied = applied.record("compaction", None)
-    found: dict[Kind, Finding | None] = {}
+    findings: dict[Kind, Finding | None] = {}
     for reading in readings:
-        kind, finding = reading.policy.kind, mismatch(reading)
-        found[kind] = finding or _compactor_problem(reading)
+        kind = reading.policy.kind
+        finding = mismatch(reading)
+        findings[kind] = finding or _compactor_problem(reading)
         if finding is None:
             applied = applied.record(kind, reading.policy.desired or None)
             applied = replace(applied, compactor=reading.compactor or applied.compactor)
-    pending = {kind for kind, one in found.items() if isinstance(one, PendingWrite | EffectError)}
+    pending = {
+        kind for kind, one in findings.items() if isinstance(one, PendingWrite | EffectError)
+    }
     is_in_use = pending or any(reading.policy.desired for reading in readings)
     applied = replace(
         applied,
         datasource=readings[0].policy.datasource if is_in_use else "",
         refusals=tuple(one for one in applied.refusals if one.kind in pending),
     )
-    return applied, tuple(filter(None, found.values()))
+    return applied, tuple(filter(None, findings.values()))
 
 
 def mismatch(reading: Reading) -> Finding | None:
     """Return why a policy is not known to be as desired in Druid; None if it is."""
-    policy, actual = reading.policy, reading.actual
+    policy = reading.policy
+    actual = reading.actual
     if isinstance(actual, EffectError):
         return actual
     if not policy.desired:
@@ -232,11 +240,13 @@ def _holds(peer: Peer, reading: Reading) -> bool:
 
 
 def _overwrite_or_drift(reading: Reading) -> PendingWrite | Drift | None:
-    policy, name = reading.policy, reading.holder
+    policy = reading.policy
+    name = reading.holder
     if _is_supervisor(reading):
         name = "a DruidIngestion with an autocompact supervisor"
     is_written = policy.write in policy.written
-    if not name and (policy.is_edited or (policy.restore_drift and not is_written)):
+    should_restore = policy.restore_drift and not is_written
+    if not name and (policy.is_edited or should_restore):
         return policy.write
     path = difference(policy.kind, policy.desired, reading.actual)
     return Drift(policy.kind, path, name, after_write=is_written) if path else None
@@ -262,7 +272,8 @@ def _is_supervisor(reading: Reading) -> bool:
 
 def _is_still_as_applied(reading: Reading) -> bool:
     """Return whether Druid has what this object applied, as far as it can be read."""
-    policy, actual = reading.policy, reading.actual
+    policy = reading.policy
+    actual = reading.actual
     if not actual or _is_supervisor(reading):
         return False
     ours = policy.applied.contents.get(policy.kind)

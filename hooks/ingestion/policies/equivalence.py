@@ -19,8 +19,11 @@ _PERIOD = re.compile(
         r"(-?\d{1,12}(?:\.\d{1,9})?)"
     )
 )
+"""An ISO 8601 period, such as `P1M` or `P2DT1.5S`, with a group for each of its seven units."""
 _DATE = re.compile(r"(\d{4})(?:-(\d\d?))?(?:-(\d\d?))?(?:T(.*))?")
+"""A date whose later parts are optional, such as `2026`, `2026-3` or `2026-03-01T12:00Z`."""
 _BYTES = re.compile(r"(\d{1,19})([KMGTP])(IB?)?")
+"""A size in uppercase, such as `500M` (decimal) or `2GIB` (binary)."""
 _GRANULARITIES = {
     "SECOND": "PT1S",
     "MINUTE": "PT1M",
@@ -68,7 +71,8 @@ def _differences(path: str, desired: object, actual: object) -> Iterator[str]:
     key = path.rpartition(".")[2]
     if desired in (None, -1) or path.endswith(_COMPUTED):  # null and -1 select Druid's default
         return
-    desired, actual = _expanded(key, desired), _expanded(key, actual)
+    desired = _expanded(key, desired)
+    actual = _expanded(key, actual)
     if isinstance(desired, dict) and isinstance(actual, dict):
         if key == "tieredReplicants" and desired.keys() != actual.keys():
             yield path
@@ -108,16 +112,18 @@ def _scalar(value: object) -> object:
     if _NUMBER.fullmatch(text):
         return Decimal(text)
     if size := _BYTES.fullmatch(text):
-        return int(size[1]) * (1024 if size[3] else 1000) ** ("KMGTP".index(size[2]) + 1)
+        base = 1024 if size[3] else 1000
+        exponent = "KMGTP".index(size[2]) + 1
+        return int(size[1]) * base**exponent
     return _period(text) or text
 
 
 def _period(text: str) -> tuple[int, float] | None:
     """Return an ISO 8601 period as months and seconds, or None if the text is not one."""
-    found = _PERIOD.fullmatch(text)
-    if found is None:
+    match = _PERIOD.fullmatch(text)
+    if match is None:
         return None
-    years, months, weeks, days, hours, minutes, seconds = map(float, found.groups("0"))
+    years, months, weeks, days, hours, minutes, seconds = map(float, match.groups("0"))
     total_minutes = ((weeks * 7 + days) * 24 + hours) * 60 + minutes
     return int(years * 12 + months), total_minutes * 60 + seconds
 
@@ -126,7 +132,8 @@ def _interval(text: str) -> str:
     """Return an ISO 8601 interval as two UTC instants; unchanged if it cannot be parsed."""
     start, _, end = text.partition("/")
     try:
-        before, after = _period(start), _period(end)
+        before = _period(start)
+        after = _period(end)
         first = _shifted(_instant(end), -before[0], -before[1]) if before else _instant(start)
         last = _shifted(first, *after) if after else _instant(end)
     except (ValueError, OverflowError):

@@ -44,18 +44,18 @@ def _unresolved(facts: Facts) -> Wait | Stuck | None:
             return Stuck(reasons.COMPACTION_REJECTED, f"{problem}: {facts.redact(finding.error)}")
         if isinstance(finding, Drift):
             where = f"datasource {facts.applied.datasource} in Druid"
-            found = f"spec.ingestion.{finding.path} differs from {where}"
+            difference = f"spec.ingestion.{finding.path} differs from {where}"
             if finding.holder:
                 fix = f"specify the same {finding.kind} in both objects, or in only one"
                 return Stuck(
                     reasons.DRIFTED,
-                    f"{found}, which {finding.holder} configures: {fix}",
+                    f"{difference}, which {finding.holder} configures: {fix}",
                     Remedy.EDIT,
                 )
             restore = (
                 "" if finding.after_write else ", or set spec.drift to Restore to overwrite it"
             )
-            return Stuck(reasons.DRIFTED, f"{found}: copy Druid's value to the spec{restore}")
+            return Stuck(reasons.DRIFTED, f"{difference}: copy Druid's value to the spec{restore}")
     return None
 
 

@@ -34,8 +34,8 @@ def _read(policy: Policy, druid: Cluster, peers: Peers) -> Reading:
     reading = Reading(policy, _value(policy, druid))
     if comparison.depends_on_peers(reading):
         is_removing_rules = policy.kind == "rules" and not policy.desired
-        found = peers.find(policy.kind, policy.datasource, unapplied=is_removing_rules)
-        reading = replace(reading, holder=comparison.holder(reading, found))
+        others = peers.find(policy.kind, policy.datasource, unapplied=is_removing_rules)
+        reading = replace(reading, holder=comparison.holder(reading, others))
     if policy.kind == "compaction" and policy.desired and not comparison.mismatch(reading):
         return _with_compactor(reading, druid)
     return reading

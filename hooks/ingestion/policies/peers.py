@@ -21,6 +21,7 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _SERVICE_HOST = re.compile(r"[^.]+\.[^.]+\.svc(?=[.:])")
+"""Matches `router.druid.svc` in `router.druid.svc:8888`, also with a cluster domain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,11 +72,14 @@ class Peers:
                 name = f"DruidIngestion {manifests.name(other)}"
             hosts = {_host(self.router_url), _host(self._router_url(other))}
             # Two different Services are different clusters, but any other host may be an alias.
-            if len(hosts) == 1 or (all(hosts) and not all(one.endswith(".svc") for one in hosts)):
-                yield Peer(name, content, applied.get(field, ""), same_druid=len(hosts) == 1)
+            may_be_alias = all(hosts) and not all(one.endswith(".svc") for one in hosts)
+            is_same_druid = len(hosts) == 1
+            if is_same_druid or may_be_alias:
+                yield Peer(name, content, applied.get(field, ""), same_druid=is_same_druid)
 
     def _candidates(self, datasource: str, *, unapplied: bool) -> Iterator[Manifest]:
-        selectors = [{"status.applied.datasource": re.sub(r"[\\,=]", r"\\\g<0>", datasource)}]
+        escaped = re.sub(r"[\\,=]", r"\\\g<0>", datasource)  # `a,b` becomes `a\,b`
+        selectors = [{"status.applied.datasource": escaped}]
         if unapplied:
             selectors.append({"metadata.namespace": manifests.namespace(self.parent)})
         for fields in selectors:
@@ -83,9 +87,10 @@ class Peers:
                 is_parent = manifests.uid(listed) == manifests.uid(self.parent)
                 if is_parent or manifests.deleting(listed):
                     continue
-                name, namespace = manifests.name(listed), manifests.namespace(listed)
-                if found := self.kubernetes.get(INGESTIONS, name, namespace):
-                    yield found
+                name = manifests.name(listed)
+                namespace = manifests.namespace(listed)
+                if manifest := self.kubernetes.get(INGESTIONS, name, namespace):
+                    yield manifest
 
     def _datasource(self, other: Manifest) -> str:
         spec = parse(other, configmap.read(other, self.kubernetes))
@@ -93,7 +98,8 @@ class Peers:
 
     def _router_url(self, other: Manifest) -> str:
         """Return the URL of another object's Router, or "" if it has none."""
-        namespace, theirs = manifests.namespace(other), connection(other)
+        namespace = manifests.namespace(other)
+        theirs = connection(other)
         if theirs is None:
             return ""
         ours = (manifests.namespace(self.parent), self.parent["spec"]["druidCluster"])
@@ -101,8 +107,8 @@ class Peers:
             return self.router_url
         services = self.kubernetes.labelled(router.SERVICES, namespace, "component=router")
         related = {"Service.v1": services}
-        found = router.find(related, self.kubernetes, namespace, theirs, self.router_hosts)
-        return found.url if isinstance(found, router.Address) else ""
+        address = router.find(related, self.kubernetes, namespace, theirs, self.router_hosts)
+        return address.url if isinstance(address, router.Address) else ""
 
 
 def _content(other: Manifest, field: str) -> object:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.clients.druid.cluster import Cluster
+from hooks.clients.druid.values import WriteResult
 from hooks.core.conditions import format_time
 from hooks.ingestion.policies.applied import Applied, Refusal
 from hooks.ingestion.policies.comparison import Finding, PendingWrite
@@ -56,14 +57,7 @@ def write(
     Raises:
         EffectError: the outcome is unknown.
     """
-    result, druid = None, context.druid
-    if pending.kind == "rules":
-        rules = spec.rules if spec and pending.hash else None
-        result = druid.set_rules(pending.datasource, rules or ())
-    elif spec and pending.hash:
-        result = druid.set_compaction(pending.datasource, spec.compaction or {})
-    else:
-        druid.delete_compaction(pending.datasource)
+    result = _send(pending, spec, context.druid)
     previous = next((one for one in applied.refusals if one.kind == pending.kind), None)
     others = tuple(one for one in applied.refusals if one is not previous)
     if result is not None and not result.accepted:
@@ -77,3 +71,14 @@ def write(
     content = getattr(spec, pending.kind) if pending.hash else None
     compactor = applied.compactor if pending.kind == "rules" else ""  # observed after the write
     return replace(applied.record(pending.kind, content), refusals=others, compactor=compactor)
+
+
+def _send(pending: PendingWrite, spec: Spec | None, druid: Cluster) -> WriteResult | None:
+    """Send the write. Removing a compaction config has no result: it succeeds or raises."""
+    if pending.kind == "rules":
+        rules = spec.rules if spec and pending.hash else None
+        return druid.set_rules(pending.datasource, rules or ())
+    if spec and pending.hash:
+        return druid.set_compaction(pending.datasource, spec.compaction or {})
+    druid.delete_compaction(pending.datasource)
+    return None

@@ -30,8 +30,8 @@ def rules(parent: Manifest) -> list[Manifest]:
 def from_request(request: Request) -> Text:
     """Return the text from the request's related objects."""
     name, key = config_maps.of_ingestion(request.parent)
-    found = request.related.get("ConfigMap.v1", {}).values()
-    return _text(next((one for one in found if manifests.name(one) == name), None), name, key)
+    related = request.related.get("ConfigMap.v1", {}).values()
+    return _text(next((one for one in related if manifests.name(one) == name), None), name, key)
 
 
 def read(parent: Manifest, kubernetes: Kubernetes) -> Text:
@@ -44,22 +44,22 @@ def read(parent: Manifest, kubernetes: Kubernetes) -> Text:
     if not name:
         return None
     try:
-        found = kubernetes.get(CONFIG_MAPS, name, manifests.namespace(parent))
+        config_map = kubernetes.get(CONFIG_MAPS, name, manifests.namespace(parent))
     except Denied as error:
         return Fault(error.reason, str(error))
-    return _text(found, name, key)
+    return _text(config_map, name, key)
 
 
-def _text(found: Manifest | None, name: str, key: str) -> Text:
+def _text(config_map: Manifest | None, name: str, key: str) -> Text:
     if not name:
         return None
     where = "spec.ingestion.specFrom"
-    if found is None:
+    if config_map is None:
         return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} not found: create it")
-    text = (found.get("data") or {}).get(key)
+    text = (config_map.get("data") or {}).get(key)
     if isinstance(text, str):
         return text
-    if key in (found.get("binaryData") or {}):
+    if key in (config_map.get("binaryData") or {}):
         why = f"key {key!r} of ConfigMap {name} is not UTF-8 text: save the file as UTF-8"
         return Fault(SPEC_NOT_FOUND, f"{where}: {why}")
     return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} has no key {key!r}: add it")

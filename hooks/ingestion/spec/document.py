@@ -72,14 +72,15 @@ def _members(pairs: list[tuple[str, Any]], duplicates: list[str] | None) -> Docu
 _PLACEHOLDER = re.compile(
     r"\{\{[^\n]{0,80}?\}\}|\$\{[^\n}]{0,80}\}|\$\([^\n)]{0,80}\)|<[^\n>]{1,80}>|%\(\w{1,80}\)s|@\w{1,80}@"
 )
-"""An unresolved placeholder of Helm, a shell, documentation, Python or Maven."""
+"""An unresolved placeholder: `{{ .x }}`, `${X}`, `$(X)`, `<x>`, `%(x)s` or `@x@`."""
 _LEADING_COMMENTS = re.compile(r"\A(?:\s|#.*)*")
-"""YAML has these too, so what follows decides which format it is."""
+"""Leading lines such as `# note`. YAML has these too, so what follows decides the format."""
 _TRAILING_COMMA = re.compile(r",\s*[}\]]")
 
 
 def _syntax_error(text: str, error: json.JSONDecodeError) -> str:
-    where, rest = f"line {error.lineno}, column {error.colno}", text[error.pos :]
+    where = f"line {error.lineno}, column {error.colno}"
+    rest = text[error.pos :]
     # The parser consumes the first brace of "{{", so also look one character back.
     for at in (error.pos, max(error.pos - 1, 0)):
         if placeholder := _PLACEHOLDER.match(text, at):

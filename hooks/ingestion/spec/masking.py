@@ -36,8 +36,9 @@ _MAX_SECRETS = 200
 _MIN_SECRET_LENGTH = 4
 
 _URL = re.compile(r'://(?:[^\s"\\]|\\++(?!"))++')
-"""Includes any further URL, which may be the value of a parameter."""
+"""A URL without its scheme, including any URL in a parameter: `://host/a?next=s3://b`."""
 _PARAMETERS = f"[?&#][^?&;#=]*+=({QUERY_VALUE})|;[^?&;#=]*+=({PROPERTY_VALUE})"
+"""Captures the value in `?token=abc` as group 1, and that in `;password=abc` as group 2."""
 _PARAMETER = re.compile(_PARAMETERS.format("."))
 _QUOTED_PARAMETER = re.compile(_PARAMETERS.format(BEFORE_CLOSING_QUOTE))
 
@@ -67,10 +68,10 @@ def masked_text(text: str, content: Document) -> str:
 
 def hide(text: str, content: Document) -> str:
     """Mask the secrets of an ingestion spec in a Druid message, which may quote them."""
-    found = {one for one in _secrets(content, "public") if len(one) >= _MIN_SECRET_LENGTH}
-    if len(found) > _MAX_SECRETS:
+    secrets = {one for one in _secrets(content, "public") if len(one) >= _MIN_SECRET_LENGTH}
+    if len(secrets) > _MAX_SECRETS:
         return MASK  # searching for so many would take too long
-    for one in sorted(found - {"true", "false"}, key=len, reverse=True):
+    for one in sorted(secrets - {"true", "false"}, key=len, reverse=True):
         text = text.replace(one, MASK)
     return _without_url_credentials(text)
 
@@ -120,7 +121,8 @@ def _sql_secrets(statement: str) -> Iterator[str]:
 
 def _masked_sql(statement: str) -> str:
     """Mask the JSON in a statement, such as the input source in EXTERN('{...}')."""
-    parts, position = [], 0
+    parts = []
+    position = 0
     for token, value, place in _json_values(statement):
         redacted = MASK if _is_secret(value, place) else _without_url_credentials(value)
         if redacted != value:
@@ -156,7 +158,8 @@ def _without_url_credentials(text: str) -> str:
     """
     if "://" not in text:
         return text
-    parts, position = [], 0
+    parts = []
+    position = 0
     for start, end in sorted(_url_credentials(text)):
         if start > position:
             parts += [text[position:start], MASK]

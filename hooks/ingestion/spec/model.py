@@ -110,10 +110,12 @@ class Owner:
     @classmethod
     def of(cls, parent: Manifest) -> Owner:
         """Read it from the object."""
-        annotations, status = manifests.annotations(parent), manifests.status(parent)
+        annotations = manifests.annotations(parent)
+        status = manifests.status(parent)
         taken_over = status.get("taskId") if annotations.get(TAKE_OVER) == "true" else ""
         approved = frozenset({annotations.get(ADOPT_ID) or "", str(taken_over or "")} - {""})
-        name, namespace = manifests.name(parent), manifests.namespace(parent)
+        name = manifests.name(parent)
+        namespace = manifests.namespace(parent)
         return cls(manifests.uid(parent), name, namespace, approved)
 
 
@@ -125,12 +127,12 @@ class Spec:
         document: the parsed ingestion spec.
         text: the ingestion spec as the user wrote it.
         location: the field or ConfigMap key that contains it, for messages.
-        hash: of `content`.
-        datasource: empty if only Druid can determine it, as for SQL.
+        hash: the digest of `content`.
+        datasource: the target datasource; empty if only Druid can determine it, as for SQL.
         explicit_id: the ID that the user chose; empty for none.
         legacy_hash: the first release's hash of the content; empty if no stored hash needs it.
         suspend: spec.suspend, or `suspended` in a supervisor's ingestion spec.
-        compaction, rules: to apply to the datasource; None if this object does not manage them.
+        compaction, rules: the datasource's policies; None if this object does not manage them.
         is_operator_managed: druid-operator's ingestion controller manages this object.
         adopt_id: the task or supervisor to adopt; empty for none.
         warnings: mistakes that Druid would not report.

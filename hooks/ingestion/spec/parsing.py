@@ -110,7 +110,8 @@ def _spec(parent: Manifest, fields: _Spec, kind: Type, text: str | None) -> Spec
     Raises:
         Unreadable: the ingestion spec is not a JSON object.
     """
-    ingestion, streaming = fields.ingestion, kind in STREAMING
+    ingestion = fields.ingestion
+    streaming = kind in STREAMING
     location, raw = _locate(ingestion, text)
     duplicates: list[str] = []
     try:
@@ -180,27 +181,36 @@ def _explicit_id(content: Document, kind: Type) -> str:
 
 
 def _id_field(content: Document, kind: Type) -> object:
+    if kind != "sql":
+        return content.get("id")
     context = content.get("context")
-    holder, key = (context, "sqlQueryId") if kind == "sql" else (content, "id")
-    return holder.get(key) if isinstance(holder, dict) else None
+    return context.get("sqlQueryId") if isinstance(context, dict) else None
 
 
 def _problems(spec: Spec) -> Iterator[str]:
-    content, location = spec.document, spec.location
-    yield from (f"{location}: {problem}" for problem in _type_problems(spec))
+    for check in (_type_problems, _field_problems, _name_problems):
+        for problem in check(spec):
+            yield f"{spec.location}: {problem}"
+
+
+def _field_problems(spec: Spec) -> Iterator[str]:
+    content = spec.document
     if not isinstance(content.get("context") or {}, dict):
-        yield f"{location}: context is not an object"
+        yield "context is not an object"
     if not isinstance(content.get("suspended") or False, bool):
-        yield f"{location}: suspended is not true or false"
+        yield "suspended is not true or false"
     if not isinstance(_id_field(content, spec.type) or "", str):
-        yield f"{location}: the id is not a string"
+        yield "the id is not a string"
+
+
+def _name_problems(spec: Spec) -> Iterator[str]:
     if spec.explicit_id and (problem := id_problem(spec.explicit_id)):
-        yield f"{location}: invalid id: {problem}"
+        yield f"invalid id: {problem}"
     if spec.datasource and (problem := id_problem(spec.datasource, document.MAX_DATASOURCE)):
-        yield f"{location}: invalid dataSource: {problem}"
+        yield f"invalid dataSource: {problem}"
     if spec.streaming and spec.is_named_by_datasource and not spec.datasource:
-        holder = "spec" if content.get("type") == "autocompact" else "dataSchema"
-        yield f"{location}: {holder}.dataSource is missing"
+        holder = "spec" if spec.document.get("type") == "autocompact" else "dataSchema"
+        yield f"{holder}.dataSource is missing"
 
 
 def _type_problems(spec: Spec) -> Iterator[str]:

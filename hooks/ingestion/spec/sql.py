@@ -10,9 +10,10 @@ SELECT_DATASOURCE = "__query_select"
 _PREAMBLE = re.compile(
     r"\s+|--[^\n]*|/\*.*?\*/|SET\b(?:[^';]|'[^']*')*;", re.DOTALL | re.IGNORECASE
 )
+"""One item before the statement: whitespace, `-- note`, `/* note */` or `SET a = 'b;c';`."""
 _WORD = re.compile(r"[A-Za-z]+")
 _SQL_START = re.compile(r"\(|[A-Za-z]+\b(?!\s*:)")
-"""Excludes YAML, whose first word is followed by a colon, and JSON, which starts with a brace."""
+"""Matches the start of `INSERT INTO` or `(SELECT`, but not YAML's `query:` or JSON's `{`."""
 
 
 def first_word(query: str) -> str:
@@ -29,6 +30,6 @@ def is_statement(text: str) -> bool:
 def _start(query: str) -> int:
     """Return the position after any leading comments and SET statements."""
     position = 0
-    while found := _PREAMBLE.match(query, position):
-        position = found.end()
+    while match := _PREAMBLE.match(query, position):
+        position = match.end()
     return position

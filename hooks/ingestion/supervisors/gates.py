@@ -49,7 +49,8 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
 
     An edit of spec.suspend is applied, whereas a change that was made in Druid is drift.
     """
-    supervisor, spec = facts.supervisor, facts.spec
+    supervisor = facts.supervisor
+    spec = facts.spec
     if supervisor is None or spec is None or supervisor.suspended in (None, spec.suspend):
         return None
     change: Action = Suspend(supervisor.id) if spec.suspend else Resume(supervisor.id)
@@ -58,9 +59,11 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
         verb = "suspending" if spec.suspend else "resuming"
         return Act(change, "", f"{verb} supervisor {supervisor.id}")
     if spec.suspend:
-        difference, fix = "is running, but spec.suspend is true", "suspend it in Druid"
+        difference = "is running, but spec.suspend is true"
+        fix = "suspend it in Druid"
     else:
-        difference, fix = "is suspended, but spec.suspend is false", "resume it in Druid"
+        difference = "is suspended, but spec.suspend is false"
+        fix = "resume it in Druid"
     return Stuck(
         reasons.DRIFTED,
         f"supervisor {supervisor.id} {difference}: set spec.drift to Restore, correct"
@@ -70,7 +73,8 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
 
 def healthy(facts: Facts) -> Verdict[Action]:
     """The supervisor has connected to its stream and is healthy, or it is suspended."""
-    run, supervisor = facts.run, facts.supervisor
+    run = facts.run
+    supervisor = facts.supervisor
     starting = Wait(
         reasons.SUPERVISOR_STARTING,
         f"waiting for supervisor {run.id} to start",
@@ -114,35 +118,35 @@ def _health_problem(supervisor: Supervisor) -> str:
 
 def _offsets_conflict(facts: Facts) -> Stuck | Wait | None:
     """Return the verdict if tasks fail on stored offsets. A failed read does not end the report."""
-    found = facts.offsets
-    if isinstance(found, EffectError) and facts.had_offsets_conflict:
-        text = f"tasks failed on the offsets of another stream, and the new check failed: {found}"
+    offsets = facts.offsets
+    if isinstance(offsets, EffectError) and facts.had_offsets_conflict:
+        text = f"tasks failed on the offsets of another stream, and the new check failed: {offsets}"
         return Wait(reasons.OFFSETS_CONFLICT, text)
-    if not isinstance(found, ForeignOffsets) or not found.is_confirmed:
+    if not isinstance(offsets, ForeignOffsets) or not offsets.is_confirmed:
         return None
     return Stuck(
         reasons.OFFSETS_CONFLICT,
         f"supervisor {facts.run.id} cannot publish its rows, because Druid stores the offsets of"
-        f" its previous stream {found.stream!r}: {_offsets_fix(facts)}",
+        f" its previous stream {offsets.stream!r}: {_offsets_fix(facts)}",
     )
 
 
 def offsets_warning(facts: Facts) -> str:
     """Return a warning about offsets on which no task has failed yet; empty for none."""
-    found = facts.offsets
-    if isinstance(found, EffectError):
-        return f"the stored offsets could not be checked: {found}"
-    if found is None or found.is_confirmed:
+    offsets = facts.offsets
+    if isinstance(offsets, EffectError):
+        return f"the stored offsets could not be checked: {offsets}"
+    if offsets is None or offsets.is_confirmed:
         return ""
     cause = (
-        f"supervisor {facts.run.id} stored offsets for its previous stream {found.stream!r}. Unless"
-        " they have been reset"
+        f"supervisor {facts.run.id} stored offsets for its previous stream {offsets.stream!r}."
+        " Unless they have been reset"
     )
-    if found.added_topics:
+    if offsets.added_topics:
         return (
-            f"{cause}, Druid discards those of added topics such as {min(found.added_topics)!r}, so"
-            " each update, resume or scaling duplicates or skips their rows: return to that stream,"
-            " or see docs/operate/druid-streams.md#add-topics-with-a-pattern"
+            f"{cause}, Druid discards those of added topics such as {min(offsets.added_topics)!r},"
+            " so each update, resume or scaling duplicates or skips their rows: return to that"
+            " stream, or see docs/operate/druid-streams.md#add-topics-with-a-pattern"
         )
     if facts.supervisor is not None and not facts.supervisor.topics:
         return f"{cause}, they may conflict with its topics, which it has not found yet"

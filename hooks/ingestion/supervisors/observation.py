@@ -35,7 +35,8 @@ def observe(facts: Facts, druid: Cluster) -> Facts:
     for run in facts.obsolete:
         facts = _observe_obsolete(run, facts, druid)
     older = next((run for run in facts.obsolete if run.state == "Running"), None)
-    if facts.supervisor is None and older and facts.current and facts.current.state == "Rejected":
+    is_rejected = facts.current is not None and facts.current.state == "Rejected"
+    if facts.supervisor is None and older and is_rejected:
         # Druid rejected a supervisor with a new ID, so the status shows the one that still runs.
         return replace(facts, supervisor=_status(older.id, {}, druid))
     return facts
@@ -55,32 +56,57 @@ def _status(id_: str, copy: Document, druid: Cluster) -> Supervisor | None:
 
 
 def _observe_current(facts: Facts, druid: Cluster) -> Facts:
-    spec = facts.desired
-    assigned_ids = (run.id for run in facts.runs if run.requested_id == spec.supervisor_id)
-    expected_id = next(assigned_ids, spec.supervisor_id)
-    id_, copy = _find(expected_id, spec.datasource if spec.reads_stream else expected_id, druid)
-    run = next((run for run in facts.runs if run.id == id_), None)
+    """Find the spec's supervisor, check its ownership, select its run and read its state."""
+    id_, copy = _find_current(facts, druid)
+    run = facts.find_run(id_)
     others = tuple(one for one in facts.runs if one != run)
     facts = replace(facts, runs=(run, *others) if run else others)  # this supervisor's run first
     if copy is not None and not facts.owns(id_, copy):
-        if spec.adopt_id != id_ or (run is not None and run.adopted):
+        if not _may_adopt(id_, run, facts.desired):
             return replace(facts, conflict=_id_conflict(id_))
         copy = {}  # adopted: the submission overwrites it
     selected = _select_run(run, id_, copy, facts)
-    is_new = (run is None or selected.hash != run.hash) and selected.state != "Running"
-    facts = replace(facts, runs=(selected, *others), just_recorded=is_new)
+    facts = replace(facts, runs=(selected, *others), just_recorded=_is_new(selected, run))
     if copy is None and selected.state == "Rejected":
-        previous = druid.last_spec(id_)
-        return replace(
-            facts, previous_spec=previous if previous and facts.owns(id_, previous) else None
-        )
+        return replace(facts, previous_spec=_last_owned_spec(id_, facts, druid))
     if copy and selected.state in ("Running", "Rejected"):
-        facts = detect_drift(selected, copy, facts)
-        status = _status(id_, copy, druid)
-        if status and status.stream and selected.state == "Running":
-            facts = _observe_offsets(status, copy["type"], selected, facts, druid)
-        return _record_suspension(replace(facts, supervisor=status), id_, spec)
+        return _observe_existing(selected, copy, facts, druid)
     return facts
+
+
+def _find_current(facts: Facts, druid: Cluster) -> tuple[str, Document | None]:
+    """Look up the spec's supervisor, under the ID that Druid assigned if a run records one."""
+    spec = facts.desired
+    assigned_ids = (run.id for run in facts.runs if run.requested_id == spec.supervisor_id)
+    expected_id = next(assigned_ids, spec.supervisor_id)
+    return _find(expected_id, spec.datasource if spec.reads_stream else expected_id, druid)
+
+
+def _may_adopt(id_: str, run: Run | None, spec: Spec) -> bool:
+    """Return whether the annotation names this supervisor. It applies only once."""
+    was_adopted = run is not None and run.adopted
+    return spec.adopt_id == id_ and not was_adopted
+
+
+def _is_new(selected: Run, recorded: Run | None) -> bool:
+    """Return whether neither the status nor Druid has the selected run's content yet."""
+    is_recorded = recorded is not None and recorded.hash == selected.hash
+    return not is_recorded and selected.state != "Running"
+
+
+def _last_owned_spec(id_: str, facts: Facts, druid: Cluster) -> Document | None:
+    """Return the spec of a supervisor that a failed update stopped, if this object owns it."""
+    previous = druid.last_spec(id_)
+    return previous if previous and facts.owns(id_, previous) else None
+
+
+def _observe_existing(run: Run, copy: Document, facts: Facts, druid: Cluster) -> Facts:
+    """Add the drift, status, offsets and suspension of a supervisor that this object owns."""
+    facts = detect_drift(run, copy, facts)
+    status = _status(run.id, copy, druid)
+    if status and status.stream and run.state == "Running":
+        facts = _observe_offsets(status, copy["type"], run, facts, druid)
+    return _record_suspension(replace(facts, supervisor=status), run.id, facts.desired)
 
 
 def _observe_offsets(
@@ -99,7 +125,7 @@ def _observe_offsets(
 
 def _record_suspension(facts: Facts, id_: str, spec: Spec) -> Facts:
     """Record that the suspension matches the spec, even if it was changed directly in Druid."""
-    run = next((run for run in facts.runs if run.id == id_), None)
+    run = facts.find_run(id_)
     matches = facts.supervisor is not None and facts.supervisor.suspended == spec.suspend
     if run is None or not matches or run.suspended == spec.suspend:
         return facts

@@ -31,7 +31,9 @@ _CLOCK_MARGIN = timedelta(days=1)
 
 def max_task_age(stored: StoredOffsets, supervisor: Supervisor, now: datetime) -> timedelta | None:
     """Return the age up to which `update` needs the finished tasks; None for all."""
-    since = stored.supervisor == supervisor.id and manifests.timestamp(stored.checked_until)
+    if stored.supervisor != supervisor.id:
+        return None
+    since = manifests.timestamp(stored.checked_until)
     return max(now - since, timedelta()) + _CLOCK_MARGIN if since else None
 
 
@@ -40,11 +42,7 @@ def update(
 ) -> StoredOffsets:
     """Return what is known about the offsets after the evidence that is new since the last sync.
 
-    Args:
-        stored: what the status records.
-        supervisor: its status.
-        listed: its tasks, oldest first.
-        druid: the client.
+    `stored` is what the status records, and `listed` has the supervisor's tasks, oldest first.
 
     Raises:
         EffectError: a read from Druid failed.
@@ -70,7 +68,8 @@ def foreign(stored: StoredOffsets, supervisor: Supervisor, run: Run) -> ForeignO
     if stored.stream in ("", supervisor.stream):
         return None
     is_continued = stored.continued_by == supervisor.stream
-    if stored.failed_at and not (is_continued and _is_before(stored.failed_at, run.submitted_at)):
+    is_failure_outdated = is_continued and _is_before(stored.failed_at, run.submitted_at)
+    if stored.failed_at and not is_failure_outdated:
         return ForeignOffsets(stored.stream, is_confirmed=True)
     if not is_continued or not supervisor.topics:
         return ForeignOffsets(stored.stream)
@@ -81,17 +80,17 @@ def foreign(stored: StoredOffsets, supervisor: Supervisor, run: Run) -> ForeignO
 def _evidence(tasks: Sequence[Task]) -> list[Task]:
     """Select the tasks worth inspecting, oldest first: none before a reset, no repeated failure."""
     start = max((index for index, task in enumerate(tasks) if streams.was_reset(task)), default=0)
-    telling = [
+    relevant = [
         task
         for task in tasks[start:]
         if task.state == "SUCCESS" or streams.failed_to_publish(task) or streams.was_reset(task)
     ]
-    found = [
+    distinct = [
         task
-        for task, following in zip_longest(telling, telling[1:])
+        for task, following in zip_longest(relevant, relevant[1:])
         if not (following and all(map(streams.failed_to_publish, (task, following))))
     ]
-    return found[:MAX_TASKS] + found[MAX_TASKS:][-MAX_TASKS:]
+    return distinct[:MAX_TASKS] + distinct[MAX_TASKS:][-MAX_TASKS:]
 
 
 def _after_task(
@@ -132,7 +131,8 @@ def _after_success(
 
 def _after_status(stored: StoredOffsets, supervisor: Supervisor, druid: Cluster) -> StoredOffsets:
     """Apply what the supervisor itself shows. A reset during a suspension stops no task."""
-    committed, is_within = supervisor.committed_topics, stored.is_within(supervisor.topics)
+    committed = supervisor.committed_topics
+    is_within = stored.is_within(supervisor.topics)
     if not stored.stream or (is_within and committed == frozenset()):
         return _forgotten(stored)
     if stored.stream == supervisor.stream:
@@ -172,5 +172,6 @@ def _has_committed(report: Report | None, *, is_first: bool) -> bool:
 
 
 def _is_before(earlier: str, later: str) -> bool:
-    first, second = manifests.timestamp(earlier), manifests.timestamp(later)
+    first = manifests.timestamp(earlier)
+    second = manifests.timestamp(later)
     return first is not None and second is not None and first < second

@@ -51,6 +51,11 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     tasks = supervisor.active_tasks
     if _is_ingesting([counts[task.id] for task in tasks if task.id in counts]):
         return ""
+    return _main_cause(tasks, counts, facts) or previous
+
+
+def _main_cause(tasks: Sequence[ActiveTask], counts: Mapping[str, Rows], facts: Facts) -> str:
+    """Return why the tasks that are old enough have no rows; empty if none shows a cause."""
     old = {
         task.id
         for task in facts.supervisor_tasks
@@ -58,9 +63,7 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     }
     causes = {_cause(task, counts.get(task.id)) for task in tasks if task.id in old}
     # Druid lists the tasks in no fixed order, which must not change the status.
-    return next(
-        (each for each in (NO_WORKER, UNPARSEABLE, OUT_OF_RANGE) if each in causes), previous
-    )
+    return next((each for each in (NO_WORKER, UNPARSEABLE, OUT_OF_RANGE) if each in causes), "")
 
 
 def _is_ingesting(counts: Sequence[Rows]) -> bool:
@@ -89,7 +92,8 @@ def _is_resolved(cause: str, supervisor: Supervisor, counts: Mapping[str, Rows])
     tasks = supervisor.active_tasks
     are_all_running = bool(tasks) and all(task.id in counts for task in tasks)
     if cause == NO_WORKER:
-        return are_all_running or supervisor.is_completed or (supervisor.is_idle and not tasks)
+        needs_no_worker = supervisor.is_completed or (supervisor.is_idle and not tasks)
+        return are_all_running or needs_no_worker
     if cause == OUT_OF_RANGE:
         # Near the end is not enough: a recreated topic grows towards the old offset.
         in_range = (task.distance == 0 or counts[task.id].thrown_away for task in tasks)

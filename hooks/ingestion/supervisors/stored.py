@@ -39,17 +39,17 @@ class StoredOffsets:
     @classmethod
     def of(cls, status: Manifest) -> StoredOffsets:
         """Parse the field of a status, ignoring values of the wrong type."""
-        found = status.get(FIELD)
-        if not isinstance(found, dict):
+        entry = status.get(FIELD)
+        if not isinstance(entry, dict):
             return cls()
-        topics = found.get("topics")
+        topics = entry.get("topics")
         return cls(
-            supervisor=string(found.get("supervisor")),
-            stream=string(found.get("stream")),
+            supervisor=string(entry.get("supervisor")),
+            stream=string(entry.get("stream")),
             topics=frozenset(map(string, topics if isinstance(topics, list) else ())),
-            continued_by=string(found.get("continuedBy")),
-            failed_at=string(found.get("failedAt")),
-            checked_until=string(found.get("checkedUntil")),
+            continued_by=string(entry.get("continuedBy")),
+            failed_at=string(entry.get("failedAt")),
+            checked_until=string(entry.get("checkedUntil")),
         )
 
     def to_status(self) -> Manifest | None:
