@@ -101,10 +101,11 @@ class Outcome:
     def read(cls, message: object) -> Outcome | None:
         """Parse a termination message; None if `write` did not produce it."""
         try:
-            found = json.loads(message) if isinstance(message, str) else None
+            fields = json.loads(message) if isinstance(message, str) else None
         except (ValueError, RecursionError):
             return None
-        if not isinstance(found, dict) or found.get("result") not in get_args(Result):
+        if not isinstance(fields, dict) or fields.get("result") not in get_args(Result):
             return None
-        detail, sqlstate = str(found.get("detail")), str(found.get("sqlstate"))
-        return cls(found["result"], detail[:_MAX_DETAIL], sqlstate[:5])
+        detail = str(fields.get("detail"))
+        sqlstate = str(fields.get("sqlstate"))
+        return cls(fields["result"], detail[:_MAX_DETAIL], sqlstate[:5])

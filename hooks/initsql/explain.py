@@ -32,15 +32,16 @@ JOBS = Resource("batch", "v1", "jobs")
 _NEXT_ATTEMPT = "creating a Job that runs the SQL"
 
 
-def request(found: Manifest, kubernetes: Kubernetes) -> Request:
+def request(cluster: Manifest, kubernetes: Kubernetes) -> Request:
     """Return the request that Metacontroller would send now."""
-    namespace, job_selector = manifests.namespace(found), f"{UID}={manifests.uid(found)}"
-    source = parse(found).source
+    namespace = manifests.namespace(cluster)
+    job_selector = f"{UID}={manifests.uid(cluster)}"
+    source = parse(cluster).source
     pods = kubernetes.labelled(PODS, namespace, CLUSTER)
     pods |= kubernetes.labelled(PODS, namespace, job_selector)
     sql = kubernetes.get(CONFIG_MAPS, source.name, namespace) if source else None
     return Request(
-        found,
+        cluster,
         children={"Job.batch/v1": kubernetes.labelled(JOBS, namespace, job_selector)},
         related={
             "Pod.v1": pods,
@@ -49,22 +50,22 @@ def request(found: Manifest, kubernetes: Kubernetes) -> Request:
     )
 
 
-def diagnose(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosis:
+def diagnose(cluster: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosis:
     """Observe and evaluate the cluster as a sync does, without writing anything."""
-    spec = parse(found)
-    if spec.deferred and not _is_unlabelled(found):
+    spec = parse(cluster)
+    if spec.deferred and not _is_unlabelled(cluster):
         return Diagnosis(ready_from_status(status.ready(status.DEFERRED)))
     if spec.source is None and not spec.problem:
         where = f"annotation {FROM}" if spec.managed else f"spec.{FIELD}"
         return diagnosis.not_called(f"no init SQL is requested: {where} is not set")
-    if _is_unlabelled(found):
+    if _is_unlabelled(cluster):
         ((key, value),) = ENABLED.items()
         return diagnosis.not_called(
             f"the controller ignores clusters without the label {key}: {value}"
         )
-    observed = facts.gather(spec, request(found, kubernetes), kubernetes, now)
+    observed = facts.gather(spec, request(cluster, kubernetes), kubernetes, now)
     decision = gates.evaluate(observed)
-    before = manifests.annotations(found).get(status.STATE, "")
+    before = manifests.annotations(cluster).get(status.STATE, "")
     state = status.state(decision, observed, before)
     # Applied SQL stays applied, even if the gates would not allow a run now.
     steps = () if isinstance(decision.verdict, Met) else diagnosis.gate_steps(gates.GATES, decision)
@@ -72,31 +73,33 @@ def diagnose(found: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagnosi
     if isinstance(decision.verdict, Act) and decision.verdict.message not in before:
         if why.ready.reason == gates.RECONCILING:
             why = replace(why, ready=replace(why.ready, message=_NEXT_ATTEMPT))
-        return diagnosis.with_pending_action(why, _NEXT_ATTEMPT, found)
+        return diagnosis.with_pending_action(why, _NEXT_ATTEMPT, cluster)
     return why
 
 
-def _is_unlabelled(found: Manifest) -> bool:
-    return bool(ENABLED.items() - (manifests.metadata(found).get("labels") or {}).items())
+def _is_unlabelled(cluster: Manifest) -> bool:
+    return bool(ENABLED.items() - (manifests.metadata(cluster).get("labels") or {}).items())
 
 
-def _ready(found: Manifest) -> Manifest:
+def _ready(cluster: Manifest) -> Manifest:
     """Return the last sync's condition from the annotation; another controller owns the status."""
-    return status.ready(manifests.annotations(found).get(status.STATE, ""))
+    return status.ready(manifests.annotations(cluster).get(status.STATE, ""))
 
 
-def _by_status(found: Manifest) -> Diagnosis:
-    ready = _ready(found)
+def _by_status(cluster: Manifest) -> Diagnosis:
+    ready = _ready(cluster)
     return Diagnosis(ready_from_status(ready)) if ready.get("reason") else diagnosis.never_synced()
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
+def next_steps(cluster: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
     """Yield the suggested commands."""
-    name, here, source = manifests.name(found), kubectl(found), parse(found).source
+    name = manifests.name(cluster)
+    here = kubectl(cluster)
+    source = parse(cluster).source
     reason = why.ready.reason
     if source is None:
         yield f"{here} edit postgrescluster {name}"
-    elif _is_unlabelled(found):
+    elif _is_unlabelled(cluster):
         ((key, value),) = ENABLED.items()
         yield f"{here} label postgrescluster {name} {key}={value}"
     elif why.unmet_gate == "PrimaryRunning":
@@ -109,7 +112,7 @@ def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> It
     elif why.unmet_gate == "ClusterActive":
         yield f"{here} describe postgrescluster {name}"
     else:
-        yield f"{here} describe jobs,pods -l {UID}={manifests.uid(found)}"
+        yield f"{here} describe jobs,pods -l {UID}={manifests.uid(cluster)}"
 
 
 def _page(reason: str) -> str:

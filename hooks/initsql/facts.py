@@ -98,7 +98,8 @@ def _pending_operator_work(parent: Manifest) -> str:
 
     Without `spec.users`, the operator creates one of each, named after the cluster.
     """
-    status, generation = manifests.status(parent), manifests.generation(parent)
+    status = manifests.status(parent)
+    generation = manifests.generation(parent)
     if not status.get("usersRevision"):
         return "the operator has not created the users yet"
     if status.get("observedGeneration", generation) < generation:

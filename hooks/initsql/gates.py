@@ -107,7 +107,8 @@ def cluster_active(facts: Facts) -> Verdict[Attempt]:
 
 def sql_readable(facts: Facts) -> Verdict[Attempt]:
     """The ConfigMap exists and contains the key."""
-    error, source_field = facts.digest, FROM if facts.spec.annotated else f"spec.{FIELD}"
+    error = facts.digest
+    source_field = FROM if facts.spec.annotated else f"spec.{FIELD}"
     if isinstance(error, NotFound):
         return Wait(CONFIG_MAP_MISSING, f"{error.detail}: create it, or correct {source_field}")
     if isinstance(error, MissingKey):
@@ -135,7 +136,8 @@ def primary_running(facts: Facts) -> Verdict[Attempt]:
 
 def sql_applied(facts: Facts) -> Verdict[Attempt]:
     """The SQL has completed; changed SQL runs immediately, failed SQL after a backoff."""
-    digest, last = str(facts.digest), last_failed(facts)
+    digest = str(facts.digest)
+    last = last_failed(facts)
     if last is None or last.digest != digest:
         return Act(Attempt(digest, 1), RECONCILING, _STARTING)
     reason, message = failure(last)
@@ -168,7 +170,8 @@ def last_failed(facts: Facts) -> Job | None:
 
 def failure(job: Job) -> tuple[str, str]:
     """Return the reason of a failed attempt, and a message that starts with the first failure."""
-    latest, first = _outcome(job), _first_failure(job)
+    latest = _outcome(job)
+    first = _first_failure(job)
     reasons = {"again": NOT_EXECUTED, "unknown": OUTCOME_UNKNOWN}
     reason = reasons.get(latest.result, SQL_FAILED) if job.outcome else JOB_FAILED
     if first is None or first == latest:
@@ -188,7 +191,8 @@ def _first_failure(job: Job) -> Outcome | None:
 
     An SQL error replaces an interruption, unless the interrupted attempt may have caused it.
     """
-    first, latest = job.first_failure, _outcome(job)
+    first = job.first_failure
+    latest = _outcome(job)
     if first is None:
         return None if latest.result == "again" else latest
     is_new_error = latest.result == "failed" and latest.sqlstate not in _DUPLICATES

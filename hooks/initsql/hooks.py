@@ -78,12 +78,13 @@ class InitSqlHooks:
             parent, spec, applied(observation), text, services.now
         )
         children = tuple(self._children(decision.action, observation, request))
-        recheck_seconds, ready = status.recheck(decision), status.ready(text)
+        recheck_seconds = status.recheck(decision)
+        ready = status.ready(text)
         return Decoration(children, annotation_changes, changed, recheck_seconds, ready=ready)
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, manifest: Manifest, services: Services) -> Diagnosis:
         """Diagnose a cluster without writing anything."""
-        return explain.diagnose(found, services.kubernetes, services.now)
+        return explain.diagnose(manifest, services.kubernetes, services.now)
 
     def finalize(self, request: Request, services: Services) -> Decoration:  # noqa: ARG002
         """Finalize immediately: deleting a database cluster must not depend on this controller."""
@@ -97,11 +98,9 @@ class InitSqlHooks:
         A running Job and its RBAC objects are kept even if the SQL has changed. Of the finished
         Jobs, the successful one is kept, or the last failed one for its logs.
         """
-        spec, pods, failed = (
-            observation.spec,
-            observation.instances.pods(),
-            last_failed(observation),
-        )
+        spec = observation.spec
+        pods = observation.instances.pods()
+        failed = last_failed(observation)
         manifest_by_name = {
             manifests.name(child): child
             for child in contract.unchanged_children(request)
@@ -133,15 +132,15 @@ def _record_applied(observation: Facts, services: Services) -> None:
     """Record the Event if the live cluster exists and does not report the SQL as applied yet."""
     spec = observation.spec
     read = partial(services.kubernetes.get, POSTGRES_CLUSTERS, spec.name, spec.namespace)
-    found = read_or_error(read)
-    if not isinstance(found, dict):
+    cluster = read_or_error(read)
+    if not isinstance(cluster, dict):
         return
-    current = parse(found)
+    current = parse(cluster)
     if (current.uid, current.source, current.applied) == (spec.uid, spec.source, None):
         done = next(one for one in observation.jobs if one.state == "complete")
         message = f"Job {done.name} applied the SQL of ConfigMap {done.source}"
         event = Event(events.INIT_SQL_APPLIED, message, f"{done.name} {done.finished}")
-        services.events.add(event, about=found)
+        services.events.add(event, about=cluster)
 
 
 def _is_job(child: Manifest) -> bool:

@@ -44,8 +44,8 @@ class ObservedInstances:
     @classmethod
     def read(cls, kubernetes: Kubernetes, namespace: str, pods: Iterable[str]) -> ObservedInstances:
         """Read Pods by name, and skip those that are not found."""
-        found = [kubernetes.get(PODS, name, namespace) for name in pods]
-        return cls.of(pod for pod in found if pod is not None)
+        observed = [kubernetes.get(PODS, name, namespace) for name in pods]
+        return cls.of(pod for pod in observed if pod is not None)
 
     def pods(self) -> tuple[str, ...]:
         """Return the names of all Pods, sorted."""

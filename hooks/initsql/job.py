@@ -41,6 +41,9 @@ _CONTAINER = "init-sql"
 _TERMINATION_LOG = "/dev/termination-log"
 _MAX_NAME = 63
 _NAME = re.compile(r"-([0-9a-f]+)-([0-9]{1,9})\Z")
+"""Captures the digest and the attempt of a Job's name, such as `hippo-init-sql-3f9a1c0b77de-2`."""
+
+JobState = Literal["unfinished", "complete", "failed"]
 
 # The kubelet alternates between two reasons for a failed pull; the reported one must be stable.
 _CANNOT_START = {
@@ -58,8 +61,7 @@ class Config:
     """The settings that apply to all Jobs.
 
     Attributes:
-        image, pull_policy, pull_secrets: for the Job's container, which runs the controller's
-            image.
+        image, pull_policy, pull_secrets: the controller's image, and how the Job pulls it.
         deadline_seconds: the Job's activeDeadlineSeconds.
         cpu: the container's CPU request.
         memory: the container's memory request and limit.
@@ -103,7 +105,7 @@ class Job:
     digest: str
     attempt: int
     source: str
-    state: Literal["unfinished", "complete", "failed"]
+    state: JobState
     finished: datetime | None = None
     failure_reason: str = ""
     outcome: Outcome | None = None
@@ -118,7 +120,8 @@ def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tu
 
     The digest and the attempt number are stored in the Job's name, because a name is immutable.
     """
-    digest, first = attempt.digest, attempt.first_failure
+    digest = attempt.digest
+    first = attempt.first_failure
     end = f"-init-sql-{digest}-{attempt.number}"
     name = spec.name[: _MAX_NAME - len(end)].replace(".", "-").strip("-") + end
     source = spec.source.name if spec.source else ""
@@ -260,16 +263,20 @@ def _observed(manifest: Manifest, pod: Manifest | None, *, is_deletable: bool) -
     exited = _state(pod, "terminated")
     exited_at = exited.get("finishedAt")  # unset if the kubelet lost track of the container
     outcome = Outcome.read(exited.get("message"))
-    applied = ended is complete or (outcome.exit_code if outcome else exited.get("exitCode")) == 0
-    cause = exited if exited.get("reason") == "OOMKilled" else failed or exited
+    exit_code = outcome.exit_code if outcome else exited.get("exitCode")
+    state: JobState = "unfinished"
+    if ended is complete or exit_code == 0:
+        state = "complete"
+    elif ended or exited_at:
+        state = "failed"
     return Job(
         name=manifests.name(manifest),
         digest=match[1] if match else "",
         attempt=int(match[2]) if match else 1,
         source=manifests.annotations(manifest).get(SOURCE, ""),
-        state="complete" if applied else "failed" if ended or exited_at else "unfinished",
+        state=state,
         finished=manifests.timestamp(exited_at or ended.get("lastTransitionTime")),
-        failure_reason=str(cause.get("reason") or ""),
+        failure_reason=_failure_reason(failed, exited),
         outcome=outcome,
         has_no_pod=pod is None,
         start_error=_CANNOT_START.get(str(_state(pod, "waiting").get("reason")), ""),
@@ -278,10 +285,18 @@ def _observed(manifest: Manifest, pod: Manifest | None, *, is_deletable: bool) -
     )
 
 
+def _failure_reason(condition: Manifest, exited: Manifest) -> str:
+    """Return the reason of the Job's Failed condition, unless the container's says more."""
+    if exited.get("reason") == "OOMKilled":
+        return "OOMKilled"
+    cause = condition or exited
+    return str(cause.get("reason") or "")
+
+
 def _state(pod: Manifest | None, state: str) -> Manifest:
     """Return the details of a state of the init SQL container; empty if it is in another state."""
     for entry in manifests.status(pod or {}).get("containerStatuses") or ():
         if entry.get("name") == _CONTAINER:
-            found: Manifest = (entry.get("state") or {}).get(state) or {}
-            return found
+            details: Manifest = (entry.get("state") or {}).get(state) or {}
+            return details
     return {}

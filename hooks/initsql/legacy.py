@@ -16,7 +16,7 @@ from hooks.shared.config_maps import DECORATOR
 from hooks.shared.manifests import Manifest
 
 COMPOSITE = "composite"
-"""Values of the label that count as `enabled`."""
+"""A value of the label that counts as `enabled`, as DECORATOR does."""
 
 CONDITION = "DatabaseInitSQLApplied"
 
@@ -65,7 +65,8 @@ def with_condition(status: Manifest, parent: Manifest, ready: Manifest, now: dat
         ready: the equivalent Ready condition; empty if no SQL is requested.
         now: the time of this sync.
     """
-    before, generation = status.get("conditions") or [], manifests.generation(parent)
+    before = status.get("conditions") or []
+    generation = manifests.generation(parent)
     current = []
     if ready:
         current = [Condition(CONDITION, ready["status"], ready["reason"], ready["message"])]

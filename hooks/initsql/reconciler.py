@@ -63,7 +63,8 @@ class Reconciler:
         reader = kubernetes or config_maps
         if reader is None or pods is None:
             raise TypeError("Reconciler requires pods and either kubernetes or config_maps")
-        self._reader, self._pods = reader, pods
+        self._reader = reader
+        self._pods = pods
 
     def reconcile_database_init_sql(
         self, cluster: PostgresCluster, instances: ObservedInstances | None
@@ -86,5 +87,5 @@ class Reconciler:
     def _sql(self, namespace: str, source: DatabaseInitSQL) -> str:
         if not isinstance(self._reader, ConfigMaps):
             return read_sql(self._reader, namespace, source)
-        found = self._reader.read(namespace, source.name)
-        return sql_in({"data": found.data, "binaryData": found.binary}, source.key)
+        config_map = self._reader.read(namespace, source.name)
+        return sql_in({"data": config_map.data, "binaryData": config_map.binary}, source.key)

@@ -32,10 +32,10 @@ def sql_in(config_map: Manifest, key: str) -> str:
 
 def read_sql(kubernetes: Kubernetes, namespace: str, source: DatabaseInitSQL) -> str:
     """Read the SQL, or raise NotFound or MissingKey."""
-    found = kubernetes.get(CONFIG_MAPS, source.name, namespace)
-    if found is None:
+    config_map = kubernetes.get(CONFIG_MAPS, source.name, namespace)
+    if config_map is None:
         raise NotFound("Kubernetes", f'configmaps "{source.name}" not found', code="404")
-    return sql_in(found, source.key)
+    return sql_in(config_map, source.key)
 
 
 def run_on_primary(

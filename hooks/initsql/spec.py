@@ -31,6 +31,7 @@ MAX_ATTEMPTS = "database.ddupan.top/init-sql-max-attempts"
 """Limits the attempts with the same SQL; by default there is no limit. Example: `3`"""
 
 _COUNT = re.compile(r"0*[1-9][0-9]{0,8}\Z", re.ASCII)
+"""A positive integer below a billion, such as `3` or `03`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,22 +69,27 @@ class Spec:
     def digest(self, sql: str) -> str:
         """Return a digest that identifies this SQL, its source and this cluster."""
         location = [self.source.name, self.source.key] if self.source else []
-        found = hashlib.sha256(json.dumps([self.uid, *location]).encode())
-        found.update(sql.encode(errors="surrogatepass"))
-        return found.hexdigest()[:12]
+        sha256 = hashlib.sha256(json.dumps([self.uid, *location]).encode())
+        sha256.update(sql.encode(errors="surrogatepass"))
+        return sha256.hexdigest()[:12]
 
 
 def parse(parent: Manifest) -> Spec:
     """Parse a PostgresCluster."""
-    notes, status = manifests.annotations(parent), manifests.status(parent)
-    managed, annotated = config_maps.is_managed(parent), config_maps.is_annotated(parent)
+    annotations = manifests.annotations(parent)
+    status = manifests.status(parent)
+    managed = config_maps.is_managed(parent)
+    annotated = config_maps.is_annotated(parent)
     label = (manifests.metadata(parent).get("labels") or {}).get(LABEL, "")
     path = f"metadata.annotations[{FROM}]" if annotated else f"spec.{FIELD}"
     reference = config_maps.of_cluster(parent)
-    problem, limit = _problem(reference), notes.get(MAX_ATTEMPTS, "")
-    if reference and not problem and MAX_ATTEMPTS in notes and not _COUNT.match(limit):
-        path, problem = f"metadata.annotations[{MAX_ATTEMPTS}]", "must be a positive integer"
-    record = notes.get(RECORD) if annotated else status.get(FIELD)
+    problem = _problem(reference)
+    limit = annotations.get(MAX_ATTEMPTS, "")
+    is_limit_invalid = MAX_ATTEMPTS in annotations and not _COUNT.match(limit)
+    if reference and not problem and is_limit_invalid:
+        path = f"metadata.annotations[{MAX_ATTEMPTS}]"
+        problem = "must be a positive integer"
+    record = annotations.get(RECORD) if annotated else status.get(FIELD)
     return Spec(
         namespace=manifests.namespace(parent),
         name=manifests.name(parent),
@@ -93,7 +99,7 @@ def parse(parent: Manifest) -> Spec:
         applied=None if record is None else str(record),
         managed=managed,
         annotated=annotated,
-        deferred=managed and FROM not in notes and config_maps.in_spec(parent) is not None,
+        deferred=managed and FROM not in annotations and config_maps.in_spec(parent) is not None,
         max_attempts=int(limit) if _COUNT.match(limit) else None,
         has_related_jobs=legacy.has_jobs(label),
         has_condition=legacy.has_condition(label, parent),

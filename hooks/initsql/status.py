@@ -36,7 +36,8 @@ def state(decision: Decision[Attempt], facts: Facts, before: str) -> str:
     """Return the value of the state annotation; a failure stays while the SQL is retried."""
     match decision.verdict:
         case Met():
-            reason, message = APPLIED, _applied(facts)
+            reason = APPLIED
+            message = _applied(facts)
         case Act(reason=reason, message=message):
             pass
         case Wait(reason=reason, message=message) | Stuck(reason=reason, message=message):
@@ -61,9 +62,8 @@ def _applied(facts: Facts) -> str:
     ran = [job.digest for job in facts.jobs if job.state == "complete" and job.digest]
     if not ran or not isinstance(facts.digest, str) or facts.digest in ran:
         return "the SQL was applied"
-    source_field, record = (
-        (FROM, RECORD) if facts.spec.annotated else (f"spec.{FIELD}", f"status.{FIELD}")
-    )
+    source_field = FROM if facts.spec.annotated else f"spec.{FIELD}"
+    record = RECORD if facts.spec.annotated else f"status.{FIELD}"
     return (
         "the SQL was applied and has changed since: to run it again, remove"
         f" {source_field}, wait until {record} is cleared, and set it again"
