@@ -171,8 +171,8 @@ class Cluster:
         )
         group = f"{task_type}_{supervisor.id}"  # since Druid 34, a datasource can have several
         own = (one for one in self._read_list(path) if one.get("groupId") == group)
-        found = filter(None, (statuses.task({"status": one}) for one in own))
-        return sorted(found, key=lambda task: task.created)
+        tasks = filter(None, (statuses.task({"status": one}) for one in own))
+        return sorted(tasks, key=lambda task: task.created)
 
     def running_tasks(self, datasource: str) -> tuple[str, ...]:
         """Return the IDs of up to 100 running or pending tasks of a datasource.
@@ -180,8 +180,8 @@ class Cluster:
         `max` limits only the finished tasks in the response, and cannot be 0.
         """
         path = f"/druid/indexer/v1/tasks?max=1&datasource={path_segment(datasource)}"
-        found = self._read_list(path)
-        running = (string(one.get("id")) for one in found if one.get("statusCode") == "RUNNING")
+        listed = self._read_list(path)
+        running = (string(one.get("id")) for one in listed if one.get("statusCode") == "RUNNING")
         return tuple(islice(running, _MAX_RUNNING_TASKS))
 
     def tasks(self, type_: str, datasource: str = "") -> list[Task]:
@@ -190,8 +190,8 @@ class Cluster:
         path = f"/druid/indexer/v1/tasks?createdTimeInterval={_ALL_TIME}&type={path_segment(type_)}"
         if datasource:
             path += f"&datasource={path_segment(datasource)}"
-        found = (statuses.task({"status": one}) for one in self._read_list(path))
-        return [task for task in found if task is not None]
+        tasks = (statuses.task({"status": one}) for one in self._read_list(path))
+        return [task for task in tasks if task is not None]
 
     def suspend(self, id: str) -> None:  # noqa: A002
         """Suspend a supervisor, unless it is suspended."""
@@ -212,13 +212,12 @@ class Cluster:
         )
         if _is_unknown_path(response):
             # An older Coordinator's 404 for one datasource looks like a disabled management proxy.
-            configs = (self._read(_COMPACTION, "CONFIG READ", _SUPERVISOR_RESPONSE) or {}).get(
-                "compactionConfigs"
-            )
+            listing = self._read(_COMPACTION, "CONFIG READ", _SUPERVISOR_RESPONSE) or {}
+            configs = listing.get("compactionConfigs")
             if not isinstance(configs, list):
                 raise ProtocolError(SYSTEM, "the response contains no compaction configs")
-            found = (one for one in map(_object, configs) if one.get("dataSource") == datasource)
-            return next(found, None)
+            matching = (one for one in map(_object, configs) if one.get("dataSource") == datasource)
+            return next(matching, None)
         config = _object_or_none(response)
         if config is not None and config.get("dataSource") != datasource:
             raise ProtocolError(SYSTEM, "the response contains no compaction config")
@@ -368,16 +367,16 @@ def _unexpected(response: HttpResponse) -> EffectError:
 
 
 def _list(response: HttpResponse) -> list[Any]:
-    found = value(response)
-    if not is_success(response) or not isinstance(found, list):
+    parsed = value(response)
+    if not is_success(response) or not isinstance(parsed, list):
         raise _unexpected(response)
-    return found
+    return parsed
 
 
-def _object(found: object) -> Document:
-    if not isinstance(found, dict):
+def _object(item: object) -> Document:
+    if not isinstance(item, dict):
         raise ProtocolError(SYSTEM, "the response is not a list of objects")
-    return found
+    return item
 
 
 def _json(content: object) -> bytes:

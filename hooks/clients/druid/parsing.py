@@ -22,10 +22,13 @@ _MAX_COUNT = 2**53
 
 JAVA_CLASS = r"(?:[a-z]\w{0,63}\.){1,16}[A-Z][\w$]{0,127}"
 EXCEPTION = re.compile(rf"({JAVA_CLASS})(?:: |$)")
-"""The start of a Java exception's text."""
+"""The start of a Java exception's text, such as `java.lang.IllegalStateException: `."""
 _URI = re.compile(rb"<th>URI:</th><td>(?:https?://[^/<]{1,300})?/druid/")
-_LIST_START, _COMMA = re.compile(r"\s*\[\s*"), re.compile(r"\s*,\s*")
+"""The row of an error page that names a path of Druid: `<th>URI:</th><td>/druid/...`."""
+_LIST_START = re.compile(r"\s*\[\s*")
+_COMMA = re.compile(r"\s*,\s*")
 _FRAME = re.compile(r"\r?\n\t(?:at |\.\.\.).*")
+"""An indented line of a stack trace, such as `at java.lang.Thread.run(...)` or `... 12 more`."""
 
 
 def value(response: HttpResponse) -> Any:  # noqa: ANN401  JSON
@@ -56,8 +59,8 @@ def items(response: HttpResponse) -> Iterator[Any]:
 
 def document(response: HttpResponse) -> dict[str, Any] | None:
     """Return a response's JSON object; None if it is not one."""
-    found = value(response)
-    return found if isinstance(found, dict) else None
+    parsed = value(response)
+    return parsed if isinstance(parsed, dict) else None
 
 
 def title(response: HttpResponse) -> str:
@@ -82,7 +85,8 @@ def exception(response: HttpResponse) -> str:
     """
     text = string(html.unescape(title(response)).removeprefix(f"Error {response.status} ")).strip()
     has_trace = b"\tat org.apache.druid." in response.content
-    return text if has_trace or (EXCEPTION.match(text) and _URI.search(response.content)) else ""
+    is_from_druid = has_trace or (EXCEPTION.match(text) and _URI.search(response.content))
+    return text if is_from_druid else ""
 
 
 def without_stack_frames(text: str) -> str:
@@ -96,11 +100,11 @@ def task_error(holder: dict[str, Any]) -> str:
     return "" if text == "{}" else text
 
 
-def string(found: object) -> str:
+def string(item: object) -> str:
     """Return a string truncated to MAX_TEXT; empty for any other type."""
-    return found[:MAX_TEXT] if isinstance(found, str) else ""
+    return item[:MAX_TEXT] if isinstance(item, str) else ""
 
 
-def count(found: object) -> int:
+def count(item: object) -> int:
     """Return a number of rows or milliseconds; 0 if the value is not a valid one."""
-    return found if isinstance(found, int) and 0 <= found <= _MAX_COUNT else 0
+    return item if isinstance(item, int) and 0 <= item <= _MAX_COUNT else 0

@@ -130,5 +130,5 @@ def _sql_rows(counters: dict[str, Any]) -> Rows | None:
 
 
 def _object(parent: object, key: str) -> dict[str, Any]:
-    found = parent.get(key) if isinstance(parent, dict) else None
-    return found if isinstance(found, dict) else {}
+    child = parent.get(key) if isinstance(parent, dict) else None
+    return child if isinstance(child, dict) else {}

@@ -101,7 +101,8 @@ class RouterClient:
         return response
 
     def _check(self, request: DruidRequest, response: HttpResponse) -> None:
-        status, code = response.status, str(response.status)
+        status = response.status
+        code = str(response.status)
         if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
             text = "unexpected redirect: point the Service at the Router, not at an Overlord"
             raise Redirected(SYSTEM, text, code=code)
@@ -147,7 +148,8 @@ def proxy_disabled(response: HttpResponse) -> ProxyDisabled:
 
 
 def _unavailable(response: HttpResponse) -> DruidUnavailable:
-    code, wait = str(response.status), response.retry_after
+    code = str(response.status)
+    wait = response.retry_after
     has_no_destination = not response.content or _NO_DESTINATION in str(document(response))
     if response.status == HTTPStatus.SERVICE_UNAVAILABLE and has_no_destination:
         text = "the Router found no Coordinator or Overlord leader that is ready"

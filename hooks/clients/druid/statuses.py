@@ -13,6 +13,7 @@ from hooks.clients.druid.tls import SYSTEM
 from hooks.clients.druid.values import INVALID_SPEC, ProtocolError, Supervisor, Task, TaskState
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
+"""A time in UTC, such as `2026-03-01T12:00:30.123Z`."""
 _MAX_NAME, _MAX_STATE = 255, 64
 """In characters. The API server rejects the whole status if one field is too long."""
 
@@ -28,7 +29,8 @@ def task(body: dict[str, Any]) -> Task | None:
         return None
     if not isinstance(status, dict) or not string(status.get("id")):
         raise ProtocolError(SYSTEM, "the response contains no task status")
-    duration, created = status.get("duration"), string(status.get("createdTime"))
+    duration = status.get("duration")
+    created = string(status.get("createdTime"))
     return Task(
         id=status["id"],
         state=_state(status),
@@ -51,9 +53,10 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
     payload = {} if body.get("payload", "") is None else body.get("payload")
     if not isinstance(payload, dict) or not string(body.get("id")):
         raise ProtocolError(SYSTEM, "the response contains no supervisor status")
-    healthy, suspended = payload.get("healthy"), payload.get("suspended")
+    healthy = payload.get("healthy")
+    suspended = payload.get("suspended")
     states = (payload.get(key) for key in ("state", "scheduleStatus", "status"))
-    found = Supervisor(
+    parsed = Supervisor(
         id=body["id"][:_MAX_NAME],
         state=next(filter(None, map(string, states)), "")[:_MAX_STATE],
         detailed_state=string(payload.get("detailedState"))[:_MAX_STATE],
@@ -66,20 +69,20 @@ def supervisor(body: dict[str, Any]) -> Supervisor:
         errors=_errors(payload.get("recentErrors")) or tuple(_failures(payload)),
         active_tasks=tuple(active_tasks(payload)),
     )
-    return _with_compaction_health(found, payload)
+    return _with_compaction_health(parsed, payload)
 
 
-def _with_compaction_health(found: Supervisor, payload: dict[str, Any]) -> Supervisor:
+def _with_compaction_health(parsed: Supervisor, payload: dict[str, Any]) -> Supervisor:
     """Mark a compaction supervisor that does not run as unhealthy, which its status omits.
 
     With an invalid spec, Druid reports it as RUNNING, and only then adds a message.
     """
     schedule = payload.get("scheduleStatus")
     if schedule == "NOT_ENABLED":
-        return replace(found, healthy=False)
+        return replace(parsed, healthy=False)
     if schedule == "RUNNING" and string(payload.get("message")):
-        return replace(found, healthy=False, detailed_state=INVALID_SPEC)
-    return found
+        return replace(parsed, healthy=False, detailed_state=INVALID_SPEC)
+    return parsed
 
 
 def _failures(payload: dict[str, Any]) -> Iterator[str]:
@@ -98,9 +101,9 @@ def _failures(payload: dict[str, Any]) -> Iterator[str]:
 
 
 def _state(status: dict[str, Any]) -> TaskState:
-    found = status.get("statusCode", status.get("status"))
+    reported = status.get("statusCode", status.get("status"))
     for state in get_args(TaskState):
-        if found == state:
+        if reported == state:
             return state  # type: ignore[no-any-return]  # one of the literals
     raise ProtocolError(SYSTEM, "the response contains an unknown task state")
 

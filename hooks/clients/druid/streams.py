@@ -16,6 +16,7 @@ _RESET = "DataSourceMetadata is not found while reset"
 _PUBLISH_FAILED = "Failed to publish"
 """It is within the first 100 characters of an error, which is all that Druid 27 lists."""
 _STORED = re.compile(r"SeekableStreamEndSequenceNumbers\{stream='(.{1,1000}?)', partition")
+"""Captures `clicks` in `SeekableStreamEndSequenceNumbers{stream='clicks', partition...`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +44,8 @@ def source(payload: Document) -> Source | None:
 
 def supervised_topics(status: Document) -> frozenset[str]:
     """Return the topics in the payload of a supervisor's status; none until it has found all."""
-    stream, active = string(status.get("stream")), status.get("activeTasks")
+    stream = string(status.get("stream"))
+    active = status.get("activeTasks")
     tasks = active if isinstance(active, list) else []
     latest = _offsets(status, "latestOffsets")
     keys = {*latest, *(key for task in tasks for key in _offsets(task, "startingOffsets"))}
@@ -57,7 +59,8 @@ def committed_topics(status: Document) -> frozenset[str] | None:
 
     A suspended Kafka supervisor measures its lag from the stored offset, or else from 0.
     """
-    latest, lag = _offsets(status, "latestOffsets"), _offsets(status, "minimumLag")
+    latest = _offsets(status, "latestOffsets")
+    lag = _offsets(status, "minimumLag")
     has_tasks = status.get("activeTasks") or status.get("publishingTasks")
     is_measured = latest and latest.keys() == lag.keys()
     if status.get("suspended") is not True or has_tasks or not is_measured:
@@ -67,7 +70,8 @@ def committed_topics(status: Document) -> frozenset[str] | None:
 
 def active_tasks(status: Document) -> Iterator[ActiveTask]:
     """Yield the tasks in the payload of a supervisor's status that are meant to read."""
-    tasks, latest = status.get("activeTasks"), _offsets(status, "latestOffsets")
+    tasks = status.get("activeTasks")
+    latest = _offsets(status, "latestOffsets")
     for task in tasks if isinstance(tasks, list) else ():
         if isinstance(task, dict):
             distances = (
@@ -80,8 +84,8 @@ def active_tasks(status: Document) -> Iterator[ActiveTask]:
 
 
 def _offsets(holder: object, field: str) -> Document:
-    found = holder.get(field) if isinstance(holder, dict) else None
-    return found if isinstance(found, dict) else {}
+    offsets = holder.get(field) if isinstance(holder, dict) else None
+    return offsets if isinstance(offsets, dict) else {}
 
 
 def _topics(stream: str, keys: Iterable[str]) -> frozenset[str]:
@@ -106,5 +110,5 @@ def failed_to_publish(task: Task) -> bool:
 
 def stored_stream(error: str) -> str:
     """Return the stream of the stored offsets that a task's error quotes; empty for none."""
-    found = _STORED.search(error)
-    return found[1] if found else ""
+    match = _STORED.search(error)
+    return match[1] if match else ""

@@ -229,7 +229,7 @@ class Task:
         state: statusCode; runnerStatusCode is unreliable and ignored.
         error: errorMsg, which Druid truncates to 100 or 1,024 characters; not masked.
         created: createdTime as Druid reports it; empty if it does not.
-        duration_ms: None while the task runs, or if Druid does not know it.
+        duration_ms: how long the task ran; None while it runs, or if Druid does not know it.
     """
 
     id: str
@@ -286,7 +286,7 @@ class Supervisor:
 
     Attributes:
         state, detailed_state: as Druid reports them, except for INVALID_SPEC; empty if it does not.
-        healthy: None if Druid does not report it, as for scheduled batches.
+        healthy: the health that Druid reports; None if it reports none, as for scheduled batches.
         suspended: payload.suspended, regardless of the state; None for scheduled batches and
             compaction.
         stream: the topic, topic pattern or stream; empty for other types of supervisors.
