@@ -17,6 +17,7 @@ _PROBLEM = re.compile(
     rb"(?P<connect>error: .connect: (?P<blocked>definition of service)?"
     rb'(?:.*FATAL:  (?P<missing>database|role) ".*" does not exist)?)?'
 )
+r"""An error, such as `psql:/dev/fd/3:7: ERROR:  42P01` or `psql:a.sql:2: error: \connect: ...`."""
 _SCRIPT = b"/dev/fd/3"
 """The script's file name in psql's messages; any other name is an included file."""
 _BEFORE_THE_SCRIPT = re.compile(rb"ERROR:  ([0-9A-Z]{5})\b")
@@ -27,17 +28,21 @@ _EPILOGUE_QUERIES = 2
 """Queries at the end of psql's log that the script did not send: see `Report.executed`."""
 
 _NON_STATEMENT = re.compile(r"(?:\ufeff|\s++|;|--[^\n]*+)++|/\*")
+"""A run of whitespace, semicolons and line comments, such as `; -- note`, or an opening `/*`."""
 _COMMENT = re.compile(r"/\*|\*/")
 _QUERY = re.compile(rb"\*+ QUERY \*+/?\n(.*?)\n/?\*{20,}", re.DOTALL)
-"""A query in psql's log."""
+"""A query in psql's log, between `********* QUERY **********` and a line of asterisks."""
 
 
 def has_statement(text: str) -> bool:
     """Return whether a text contains more than comments, which can nest, and semicolons."""
     at = depth = 0
-    while found := _COMMENT.search(text, at) if depth else _NON_STATEMENT.match(text, at):
-        at = found.end()
-        depth += (found[0] == "/*") - (found[0] == "*/")
+    while token := _COMMENT.search(text, at) if depth else _NON_STATEMENT.match(text, at):
+        at = token.end()
+        if token[0] == "/*":
+            depth += 1
+        elif token[0] == "*/":
+            depth -= 1
     return at < len(text)
 
 
@@ -55,6 +60,7 @@ class Report:
         self.open = False
         self._sent_statement = self._imported = False
         self._token = token.encode()
+        # For example, `<token>00000fTRUEFALSE`: no error or transaction, a statement, no import.
         self._result_line = re.compile(
             self._token + rb"([0-9A-Z]{5})([tf])(TRUE|FALSE)(TRUE|FALSE)\n"
         )
@@ -64,8 +70,10 @@ class Report:
         """Parse the next chunk of output."""
         self._buffer += chunk
         if match := self._result_line.search(self._buffer):
-            self.error, self.open = match[1].decode(), match[2] == b"t"
-            self._sent_statement, self._imported = match[3] == b"TRUE", match[4] == b"TRUE"
+            self.error = match[1].decode()
+            self.open = match[2] == b"t"
+            self._sent_statement = match[3] == b"TRUE"
+            self._imported = match[4] == b"TRUE"
         start = self._buffer.find(self._token)
         self._buffer = self._buffer[start if start >= 0 else -len(self._token) :]
 

@@ -122,8 +122,10 @@ _INVALID_COPY_ROW = b'\\."\xff\n'
 """Reached only as a row of an unterminated COPY, which it fails entirely, in any format."""
 
 _QUIT = re.compile(r"(?<![^\s;])\\q(?:uit)?(?!\S)")
+r"""`\q` or `\quit` as a word of its own, as in `SELECT 1;\q`, but not `\qecho`."""
 _ENDIF = re.compile(r"\\endif\b")
 _CLOSING_QUOTE = re.compile(r"""['"](?!\w)|\$\w*\$""")
+"""What may end a quoted text: the quote in `done';`, or `$body$`, but not the one in `it's`."""
 _MAX_QUITS = 8
 r"""Occurrences of `\q` that are examined, from the end; some may be in comments."""
 
@@ -210,7 +212,8 @@ class Psql:
         script = stdin.encode() + _EPILOGUE.replace(b"%b", token.encode()) + _INVALID_COPY_ROW
         size = str(len(script))
         argv = ("bash", "-c", _WRAPPER, "init-sql", size, self._application, f"{seconds:.0f}")
-        report, problems = Report(token), Problems()
+        report = Report(token)
+        problems = Problems()
         result = self._remote.run(
             Container(namespace, pod, container),
             (*argv, _PRECHECK, _SESSION_STATE),
@@ -225,11 +228,11 @@ class Psql:
 
 def without_final_quit(script: str) -> str:
     r"""Remove a `\q` that skips nothing, so that psql reaches the checks of the epilogue."""
-    for found in reversed(deque(_QUIT.finditer(script), _MAX_QUITS)):
-        rest = script[found.end() :]
+    for match in reversed(deque(_QUIT.finditer(script), _MAX_QUITS)):
+        rest = script[match.end() :]
         # Before a closing quote, both the `\q` and what looks like a comment may be data.
         if not has_statement(_ENDIF.sub("", rest)) and not _CLOSING_QUOTE.search(rest):
-            script = script[: found.start()] + rest
+            script = script[: match.start()] + rest
     return script
 
 
@@ -240,16 +243,10 @@ def _check_started(result: ExecResult, problems: Problems) -> None:
     if result.code == _TRUNCATED or not result.delivered:
         raise NotExecuted(SYSTEM, "the script was truncated in transit and was not executed")
     if result.code == _FAILED and problems.precheck_sqlstate is not None:
-        why = _PRECHECK_FAILURES.get(
-            problems.precheck_sqlstate, "cannot check whether the server is writable"
-        )
-        raise NotExecuted(
-            SYSTEM,
-            why,
-            code=None
-            if problems.precheck_sqlstate in _PRECHECK_FAILURES
-            else problems.precheck_sqlstate,
-        )
+        sqlstate = problems.precheck_sqlstate
+        if sqlstate in _PRECHECK_FAILURES:
+            raise NotExecuted(SYSTEM, _PRECHECK_FAILURES[sqlstate])
+        raise NotExecuted(SYSTEM, "cannot check whether the server is writable", code=sqlstate)
     if result.code == _DISCONNECTED and problems.connection_failed and problems.first is None:
         raise NotExecuted(SYSTEM, "psql cannot connect from the database container")
 
@@ -322,4 +319,4 @@ def _name(code: str) -> str:
         camel = errors.lookup(code).__name__
     except KeyError:
         return code
-    return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", camel).lower()
+    return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", camel).lower()  # UndefinedTable: undefined_table
