@@ -7,6 +7,7 @@ import getpass
 import json
 import sys
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from hooks import wiring
 from hooks.clients import TENANTS
@@ -21,6 +22,24 @@ from hooks.shared.manifests import Manifest
 from hooks.tenant.adopt import KEEPING_STEPS, STEP_NAMES, Choices, Plan, StepName, Target
 
 MAX_PASSWORD_BYTES = 1024
+
+
+@dataclass(frozen=True, slots=True)
+class WholeInstance:
+    """All Tenants of a PostgreSQLInstance, in every namespace."""
+
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class WholeNamespace:
+    """All Tenants of a namespace."""
+
+    namespace: str
+
+
+Scope = WholeInstance | WholeNamespace | Target
+"""What the command applies to. A Target is one Tenant that the administrator has named."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -89,8 +108,8 @@ def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
     try:
         scope = _disambiguated(scope, adopter)
         _check_approval(scope, arguments, approved)
-        if isinstance(scope, str):
-            code, document = _adopt_instance(adopter, scope, is_text=is_text)
+        if isinstance(scope, WholeInstance):
+            code, document = _adopt_instance(adopter, scope.name, is_text=is_text)
         else:
             code, document = _adopt_each(adopter, scope, is_text=is_text)
     except names.Misnamed as error:
@@ -100,41 +119,52 @@ def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
     return code, document | {"paused": settings.paused}
 
 
-def _scope(arguments: argparse.Namespace) -> str | Target:
-    """Return the name of an Instance, or a Tenant; its name is empty for a whole namespace."""
+def _scope(arguments: argparse.Namespace) -> Scope:
+    """Return what the arguments select, or raise Misnamed."""
     words, namespace = arguments.objects, arguments.namespace
-    if arguments.instance and not words and namespace is None:
-        return str(arguments.instance)
-    if arguments.instance is None and namespace:
+    if arguments.instance is not None:
+        if arguments.instance and not words and namespace is None:
+            return WholeInstance(arguments.instance)
+    elif namespace:
+        if not words:
+            return WholeNamespace(namespace)
         _, named = names.parse(words, [kinds.TENANT])
-        if len(named) == 1 or not words:
-            return Target(namespace, named[0].name if named else "")
-    elif arguments.instance is None and namespace is None and len(words) == 1 and words[0]:
-        namespace, slash, name = words[0].partition("/")
-        if slash and not name:  # a script's variable may have been empty
-            fix = "remove the / for all Tenants of the namespace"
-            raise names.Misnamed(f"{words[0]} names no Tenant: {fix}")
-        return Target(namespace, name)
+        if len(named) == 1:
+            return Target(namespace, named[0].name)
+    elif namespace is None and len(words) == 1 and words[0]:
+        return _namespace_or_tenant(words[0])
     raise names.Misnamed("specify one of pgtenant/NAME -n NAMESPACE, -n NAMESPACE, pginstance/NAME")
 
 
-def _disambiguated(scope: str | Target, adopter: Adopter) -> str | Target:
+def _namespace_or_tenant(word: str) -> WholeNamespace | Target:
+    """Parse NAMESPACE or NAMESPACE/NAME."""
+    namespace, slash, name = word.partition("/")
+    if not slash:
+        return WholeNamespace(namespace)
+    if not name:  # a script's variable may have been empty
+        fix = "remove the / for all Tenants of the namespace"
+        raise names.Misnamed(f"{word} names no Tenant: {fix}")
+    return Target(namespace, name)
+
+
+def _disambiguated(scope: Scope, adopter: Adopter) -> Scope:
     """Take pginstance/NAME for an Instance, unless a namespace of that name has such a Tenant."""
-    if isinstance(scope, str) or scope.namespace != kinds.INSTANCE.short or not scope.name:
+    if not isinstance(scope, Target) or scope.namespace != kinds.INSTANCE.short:
         return scope
     tenant = adopter.services().kubernetes.get(TENANTS, scope.name, scope.namespace)
-    return scope if tenant else scope.name
+    return scope if tenant else WholeInstance(scope.name)
 
 
 def _check_approval(
-    scope: str | Target, arguments: argparse.Namespace, approved: frozenset[StepName]
+    scope: Scope, arguments: argparse.Namespace, approved: frozenset[StepName]
 ) -> None:
     """Raise Misnamed if a step cannot be approved for that many Tenants."""
-    if isinstance(scope, str) and (others := ", ".join(sorted(approved - KEEPING_STEPS))):
+    if isinstance(scope, WholeInstance) and not approved <= KEEPING_STEPS:
+        refused = ", ".join(sorted(approved - KEEPING_STEPS))
         fix = "use pgtenant/NAME -n NAMESPACE"
-        raise names.Misnamed(f"{others} cannot be applied to a whole Instance: {fix}")
-    is_named = isinstance(scope, Target) and scope.name
-    if not is_named and (approved & adopt_text.SINGLE_STEPS or arguments.password_stdin):
+        raise names.Misnamed(f"{refused} cannot be applied to a whole Instance: {fix}")
+    needs_one_tenant = approved & adopt_text.SINGLE_STEPS or arguments.password_stdin
+    if needs_one_tenant and not isinstance(scope, Target):
         raise names.Misnamed(adopt_text.NAME_ONE_TENANT)
 
 
@@ -172,22 +202,31 @@ def _adopt_instance(adopter: Adopter, instance: str, *, is_text: bool) -> tuple[
     document = adopt_instance.run(adopter, instance)
     if is_text:
         sys.stdout.write(adopt_instance.text(document, instance, applied=bool(adopter.approved)))
-    return 0 if document["complete"] else EXIT_FAILURE, document
+    code = 0 if document["complete"] else EXIT_FAILURE
+    return code, document
 
 
-def _adopt_each(adopter: Adopter, scope: Target, *, is_text: bool) -> tuple[int, Manifest]:
-    targets, approved = [scope], adopter.approved
-    if not scope.name:
-        found = adopter.services().kubernetes.list(TENANTS)
-        everywhere = (Target(manifests.namespace(each), manifests.name(each)) for each in found)
-        targets = sorted(each for each in everywhere if each.namespace == scope.namespace)
+def _targets(adopter: Adopter, scope: WholeNamespace | Target) -> list[Target]:
+    if isinstance(scope, Target):
+        return [scope]
+    tenants = adopter.services().kubernetes.list(TENANTS)
+    everywhere = (Target(manifests.namespace(each), manifests.name(each)) for each in tenants)
+    return sorted(each for each in everywhere if each.namespace == scope.namespace)
+
+
+def _adopt_each(
+    adopter: Adopter, scope: WholeNamespace | Target, *, is_text: bool
+) -> tuple[int, Manifest]:
+    approved = adopter.approved
+    by_name = isinstance(scope, Target)
+    targets = _targets(adopter, scope)
     if not targets:
         return print_errors(adopt_text.no_tenant(scope.namespace), code=EXIT_FAILURE), {}
     plans, tenants = [], []
     for target in targets:
-        plan = adopter.adopt([target], by_name=bool(scope.name))[target]
+        plan = adopter.adopt([target], by_name=by_name)[target]
         tenant = Describer(approved, adopter.services().credentials.named).tenant(target, plan)
-        problems = _problems(tenant, is_dry_run=not approved, by_name=bool(scope.name))
+        problems = _problems(tenant, is_dry_run=not approved, by_name=by_name)
         print_errors(*(f"{target.namespace}/{target.name}: {text}" for text in problems))
         if is_text:
             sys.stdout.writelines(f"{line}\n" for line in adopt_text.step_lines(tenant))
