@@ -98,5 +98,5 @@ def _result(plan: Plan | LoginPlan, *, is_approved: bool) -> str:
     return plan.state if isinstance(plan, LoginPlan) else "nothing to adopt"
 
 
-def _reference(found: Manifest) -> Manifest:
-    return {"name": manifests.name(found), "uid": manifests.uid(found)}
+def _reference(manifest: Manifest) -> Manifest:
+    return {"name": manifests.name(manifest), "uid": manifests.uid(manifest)}

@@ -28,13 +28,13 @@ kubectl get externalsecret -A -l app.kubernetes.io/managed-by=database-hooks -o 
 
 def run(adopter: Adopter, instance: str) -> Manifest:
     """Apply the approved steps, print the problems, and return the output of `-o json`."""
-    services, approved = adopter.services(_LIST_SECONDS), adopter.approved
+    services = adopter.services(_LIST_SECONDS)
+    approved = adopter.approved
     controller_namespace = wiring.tenant_config(adopter.settings).controller_namespace
     sizes = database_sizes(services, controller_namespace, instance)
-    found = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
-    plans = adopter.adopt(
-        sorted(Target(manifests.namespace(each), manifests.name(each)) for each in found)
-    )
+    listed = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
+    targets = sorted(Target(manifests.namespace(each), manifests.name(each)) for each in listed)
+    plans = adopter.adopt(targets)
     describer = Describer(approved, adopter.services().credentials.named, sizes)
     tenants = [describer.tenant(target, plan) for target, plan in plans.items()]
     print_errors(*_problems(tenants, is_dry_run=not approved))
@@ -66,7 +66,8 @@ def _problems(tenants: Iterable[Manifest], *, is_dry_run: bool) -> Iterator[str]
 
 def _finishing_commands(instance: str, *, has_logins: bool) -> Iterator[str]:
     """Yield the commands for what the plugin would do next, and the controller may not."""
-    name, trigger = shlex.quote(instance), "sync-requested-at=$(date +%s) --overwrite"
+    name = shlex.quote(instance)
+    trigger = "sync-requested-at=$(date +%s) --overwrite"
     yield "# Replace restored ExternalSecrets, keeping their Secrets, and trigger the syncs:"
     yield _DELETE_RESTORED_EXTERNAL_SECRETS
     yield f"kubectl annotate pginstance {name} {trigger}"
@@ -83,9 +84,11 @@ def _commands_for_single_tenants(plans: Mapping[Target, Plan]) -> Iterator[list[
     for target, plan in plans.items():
         if plan.required <= KEEPING_STEPS:
             continue
-        steps, options = plan.required, []
+        steps = plan.required
+        options = []
         if plan.has_step("imported"):  # keep the password of its current clients
-            steps, options = steps - {"credential"}, ["--password-stdin"]
+            steps = steps - {"credential"}
+            options = ["--password-stdin"]
         tenant = f"pgtenant/{target.name}", "-n", target.namespace
         yield ["adopt", *tenant, *options, "--apply", _joined(steps)]
 

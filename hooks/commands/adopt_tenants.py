@@ -13,7 +13,8 @@ from hooks.core.errors import EffectError
 from hooks.settings import Settings
 from hooks.tenant.adopt import Busy, Choices, Plan, StepName, Target, adopt, assess, failure
 
-_ATTEMPTS, _PAUSE_SECONDS = 20, 0.5
+_ATTEMPTS = 20
+_PAUSE_SECONDS = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,10 +39,11 @@ class Adopter:
         """Apply the approved steps, and return the plans.
 
         Args:
-            targets: the Tenants.
+            targets: the Tenants to adopt, each with its logins.
             by_name: the administrator has named the Tenant, so it is never skipped.
         """
-        config, assessed = wiring.tenant_config(self.settings), {}
+        config = wiring.tenant_config(self.settings)
+        assessed = {}
         for target, plan in self._adopt_unlocked(targets).items():
             with_risks = assess(plan, self.services(), config, target, self.approved)
             assessed[target] = with_risks.skipping(self.approved, only_logins=by_name)
@@ -49,7 +51,8 @@ class Adopter:
 
     def _adopt_unlocked(self, targets: Sequence[Target]) -> dict[Target, Plan]:
         """Adopt each Tenant, and return later to those that a sync has locked."""
-        config, plans = wiring.tenant_config(self.settings), {}
+        config = wiring.tenant_config(self.settings)
+        plans = {}
         for attempt in range(_ATTEMPTS):
             if attempt and targets:
                 time.sleep(_PAUSE_SECONDS)  # noqa: TID251  nothing signals the release of a lock

@@ -67,11 +67,13 @@ def overview(tenants: Sequence[Manifest]) -> str:
     """Return the table of an Instance's Tenants and logins."""
     rows = [("KIND", "NAME", "DATABASE", "SIZE", "STEPS", "RESULT")]
     for tenant in tenants:
-        shown = size(tenant["sizeBytes"]) if tenant["databaseExists"] else "-"
+        database = tenant["database"] or "-"
+        database_size = size(tenant["sizeBytes"]) if tenant["databaseExists"] else "-"
         for kind, each in with_logins(tenant):
-            cell = shown if each is tenant else "-"
-            name, steps = f"{tenant['namespace']}/{each['name']}", ",".join(each["stepNames"])
-            rows.append((kind, name, tenant["database"] or "-", cell, steps or "-", each["result"]))
+            name = f"{tenant['namespace']}/{each['name']}"
+            shown_size = database_size if each is tenant else "-"
+            steps = ",".join(each["stepNames"]) or "-"
+            rows.append((kind, name, database, shown_size, steps, each["result"]))
     return table(rows)
 
 

@@ -54,8 +54,8 @@ def _replay(paths: Sequence[str]) -> int:
     code = 0
     for path in paths:
         try:
-            found = json.loads(Path(path).read_bytes())
-            route = found.get("path") or f"/{found['resource']}/{found['hook']}"
+            recording = json.loads(Path(path).read_bytes())
+            route = recording.get("path") or f"/{recording['resource']}/{recording['hook']}"
             _, resource, word = route.split("/")
             hook = _HOOKS[word]
         except OSError as error:
@@ -67,7 +67,7 @@ def _replay(paths: Sequence[str]) -> int:
         except NoResponse as error:
             return print_errors(f"{path}: {error}", code=error.code)
         difference = difflib.unified_diff(
-            _lines(found.get("answer")), _lines(response), "recorded", "answered", lineterm=""
+            _lines(recording.get("answer")), _lines(response), "recorded", "answered", lineterm=""
         )
         diff = "\n".join(difference)
         print(diff or f"{path}: response unchanged")  # noqa: T201  CLI output

@@ -14,12 +14,12 @@ NOT_SYNCED = (
 )
 
 
-def is_outdated(found: Manifest) -> bool:
+def is_outdated(manifest: Manifest) -> bool:
     """Return whether the status predates an edit, a deletion or a sync request."""
-    status = manifests.status(found)
-    if status.get("observedGeneration") != manifests.generation(found):
+    status = manifests.status(manifest)
+    if status.get("observedGeneration") != manifests.generation(manifest):
         return True
     # Some failures leave a request unanswered, and only the PostgreSQL kinds answer at all.
-    is_ready = manifests.condition(found, READY).get("status") == "True"
-    answers = str(found.get("apiVersion")).startswith(f"{GROUP}/")
-    return is_ready and answers and report.acknowledge_sync_request(status, found) != status
+    is_ready = manifests.condition(manifest, READY).get("status") == "True"
+    answers = str(manifest.get("apiVersion")).startswith(f"{GROUP}/")
+    return is_ready and answers and report.acknowledge_sync_request(status, manifest) != status

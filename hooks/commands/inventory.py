@@ -23,20 +23,21 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
     with _connect(services, controller_namespace, instance) as session:
         admin = session.admin()
         databases = admin.inventory.usage()
-        tenants, logins = admin.tenants.rows.all_rows(), admin.logins.rows.all_rows()
+        tenants = admin.tenants.rows.all_rows()
+        logins = admin.logins.rows.all_rows()
         sizes = admin.inventory.sizes([each.oid for each in databases])
         slots = admin.inventory.inactive_replication_slots() if tenants else []
         fixes = leftovers.find(manifests.uid(session.manifest or {}), session)
     rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
     rows = {row.database: row for row in tenants}
     logins_in = defaultdict(list)
-    for credentials in logins:
-        logins_in[credentials.database].append(
+    for login in logins:
+        logins_in[login.database].append(
             {
-                "name": _name(credentials),
-                "role": credentials.role,
-                "rotation": rotations[credentials.uid],
-                "leftoverFix": fixes.get(_name(credentials)),
+                "name": _name(login),
+                "role": login.role,
+                "rotation": rotations[login.uid],
+                "leftoverFix": fixes.get(_name(login)),
             }
         )
 
@@ -99,7 +100,8 @@ def _state(database: Usage, row: Row | None) -> str:
 
 def _rotations(services: Services, kind: Resource, rows: Sequence[Row]) -> dict[str, Manifest]:
     """Return each row's rotation summary by UID; statuses are read only where rotation is used."""
-    api, uids = services.kubernetes, {row.uid for row in rows}
+    api = services.kubernetes
+    uids = {row.uid for row in rows}
     namespaces = {row.namespace for row in rows if row.rotation.since}
     for each in api.list(kind) if rows else ():
         is_requested = any(
@@ -112,10 +114,10 @@ def _rotations(services: Services, kind: Resource, rows: Sequence[Row]) -> dict[
         for namespace in namespaces
         for each in api.labelled(kind, namespace, "").values()
     }
-    found: dict[str, Manifest] = {}
+    summaries: dict[str, Manifest] = {}
     for row in rows:
         summary = rotation_status.summary(row.rotation, parents.get(row.uid, {}), services.now)
         if row.state == "unmanaged":  # a retained credential is not rotated
             summary.pop("nextRotation", None)
-        found[row.uid] = summary
-    return found
+        summaries[row.uid] = summary
+    return summaries

@@ -7,11 +7,12 @@ from dataclasses import dataclass
 
 GROUP = "database.ddupan.top"
 _VERSION = re.compile(r"v\d+((alpha|beta)\d+)?(\.|$)")
+"""The API version before a group, such as `v1alpha1.` in `v1alpha1.database.ddupan.top`."""
 
 
 @dataclass(frozen=True, slots=True)
 class CliKind:
-    """A kind.
+    """A kind, with the spellings that the command line accepts for it.
 
     Attributes:
         short: the spelling that commands print.
@@ -34,8 +35,9 @@ class CliKind:
         name, _, group = word.lower().partition(".")
         if version := _VERSION.match(group):
             group = group[version.end() :]
-        singular = self.name.lower(), self.short, self.alias
-        return bool({name, name.removesuffix("s")} & {*singular}) and self.group.startswith(group)
+        spellings = {self.name.lower(), self.short, self.alias}
+        is_known = name in spellings or name.removesuffix("s") in spellings
+        return is_known and self.group.startswith(group)
 
 
 INSTANCE = CliKind("PostgreSQLInstance", GROUP, "pginstance", "instance", namespaced=False)

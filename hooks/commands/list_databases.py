@@ -20,6 +20,7 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _TIMEOUT_SECONDS = 300
+_ROTATION_FIELDS = ("credentialAge", "nextRotation", "delayedBy")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -44,12 +45,11 @@ def main(arguments: argparse.Namespace) -> int:
     namespace = wiring.tenant_config(settings).controller_namespace
     try:
         if not instance:
-            found = sorted(map(manifests.name, services.kubernetes.list(INSTANCES)))
-            if len(found) != 1:
-                return print_errors(
-                    f"specify a PostgreSQLInstance: found {', '.join(found) or 'none'}"
-                )
-            instance = found[0]
+            instances = sorted(map(manifests.name, services.kubernetes.list(INSTANCES)))
+            if len(instances) != 1:
+                listed = ", ".join(instances) or "none"
+                return print_errors(f"specify a PostgreSQLInstance: found {listed}")
+            instance = instances[0]
         databases = list_databases(services, namespace, instance)
     except EffectError as error:
         return print_errors(str(error), code=EXIT_FAILURE)
@@ -61,7 +61,10 @@ def main(arguments: argparse.Namespace) -> int:
 
 def _name(word: str | None) -> str | None:
     """Return the name in NAME or pginstance/NAME."""
-    return names.parse([word], [kinds.INSTANCE])[1][0].name if word and "/" in word else word
+    if not word or "/" not in word:
+        return word
+    _, named = names.parse([word], [kinds.INSTANCE])
+    return named[0].name
 
 
 def render(databases: Sequence[Manifest]) -> str:
@@ -78,9 +81,9 @@ def render(databases: Sequence[Manifest]) -> str:
         accounts = {f"pgtenant {each['tenant']}": each["rotation"]}
         accounts |= {f"pglogin {login['name']}": login["rotation"] for login in each["logins"]}
         rotating += (
-            [name, *(found.get(key, "-") for key in ("credentialAge", "nextRotation", "delayedBy"))]
-            for name, found in accounts.items()
-            if found
+            [name, *(rotation.get(key, "-") for key in _ROTATION_FIELDS)]
+            for name, rotation in accounts.items()
+            if rotation
         )
         leftovers += (
             [login["name"], each["database"], login["leftoverFix"]]

@@ -20,7 +20,8 @@ from hooks.commands import print_errors
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 
-TOKEN, CERTIFICATE = "database-hooks-token", "database-hooks-tls"
+TOKEN = "database-hooks-token"  # noqa: S105  the name of a Secret
+CERTIFICATE = "database-hooks-tls"
 
 _TIMEOUT_SECONDS = 30
 _VALIDITY_DAYS = "3650"

@@ -12,6 +12,7 @@ from hooks.commands.kinds import CliKind
 _NAME = re.compile(r"[^-/\s][^/\s]*")
 """Anything that cannot be taken for an option or a path."""
 _WITH_NAMESPACE = re.compile(r"([^/\s]+)[/ ]([^/\s]*)/([^/\s]*)")
+"""A type, a namespace and a name: `pgtenant team-a/orders` or `pgtenant/team-a/orders`."""
 
 
 class Misnamed(ValueError):
@@ -51,8 +52,8 @@ def parse(words: Sequence[str], accepted: Sequence[CliKind]) -> tuple[list[CliKi
 
 def without_namespace(words: Sequence[str], namespace: str | None) -> tuple[list[str], str | None]:
     """Rewrite TYPE NAMESPACE/NAME, which `why` also takes, as kubectl's words and namespace."""
-    if found := _WITH_NAMESPACE.fullmatch(" ".join(words)):
-        type_, before, name = found.groups()
+    if match := _WITH_NAMESPACE.fullmatch(" ".join(words)):
+        type_, before, name = match.groups()
         if (kind := kinds.spelled(type_)) and kind.namespaced:
             return [type_, name], before or namespace
     return list(words), namespace

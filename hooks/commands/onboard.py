@@ -23,6 +23,8 @@ from hooks.settings import Settings
 from hooks.settings.ca_files import certificates
 from hooks.shared.manifests import Manifest
 
+_NAMESPACE_NAME = re.compile(r"[a-z0-9]([-a-z0-9]{,61}[a-z0-9])?")
+"""A DNS label, such as `team-a`."""
 _METHOD = "kubernetes"
 _DEFAULT_PATH = "secret/postgresql"
 """The default path of the credentials, which policy names omit."""
@@ -97,7 +99,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def main(arguments: argparse.Namespace) -> int:
     """Print the script."""
     namespace = arguments.namespace
-    if namespace is not None and not re.fullmatch(r"[a-z0-9]([-a-z0-9]{,61}[a-z0-9])?", namespace):
+    if namespace is not None and not _NAMESPACE_NAME.fullmatch(namespace):
         return print_errors(f"'{namespace}' is not a valid namespace name")
     if namespace is not None and arguments.all_namespaces:
         return print_errors("specify either a namespace or --all-namespaces")
@@ -148,7 +150,8 @@ def for_namespace(settings: Settings, namespace: str) -> str:
     """Return the script that allows External Secrets to read only this namespace's credentials."""
     path = f"{settings.openbao_base_path}/{namespace}"
     name = _policy_name(settings, f"-{namespace}")
-    accounts, legacy = _store(settings), ""
+    accounts = _store(settings)
+    legacy = ""
     # The manifests of the ClusterSecretStore set the default name, and switching back unsets it.
     is_shared = (settings.secret_store_kind, accounts) == ("ClusterSecretStore", stores.DEFAULT)
     if is_shared or not settings.secret_store_name:
@@ -244,7 +247,8 @@ def _store_audience(settings: Settings) -> str:
 def _audience(token_file: Path) -> str:
     """Return the first audience of a ServiceAccount token, or "" if there is none."""
     try:
-        claims = json.loads(base64.urlsafe_b64decode(token_file.read_text().split(".")[1] + "=="))
+        payload = token_file.read_text().split(".")[1]
+        claims = json.loads(base64.urlsafe_b64decode(payload + "=="))
     except (OSError, ValueError, IndexError):
         return ""
     match claims:
@@ -280,8 +284,8 @@ def _objects(settings: Settings, store: str, namespace: str, role: str) -> Itera
         text = certificates(settings.openbao_ca_file)
         yield _object("v1", "ConfigMap", name, namespace) | {"data": {"ca.crt": text}}
         provider["caProvider"] = {"type": "ConfigMap", "name": name, "key": "ca.crt"}
-    found = _object("external-secrets.io/v1", "SecretStore", store, namespace)
-    yield found | {"spec": {"provider": {"vault": provider}}}
+    secret_store = _object("external-secrets.io/v1", "SecretStore", store, namespace)
+    yield secret_store | {"spec": {"provider": {"vault": provider}}}
 
 
 def _object(version: str, kind: str, name: str, namespace: str) -> Manifest:

@@ -15,10 +15,17 @@ from typing import IO, Any
 
 STDIN = "-"
 MAX_BYTES = 10 * 2**20
-"""Of a file, or of each line of a log: the same limit as for a request over HTTP."""
+"""The size limit of a file, or of each line of a log. It is that of a request over HTTP."""
 
 _LOG_MESSAGE = re.compile(r'"msg": ?"Webhook request"|\sWebhook request\s+\{')
+"""A logged request: `"msg":"Webhook request"`, or `Webhook request {` in the console format."""
 _LOG_LINE = re.compile(r'^(\[\S+\] )?([\d:.TZ+-]+ )?(\{"level": ?"|[\d:.eTZ+-]+\t\w+\b\S*\t)', re.M)
+"""The start of any log line: `{"level":"`, or `2026-01-02T03:04:05Z<tab>INFO<tab>`.
+
+`kubectl logs --prefix --timestamps` puts `[pod/NAME/CONTAINER]` and a time before it.
+"""
+_CONSOLE_TIME = re.compile(r"(?<!\S)\d\S*(?=\t)")
+"""The time before a tab in the console format, such as `2026-01-02T03:04:05Z` or `1.7e+09`."""
 _LOG_HEAD = 64 * 1024
 _NO_REQUESTS = "the log has no requests: start Metacontroller with --zap-log-level=6"
 _TOO_LARGE = f"larger than {MAX_BYTES // 2**20} MiB"
@@ -49,7 +56,8 @@ def read_stream(file: IO[bytes]) -> bytes:
     data = file.read(MAX_BYTES + 1)
     if len(data) <= MAX_BYTES:
         return data
-    return _requests_of(chain([data], iter(partial(file.read, 2**20), b"")), data)
+    remaining_chunks = iter(partial(file.read, 2**20), b"")
+    return _requests_of(chain([data], remaining_chunks), data)
 
 
 def _requests_of(chunks: Iterable[bytes], head: bytes) -> bytes:
@@ -105,7 +113,7 @@ def _entry(line: str, number: int) -> object:
     prefix = line[: line.index("{")]
     # Blank out the prefix of the line, so that an error has the right column.
     entry = _loads(line[len(prefix) :].rjust(len(line)), first_line=number)
-    stamp = re.search(r"(?<!\S)\d\S*(?=\t)", prefix)
+    stamp = _CONSOLE_TIME.search(prefix)
     return {"ts": stamp[0], **entry} if stamp and isinstance(entry, dict) else entry
 
 

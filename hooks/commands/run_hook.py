@@ -132,8 +132,8 @@ def run_with_settings(
 
     @cache
     def services() -> Services:
-        found = wiring.services(settings)(Deadline(settings.request_seconds))
-        return replace(found, now=RECORDED_AT) if recorded else found
+        clients = wiring.services(settings)(Deadline(settings.request_seconds))
+        return replace(clients, now=RECORDED_AT) if recorded else clients
 
     try:
         request, recorded = _request(read())
@@ -169,7 +169,8 @@ def _require_parent(controller: Controller, request: Request, services: Services
 def _request(data: bytes) -> tuple[Request, bool]:
     """Return the request, and whether it comes from a recorded call."""
     text = request_files.decode(data)
-    if "{" not in text.lstrip().partition("\n")[0] and not request_files.is_log(text):
+    first_line = text.lstrip().partition("\n")[0]
+    if "{" not in first_line and not request_files.is_log(text):
         raise InvalidInput("line 1: expected a JSON object; YAML requires --local")
     document, *others = request_files.parse_json(text)
     if others:

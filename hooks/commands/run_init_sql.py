@@ -91,7 +91,8 @@ def connect(
         kubeconfig: a file, or None to use the Pod's ServiceAccount.
         seconds: the time limit for all calls together.
     """
-    api, deadline = kubernetes.connect(kubeconfig), Deadline(seconds)
+    api = kubernetes.connect(kubeconfig)
+    deadline = Deadline(seconds)
     remote = WebSocketExec(api.account, deadline)
     return (
         api.bind(deadline),
