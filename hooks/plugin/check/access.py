@@ -27,8 +27,9 @@ class Access:
     """A request of a ServiceAccount.
 
     Attributes:
-        resource: the plural, and after a slash any subresource.
-        namespace: empty for all of them, and `name` for all objects.
+        resource: the plural and any subresource, such as `serviceaccounts/token`.
+        namespace: the namespace of the objects; empty for all namespaces.
+        name: the name of one object; empty for all objects.
     """
 
     account: Account
@@ -64,7 +65,8 @@ def listed(requests: Iterable[Access]) -> str:
 
 
 def _review(access: Access) -> Manifest:
-    account, prefix = access.account, "system:serviceaccount"
+    account = access.account
+    prefix = "system:serviceaccount"
     resource, _, subresource = access.resource.partition("/")
     spec = {
         "user": f"{prefix}:{account.namespace}:{account.name}",

@@ -15,6 +15,7 @@ from hooks.shared.manifests import Manifest
 
 _CALL_SECONDS = 10
 _FLAG = re.compile(r"-(?!\d)")
+"""The start of a flag such as `--workers`, but not of a negative value such as `-1`."""
 
 
 class BoundedKubectl(Kubectl):
@@ -92,12 +93,13 @@ class Workload:
 
 def flags(words: list[str]) -> dict[str, str]:
     """Return the values of Go's flags by name; a flag without a value has ""."""
-    found = {}
+    values = {}
     for word, following in zip(words, [*words[1:], "-"], strict=False):
         if _FLAG.match(word):
             name, equals, value = word.lstrip("-").partition("=")
-            found[name] = following if not equals and not _FLAG.match(following) else value
-    return found
+            is_value_next = not equals and not _FLAG.match(following)
+            values[name] = following if is_value_next else value
+    return values
 
 
 def find_workloads(
@@ -111,28 +113,29 @@ def find_workloads(
     """
     plural, _, group = resource.partition(".")
 
-    def needs(found: Workload) -> set[Access]:
+    def needs(workload: Workload) -> set[Access]:
         watched = (group, plural), ("", "secrets")
-        return {Access(found.account, "watch", *each) for each in watched}
+        return {Access(workload.account, "watch", *each) for each in watched}
 
-    selector = [f"--selector=app.kubernetes.io/name in ({program},{program}-helm)"] * by_label
+    labels = f"app.kubernetes.io/name in ({program},{program}-helm)"
+    selector = [f"--selector={labels}"] if by_label else []
     listed = kubectl.get("deployments.apps,statefulsets.apps", "--all-namespaces", *selector)
     named = list(filter(None, (_running(each, program) for each in listed)))
     denied = access.denied(kubectl, (one for each in named for one in needs(each)))
     return [each for each in named if not needs(each) & denied]
 
 
-def _running(found: Manifest, program: str) -> Workload | None:
+def _running(manifest: Manifest, program: str) -> Workload | None:
     # The API server does not fully validate the template of a StatefulSet.
-    containers = found["spec"]["template"]["spec"].get("containers") or ()
+    containers = manifest["spec"]["template"]["spec"].get("containers") or ()
     for container in containers:
         image = container.get("image", "").rpartition("/")[2]
         if program in container.get("name", "") or program in image:
             # The image of External Secrets also runs these two, which reconcile no Secrets.
             is_helper = (container.get("args") or [""])[0] in ("webhook", "certcontroller")
-            return None if is_helper else Workload(found, container)
-    label = manifests.metadata(found).get("labels", {}).get("app.kubernetes.io/name")
-    return Workload(found, containers[0]) if containers and label == program else None
+            return None if is_helper else Workload(manifest, container)
+    label = manifests.metadata(manifest).get("labels", {}).get("app.kubernetes.io/name")
+    return Workload(manifest, containers[0]) if containers and label == program else None
 
 
 def read_crd(kubectl: Kubectl, name: str) -> Manifest | None:

@@ -52,8 +52,10 @@ class _Output:
         counts: Counter[str] = Counter(each.state for each in self.results)
         summary = ", ".join(f"{state}: {counts[state]}" for state in _LABELS if counts[state])
         self._print(["", summary.capitalize()])
-        self._print([f"Next, {next_step}"] if next_step else [])
-        self._print([f"Provisioning was not tried. To try it, run {untried}"] if untried else [])
+        if next_step:
+            self._print([f"Next, {next_step}"])
+        if untried:
+            self._print([f"Provisioning was not tried. To try it, run {untried}"])
         if not self._is_text:
             checks = list(map(asdict, self.results))
             document = {"checks": checks, "next": next_step, "provision": untried}
@@ -78,8 +80,9 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
         output.end(outcome.next_step, untried)
         return output.exit_code()
     detached = BoundedKubectl(kubectl.options, is_detached=True, kuberc=kubectl.kuberc)
-    found = outcome.controller
-    pod = found and Controller(detached, found.namespace, found.name)
+    pod = None
+    if outcome.controller:
+        pod = Controller(detached, outcome.controller.namespace, outcome.controller.name)
     trial = Trial(detached, pod, arguments.timeout, output.add)
     trial.run(instance.name, arguments.namespace or bounded.namespace())
     output.end("", "")
@@ -89,10 +92,9 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
 
 
 def _instance(word: str) -> names.Named:
+    words = [word] if "/" in word else [kinds.INSTANCE.short, word]
     try:
-        _, named = names.parse(
-            [word] if "/" in word else [kinds.INSTANCE.short, word], [kinds.INSTANCE]
-        )
+        _, named = names.parse(words, [kinds.INSTANCE])
     except names.Misnamed as error:
         raise Usage(str(error)) from None
     return named[0]
@@ -115,7 +117,8 @@ def _command(
 ) -> str:
     """Return the command that provisions a Tenant, for the only Instance if there is just one."""
     known = [each.subject for each in outcome.results if each.name == INSTANCE and each.subject]
-    name = instance.name if instance else known[0] if len(known) == 1 else "NAME"
+    default = known[0] if len(known) == 1 else "NAME"
+    name = instance.name if instance else default
     given = {
         "--namespace": arguments.namespace,
         "--controller-namespace": arguments.controller_namespace,

@@ -21,14 +21,15 @@ def check(kubectl: Kubectl, names: Collection[str]) -> list[Result]:
     """Return one result if all of these CRDs fit, and otherwise one for each that does not."""
     try:
         with ThreadPoolExecutor() as pool:
-            found = list(filter(None, pool.map(partial(_difference, kubectl), names)))
+            differences = list(filter(None, pool.map(partial(_difference, kubectl), names)))
     except Failure as error:
         return not_checked(cluster.cause(error), CRDS)
-    return found or [passed(CRDS, "they fit this release")]
+    return differences or [passed(CRDS, "they fit this release")]
 
 
 def _difference(kubectl: Kubectl, name: str) -> Result | None:
-    installed, path = cluster.read_crd(kubectl, name), shipped.root() / "crds" / f"{name}.yaml"
+    installed = cluster.read_crd(kubectl, name)
+    path = shipped.root() / "crds" / f"{name}.yaml"
     if not path.is_file():  # PostgresCluster, which belongs to Crunchy PGO
         fix = "see docs/guides/init-sql.md#install"
         return None if installed else failed(CRDS, f"{name} is not installed", fix)
@@ -42,7 +43,8 @@ def _difference(kubectl: Kubectl, name: str) -> Result | None:
         "--output=json",
     )
     (wanted,) = json.loads(kubectl.run(*parse))["spec"]["versions"]
-    actual = {each["name"]: each for each in installed["spec"]["versions"]}.get(wanted["name"], {})
+    versions = {each["name"]: each for each in installed["spec"]["versions"]}
+    actual = versions.get(wanted["name"], {})
     if missing := sorted(set(_fields(_schema(wanted))) - set(_fields(_schema(actual)))):
         problem = f"{name} lacks {messages.few(missing)}, which the API server would prune"
         return failed(CRDS, problem, _APPLY)

@@ -28,12 +28,13 @@ _NAMESPACE = "the Instance does not allow this namespace: with -n, choose one th
 _NO_STATUS = "see docs/operate/troubleshooting.md#no-status-or-an-old-one"
 
 
-def explain(kubectl: Kubectl, pod: Controller | None, found: Manifest) -> list[str]:
+def explain(kubectl: Kubectl, pod: Controller | None, tenant: Manifest) -> list[str]:
     """Return the cause, followed by the lines with the evidence and the next steps."""
-    ready, events = manifests.condition(found, READY), list(_events(kubectl, found))
+    ready = manifests.condition(tenant, READY)
+    events = list(_events(kubectl, tenant))
     if not ready:
         return ["Metacontroller has not synced the Tenant", *events, _NO_STATUS]
-    why = _why(pod, found) if pod else {}
+    why = _why(pod, tenant) if pod else {}
     if why.get("ready") == "True":
         return ["the Tenant works, but Metacontroller has not synced it again", *events, _NO_STATUS]
     reported = why or ready
@@ -45,8 +46,11 @@ def explain(kubectl: Kubectl, pod: Controller | None, found: Manifest) -> list[s
     if {"name": "NamespaceAllowed", "state": "holds"} in why.get("gates", ()):
         return [*lines, _NAMESPACE]
     # The Tenant is about to be deleted, so commands that name it would fail.
-    steps = (each for each in why.get("next", ()) if manifests.name(found) not in each)
-    return [*lines, *(f"{'see' if e.startswith('docs/') else 'run'} {e}" for e in steps)]
+    steps = (each for each in why.get("next", ()) if manifests.name(tenant) not in each)
+    for step in steps:
+        verb = "see" if step.startswith("docs/") else "run"
+        lines.append(f"{verb} {step}")
+    return lines
 
 
 def is_rejected(cause: str) -> bool:
@@ -54,12 +58,12 @@ def is_rejected(cause: str) -> bool:
     return _NOT_AUTHORIZED.search(cause) is not None
 
 
-def _why(pod: Controller, found: Manifest) -> Manifest:
+def _why(pod: Controller, tenant: Manifest) -> Manifest:
     """Return the diagnosis of the controller's Pod; empty if the user cannot get one."""
-    target = kinds.TENANT.short, manifests.name(found), f"--namespace={manifests.namespace(found)}"
+    namespace = f"--namespace={manifests.namespace(tenant)}"
     try:
         result = pod.run(
-            ["why", *target, "--output=json"],
+            ["why", kinds.TENANT.short, manifests.name(tenant), namespace, "--output=json"],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             timeout=_WHY_SECONDS,
@@ -69,15 +73,15 @@ def _why(pod: Controller, found: Manifest) -> Manifest:
         return {}
 
 
-def _events(kubectl: Kubectl, found: Manifest) -> Iterator[str]:
+def _events(kubectl: Kubectl, tenant: Manifest) -> Iterator[str]:
     """Quote the latest failure of Metacontroller and of External Secrets.
 
     Members of the namespace can write Events, so no advice depends on them.
     """
-    namespace = f"--namespace={manifests.namespace(found)}"
-    child = f"{found['spec']['instanceRef']}-{manifests.name(found)}-postgresql"
+    namespace = f"--namespace={manifests.namespace(tenant)}"
+    child = f"{tenant['spec']['instanceRef']}-{manifests.name(tenant)}-postgresql"
     for kind, fields in (
-        ("Tenant", f"involvedObject.uid={manifests.uid(found)},reason=SyncError"),
+        ("Tenant", f"involvedObject.uid={manifests.uid(tenant)},reason=SyncError"),
         ("ExternalSecret", f"involvedObject.kind=ExternalSecret,involvedObject.name={child}"),
     ):
         try:

@@ -34,41 +34,54 @@ _ONLY_CONTROLLER = "installCRDs=false,webhook.create=false,certController.create
 """The first release owns the CRDs and the webhook configurations, whose names are fixed."""
 
 
-def _ignores(found: Workload, kind: str) -> bool:
+def _ignores(workload: Workload, kind: str) -> bool:
     """Return whether an instance leaves ExternalSecrets with this kind of store unsynced."""
-    if found.is_on(_RECONCILERS[kind][0], default=True):
+    flag, _ = _RECONCILERS[kind]
+    if workload.is_on(flag, default=True):
         return False
-    return kind == "ClusterSecretStore" or found.is_on("enable-flood-gate", default=True)
+    return kind == "ClusterSecretStore" or workload.is_on("enable-flood-gate", default=True)
 
 
-def _limits(found: Workload, store_kinds: list[str]) -> Iterator[Advice]:
-    if namespace := found.flags.get("namespace"):
-        fix = f"remove --namespace from the arguments of {found} (Helm value scopedNamespace)"
-        yield Advice(f"{found} handles only the namespace {namespace}", fix)
+def _limits(workload: Workload, store_kinds: list[str]) -> Iterator[Advice]:
+    if namespace := workload.flags.get("namespace"):
+        fix = f"remove --namespace from the arguments of {workload} (Helm value scopedNamespace)"
+        yield Advice(f"{workload} handles only the namespace {namespace}", fix)
     for kind in store_kinds:
-        if _ignores(found, kind):
+        if _ignores(workload, kind):
             flag, value = _RECONCILERS[kind]
-            fix = f"set --{flag}=true in the arguments of {found} (Helm value {value}=true)"
-            yield Advice(f"{found} ignores {kind}s", fix)
+            fix = f"set --{flag}=true in the arguments of {workload} (Helm value {value}=true)"
+            yield Advice(f"{workload} ignores {kind}s", fix)
 
 
-def _select(kubectl: Kubectl, found: list[Workload], needs: Needs) -> Checked:
+def _select(kubectl: Kubectl, workloads: list[Workload], needs: Needs) -> Checked:
     name = results.EXTERNAL_SECRETS_SCOPE
     store_kinds = [needs.store_kind] if needs.store_kind else list(_RECONCILERS)
-    if ours := [each for each in found if not any(_limits(each, store_kinds))]:
+    if ours := [each for each in workloads if not any(_limits(each, store_kinds))]:
         if all(each.hides_flags for each in ours):
             return Checked(not_checked("the flags come from variables or a script", name), ours)
         return Checked([passed(name, "it handles all namespaces and the stores")], ours)
-    limits = [one for each in found for one in _limits(each, store_kinds)]
+    return _select_limited(kubectl, workloads, store_kinds)
+
+
+def _describe_limits(
+    workloads: list[Workload], store_kinds: list[str]
+) -> tuple[str, tuple[str, ...]]:
+    """Return what the workloads do not handle, and the ways to fix that."""
+    limits = [limit for each in workloads for limit in _limits(each, store_kinds)]
     problem = "; ".join(each.problem for each in limits)
-    fix = (
-        *(each.fix for each in limits),
-        (
-            f"if it belongs to another product, install one more instead, as in {INSTALL_PAGE}, but"
-            f" under another release name and namespace, and with --set {_ONLY_CONTROLLER}"
-        ),
+    install_another = (
+        f"if it belongs to another product, install one more instead, as in {INSTALL_PAGE}, but"
+        f" under another release name and namespace, and with --set {_ONLY_CONTROLLER}"
     )
-    usable = [each for each in found if not all(_ignores(each, kind) for kind in store_kinds)]
+    fix = (*(each.fix for each in limits), install_another)
+    return problem, fix
+
+
+def _select_limited(kubectl: Kubectl, workloads: list[Workload], store_kinds: list[str]) -> Checked:
+    """Check workloads that each have a limit. Only warn if they may serve the existing Tenants."""
+    name = results.EXTERNAL_SECRETS_SCOPE
+    problem, fix = _describe_limits(workloads, store_kinds)
+    usable = [each for each in workloads if not all(_ignores(each, kind) for kind in store_kinds)]
     # Without the settings, the kind of store that it does handle may be the right one.
     if unscoped := [each for each in usable if not each.flags.get("namespace")]:
         return Checked([Result(name, "warning", problem, fix)], unscoped)
@@ -88,33 +101,35 @@ def _tenant_namespaces(kubectl: Kubectl) -> set[str]:
     return set(map(manifests.namespace, kubectl.get(kinds.TENANT.resource, "--all-namespaces")))
 
 
-def _advise(found: Workload) -> Iterator[Advice]:
+def _advise(workload: Workload) -> Iterator[Advice]:
     legacy = f"experimental-{_TOKEN_CACHE}"
-    if found.is_on(_TOKEN_CACHE) or found.is_on(legacy):
+    if workload.is_on(_TOKEN_CACHE) or workload.is_on(legacy):
         return
-    version = image_version(found)
+    version = image_version(workload)
     if version and version < EXTERNAL_SECRETS.oldest:
-        flag = f"{upgrade(EXTERNAL_SECRETS.oldest)} first; only then set --{legacy}=true"
-        yield Advice("its token cache is off, and unsafe in this version", flag)
+        fix = f"{upgrade(EXTERNAL_SECRETS.oldest)} first; only then set --{legacy}=true"
+        yield Advice("its token cache is off, and unsafe in this version", fix)
         return
     # Every version accepts the legacy flag, but the new one stops an older version from starting.
-    is_new = version >= _TOKEN_CACHE_SINCE
-    flag, value = (
-        (_TOKEN_CACHE, "vault.enableTokenCache") if is_new else (legacy, f"extraArgs.{legacy}")
-    )
-    fix = f"set --{flag}=true in the arguments of {found} (Helm value {value}=true)"
+    if version >= _TOKEN_CACHE_SINCE:
+        flag = _TOKEN_CACHE
+        value = "vault.enableTokenCache"
+    else:
+        flag = legacy
+        value = f"extraArgs.{legacy}"
+    fix = f"set --{flag}=true in the arguments of {workload} (Helm value {value}=true)"
     yield Advice("without its token cache, it logs in for each Secret", fix)
 
 
-def _check_permissions(kubectl: Kubectl, found: Workload, needs: Needs) -> Result:
+def _check_permissions(kubectl: Kubectl, workload: Workload, needs: Needs) -> Result:
     def request(namespace: str = "", name: str = "") -> Access:
-        return Access(found.account, "create", "", "serviceaccounts/token", namespace, name)
+        return Access(workload.account, "create", "", "serviceaccounts/token", namespace, name)
 
     name = results.EXTERNAL_SECRETS_PERMISSIONS
     if not access.denied(kubectl, [request()]):
         return passed(name, "it may request the tokens with which a store logs in")
     fix = (
-        f"allow {found.account} to create serviceaccounts/token"
+        f"allow {workload.account} to create serviceaccounts/token"
         " (Helm value rbac.serviceAccountTokenCreate=true)"
     )
     problem = "it may not request the tokens of all ServiceAccounts"
@@ -140,16 +155,16 @@ def _check_permissions(kubectl: Kubectl, found: Workload, needs: Needs) -> Resul
 
 
 def _stores(kubectl: Kubectl, needs: Needs) -> list[Manifest]:
-    found = kubectl.get(f"{needs.store_kind.lower()}s.external-secrets.io", "--all-namespaces")
-    return [each for each in found if manifests.name(each) in needs.store_names]
+    stores = kubectl.get(f"{needs.store_kind.lower()}s.external-secrets.io", "--all-namespaces")
+    return [each for each in stores if manifests.name(each) in needs.store_names]
 
 
 def _account_of(store: Manifest) -> Manifest:
     """Return the reference to the ServiceAccount with whose token a store logs in, if any."""
-    found = store
+    section = store
     for key in ("spec", "provider", "vault", "auth", "kubernetes", "serviceAccountRef"):
-        found = found.get(key) or {}
-    return found
+        section = section.get(key) or {}
+    return section
 
 
 EXTERNAL_SECRETS = Dependency(

@@ -41,7 +41,8 @@ class Evidence:
     """What is known about the hook requests.
 
     Attributes:
-        objects: those that Metacontroller syncs, and `events` the Events that claim to be theirs.
+        objects: the objects that Metacontroller syncs.
+        events: the Events that claim to be about those objects.
         loaded: when Metacontroller last started, and so read the Secrets.
         written: when the Secrets last changed.
         restarted: when the controller last started.
@@ -90,16 +91,15 @@ def _check(
         if secret is None:
             return Result(HOOK_REQUESTS, "not checked", f"the Secret {name} does not exist")
         if not secret.get("data", {}).get(key):
-            fill = (
-                f"run {deployment.command(kubectl, 'rollout', v)}" for v in ("restart", "status")
-            )
+            verbs = "restart", "status"
+            fill = (f"run {deployment.command(kubectl, 'rollout', verb)}" for verb in verbs)
             return failed(HOOK_REQUESTS, f"the Secret {name} has no {key}", *fill, *restart)
     rules = _witnesses(kubectl, controllers)
     if not rules:
         return Result(HOOK_REQUESTS, "not checked", "there is no object to sync")
     now = datetime.now(UTC)  # noqa: TID251  a command has no request time
-    events = [each for each in _events(kubectl, rules) if _cause(each)]
-    found = None
+    events = list(filter(_cause, _events(kubectl, rules)))
+    rejected = None
     if events:  # otherwise these reads are not needed
         evidence = Evidence(
             [each for rule in rules for each in _list(kubectl, rule)],
@@ -108,14 +108,19 @@ def _check(
             written=max((_written(each) for each in secrets.values() if each), default=_NEVER),
             restarted=_started(kubectl, deployment),
         )
-        found = rejection(evidence, now)
-    if found is None:
+        rejected = rejection(evidence, now)
+    if rejected is None:
         return passed(HOOK_REQUESTS, "Metacontroller reports no rejected token or certificate")
-    sync = _sync_command(kubectl, found.parent)
-    if found.is_confirmed:
+    return _rejection_result(kubectl, rejected, restart)
+
+
+def _rejection_result(kubectl: Kubectl, rejected: Rejection, restart: Sequence[str]) -> Result:
+    """Return a failure for a confirmed rejection, and otherwise a warning."""
+    sync = _sync_command(kubectl, rejected.parent)
+    if rejected.is_confirmed:
         repaired = f"if it is already repaired, this clears the failure: {sync}"
-        return failed(HOOK_REQUESTS, found.cause, *restart, repaired, _CERTIFICATE)
-    problem = f"an Event says that {found.cause}, but it may be outdated or from another source"
+        return failed(HOOK_REQUESTS, rejected.cause, *restart, repaired, _CERTIFICATE)
+    problem = f"an Event says that {rejected.cause}, but it may be outdated or from another source"
     return Result(HOOK_REQUESTS, "warning", problem, (f"to find out, run {sync}",))
 
 
@@ -131,10 +136,10 @@ def rejection(evidence: Evidence, now: datetime) -> Rejection | None:
         parent = objects.get((manifests.namespace(event), event["involvedObject"].get("uid")))
         if parent and (cause := _cause(event)) and since < _seen(event) < now + _RECENT:
             is_current = _seen(event) >= max(written, evidence.restarted)
-            is_ours = not manifests.namespace(
-                parent
-            )  # otherwise the Event is in a team's namespace
-            return Rejection(cause, parent, is_current and not has_worked and is_ours)
+            # The Event of a namespaced object is in a team's namespace.
+            is_trusted = not manifests.namespace(parent)
+            is_confirmed = is_current and not has_worked and is_trusted
+            return Rejection(cause, parent, is_confirmed)
     return None
 
 
@@ -146,12 +151,12 @@ def _secrets(
     sources = (each.get(key, {}) for each in webhooks for key in ("authorization", "caBundle"))
     references = filter(None, (each.get("secretRef") for each in sources))
     keys = sorted({(e["namespace"], e["name"], e.get("key", "ca.crt")) for e in references})
-    found = {}
+    secrets = {}
     for namespace in {each[0] for each in keys}:
         names = (f"secrets/{name}" for where, name, _ in keys if where == namespace)
         for each in kubectl.get(*names, f"--namespace={namespace}", "--show-managed-fields"):
-            found[namespace, manifests.name(each)] = each
-    return {(f"{where}/{name}", key): found.get((where, name)) for where, name, key in keys}
+            secrets[namespace, manifests.name(each)] = each
+    return {(f"{where}/{name}", key): secrets.get((where, name)) for where, name, key in keys}
 
 
 def _witnesses(kubectl: Kubectl, controllers: Sequence[Manifest]) -> list[Manifest]:
@@ -161,9 +166,10 @@ def _witnesses(kubectl: Kubectl, controllers: Sequence[Manifest]) -> list[Manife
     """
     rules = [rule for each in controllers for rule in metacontroller.parents(each)]
     instances = [each for each in rules if _is_instances(each)]
-    for some in (instances, [each for each in rules if each not in instances]):
-        if found := [each for each in some if _list(kubectl, each, limit=1)]:
-            return found
+    other_kinds = [each for each in rules if each not in instances]
+    for candidates in (instances, other_kinds):
+        if matching := [each for each in candidates if _list(kubectl, each, limit=1)]:
+            return matching
     return []
 
 
@@ -202,7 +208,8 @@ def _syncs(parent: Manifest) -> list[datetime]:
     """Return when syncs have changed the status, as far as no team can influence that."""
     if parent["kind"] == kinds.CLUSTER.name:  # its status belongs to another operator
         return []
-    times = [e.get("lastTransitionTime") for e in parent.get("status", {}).get("conditions", ())]
+    conditions = manifests.status(parent).get("conditions", ())
+    times = [each.get("lastTransitionTime") for each in conditions]
     if not manifests.namespace(parent):
         fields = manifests.metadata(parent).get("managedFields", ())
         times += [each.get("time") for each in fields if each.get("subresource") == "status"]
@@ -215,14 +222,12 @@ def _written(secret: Manifest) -> datetime:
     return _latest([metadata.get("creationTimestamp"), *(each.get("time") for each in fields)])
 
 
-def _started(kubectl: Kubectl, found: Workload) -> datetime:
+def _started(kubectl: Kubectl, owner: Workload) -> datetime:
     """Return since when all Pods of a workload have been running."""
-    selector = f"--selector={workload.selector(found.manifest)}"
-    pods = filter(
-        workload.is_active, kubectl.get("pods", f"--namespace={found.namespace}", selector)
-    )
+    selector = f"--selector={workload.selector(owner.manifest)}"
+    pods = kubectl.get("pods", f"--namespace={owner.namespace}", selector)
     starts = []
-    for pod in pods:
+    for pod in filter(workload.is_active, pods):
         states = (each["state"] for each in pod["status"].get("containerStatuses", ()))
         times = [each.get("running", {}).get("startedAt") for each in states]
         starts.append(_latest([pod["metadata"]["creationTimestamp"], *times]))
@@ -234,8 +239,10 @@ def _latest(times: Sequence[object]) -> datetime:
 
 
 def _sync_command(kubectl: Kubectl, parent: Manifest) -> str:
-    kind, namespace = kinds.BY_NAME[parent["kind"]], manifests.namespace(parent)
-    target = f"{kind.short}/{manifests.name(parent)}", *(("-n", namespace) if namespace else ())
+    kind = kinds.BY_NAME[parent["kind"]]
+    target = [f"{kind.short}/{manifests.name(parent)}"]
+    if namespace := manifests.namespace(parent):
+        target += ["-n", namespace]
     if kind in kinds.POSTGRESQL:
         return kubectl.command("hooks", "sync", *target)
     annotate = kubectl.command("annotate", *target, "--overwrite")

@@ -52,23 +52,27 @@ def check(kubectl: Kubectl, namespace: str | None) -> Outcome:
     version, has_responded = prerequisites.kubernetes(kubectl)
     if not has_responded:
         return Outcome([version])
-    found: Outcome | tuple[Controller, Workload] | None = None
+    located: Outcome | tuple[Controller, Workload] | None = None
     registered: list[Manifest] | None
     try:
         registered = _registered(kubectl)
     except Failure as error:
         registered = None
-        found = None if namespace else Outcome(not_checked(cluster.cause(error), CONTROLLER))
+        located = None if namespace else Outcome(not_checked(cluster.cause(error), CONTROLLER))
     needs = Needs(registered)
     with ThreadPoolExecutor(1) as pool:
         metacontroller = pool.submit(prerequisites.check, kubectl, METACONTROLLER, needs)
-        found = found or _find(kubectl, registered or [], namespace)
-        if isinstance(found, Outcome):
+        located = located or _find(kubectl, registered or [], namespace)
+        if isinstance(located, Outcome):
             has_postgresql = "postgresql" in _components(needs)
-            before = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
-            own = replace(found, results=[*before, *found.results], has_postgresql=has_postgresql)
+            external_secrets = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
+            own = replace(
+                located,
+                results=[*external_secrets, *located.results],
+                has_postgresql=has_postgresql,
+            )
         else:
-            own = _installed(*found, needs, metacontroller)
+            own = _check_installed(*located, needs, metacontroller)
         own = replace(own, results=[version, *metacontroller.result().results, *own.results])
     if own.next_step and any(each.state == "failed" for each in own.results):
         return replace(own, next_step="fix the failures, and run this command again")
@@ -87,8 +91,8 @@ def _registered(kubectl: Kubectl) -> list[Manifest]:
 def _components(needs: Needs) -> list[str]:
     """Return the components that are on, as far as the Metacontroller objects show that."""
     names = {manifests.name(each) for each in needs.controllers or ()}
-    found = {part for name, part in _CONTROLLERS.items() if name.partition("/")[2] in names}
-    return sorted(found) or ["postgresql"]
+    components = {part for name, part in _CONTROLLERS.items() if name.partition("/")[2] in names}
+    return sorted(components) or ["postgresql"]
 
 
 def _find(
@@ -97,52 +101,55 @@ def _find(
     """Return the controller and its Deployment, or else why they cannot be checked."""
     try:
         if namespace:
-            found = Controller(kubectl, namespace)
+            installed = Controller(kubectl, namespace)
         elif registered:
-            found = controller.called_by(kubectl, registered)
+            installed = controller.called_by(kubectl, registered)
         elif subjects := [s for each in kubectl.get(_BINDING) for s in each.get("subjects", ())]:
-            found = Controller(kubectl, subjects[0].get("namespace", ""))
+            installed = Controller(kubectl, subjects[0].get("namespace", ""))
         else:
             return Outcome([], _INSTALL)
-        deployments = kubectl.get(*found.deployment)
+        deployments = kubectl.get(*installed.deployment)
     except Failure as error:
         return Outcome(not_checked(cluster.cause(error), CONTROLLER))
     if not deployments:
-        problem = f"there is no Deployment {found.namespace}/{found.name}"
+        problem = f"there is no Deployment {installed.namespace}/{installed.name}"
         return Outcome([failed(CONTROLLER, problem, _INSTALL)])
     containers = deployments[0]["spec"]["template"]["spec"]["containers"]
     named = (each for each in containers if each["name"] == controller.CONTAINER)
-    return found, Workload(deployments[0], next(named, containers[0]))
+    return installed, Workload(deployments[0], next(named, containers[0]))
 
 
 def _external_secrets(kubectl: Kubectl, needs: Needs, *, has_postgresql: bool) -> list[Result]:
     return prerequisites.check(kubectl, EXTERNAL_SECRETS, needs).results if has_postgresql else []
 
 
-def _installed(
-    found: Controller, deployment: Workload, needs: Needs, metacontroller: Future[Checked]
+def _check_installed(
+    installed: Controller, deployment: Workload, needs: Needs, metacontroller: Future[Checked]
 ) -> Outcome:
-    kubectl, expected = found.kubectl, pod.expected_settings(deployment, _components(needs))
+    kubectl = installed.kubectl
+    expected = pod.expected_settings(deployment, _components(needs))
     has_postgresql = "postgresql" in expected.components
     with ThreadPoolExecutor() as pool:
-        in_pod = pool.submit(pod.check, found, deployment, has_postgresql=has_postgresql)
+        in_pod = pool.submit(pod.check, installed, deployment, has_postgresql=has_postgresql)
         # The Pod takes longest, so these do not wait for it, and are repeated if it disagrees.
         early = pool.submit(_for_settings, kubectl, deployment, needs, expected)
         running = prerequisites.pods(kubectl, CONTROLLER, deployment)
         callers = metacontroller.result().workloads
         ingress = pool.submit(network.check, kubectl, deployment, callers)
         requests = hook_requests.check(kubectl, deployment, callers, needs.controllers or ())
-        report, (before, shipped) = in_pod.result(), early.result()
+        report = in_pod.result()
+        external_secrets, shipped = early.result()
     if report.settings is None:  # the plugin's manifests may not be those of the controller
         names = results.CRDS, results.PARTS, results.PERMISSIONS
-        before = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
+        external_secrets = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
         shipped = not_checked("the controller may be of another release", *names)
     elif report.settings != expected:
         has_postgresql = "postgresql" in report.settings.components
-        before, shipped = _for_settings(kubectl, deployment, needs, report.settings)
+        external_secrets, shipped = _for_settings(kubectl, deployment, needs, report.settings)
     is_empty = has_postgresql and all(each.name != results.INSTANCE for each in report.others)
     checked = [running, *ingress.result(), *requests, report.plugin, *shipped, *report.others]
-    return Outcome([*before, *checked], _PROVISION * is_empty, found, has_postgresql)
+    next_step = _PROVISION if is_empty else ""
+    return Outcome([*external_secrets, *checked], next_step, installed, has_postgresql)
 
 
 def _for_settings(
@@ -155,5 +162,5 @@ def _for_settings(
         schemas = pool.submit(crds.check, kubectl, names)
         present = pool.submit(parts.check, kubectl, deployment, settings)
         has_postgresql = "postgresql" in settings.components
-        before = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
-        return before, [*schemas.result(), *present.result()]
+        external_secrets = _external_secrets(kubectl, needs, has_postgresql=has_postgresql)
+        return external_secrets, [*schemas.result(), *present.result()]

@@ -18,7 +18,8 @@ from hooks.shared.manifests import Manifest
 _RATES = {"client-go-qps": 100, "client-go-burst": 200}
 _REQUEST_LOG_LEVEL = 6
 _SELECTOR = "target-label-selector"
-_LABEL, _VALUE = "app.kubernetes.io/name", "database-hooks"
+_LABEL = "app.kubernetes.io/name"
+_VALUE = "database-hooks"
 _SHIPPED: Manifest = {"metadata": {"name": "its controllers", "labels": {_LABEL: _VALUE}}}
 """Stands in for the Metacontroller objects before they are installed."""
 RELATED = {
@@ -43,33 +44,36 @@ def parents(controller: Manifest) -> list[Manifest]:
     return [spec["parentResource"]] if "parentResource" in spec else list(spec["resources"])
 
 
-def _handles(found: Workload, controller: Manifest) -> bool | None:
+def _handles(workload: Workload, controller: Manifest) -> bool | None:
     """Return whether an instance's selector matches a controller; None if that is unknown."""
-    text = found.flags.get(_SELECTOR)
-    selector = None if text is None and found.hides_flags else selectors.parse(text or "")
-    return (
-        None if selector is None else selectors.selects(selector, selectors.labels_of(controller))
-    )
+    text = workload.flags.get(_SELECTOR)
+    if text is None and workload.hides_flags:
+        return None
+    selector = selectors.parse(text or "")
+    if selector is None:
+        return None
+    return selectors.selects(selector, selectors.labels_of(controller))
 
 
-def _select(_kubectl: Kubectl, found: list[Workload], needs: Needs) -> Checked:
-    name, controllers = results.METACONTROLLER_SCOPE, needs.controllers or [_SHIPPED]
-    ours = [each for each in found if any(_handles(each, c) is not False for c in controllers)]
-    unhandled = [c for c in controllers if not any(_handles(each, c) for each in found)]
-    ignored = [c for c in unhandled if all(_handles(each, c) is False for each in found)]
+def _select(_kubectl: Kubectl, workloads: list[Workload], needs: Needs) -> Checked:
+    name = results.METACONTROLLER_SCOPE
+    controllers = needs.controllers or [_SHIPPED]
+    ours = [each for each in workloads if any(_handles(each, c) is not False for c in controllers)]
+    unhandled = [c for c in controllers if not any(_handles(each, c) for each in workloads)]
+    ignored = [c for c in unhandled if all(_handles(each, c) is False for each in workloads)]
     if needs.controllers is None:
         return Checked(not_checked("the controllers' labels cannot be read", name), ours)
     if ignored:
         names = messages.few(list(map(manifests.name, ignored)))
         result = failed(
             name,
-            f"the --{_SELECTOR} of {messages.few(list(map(str, found)))} excludes {names}",
+            f"the --{_SELECTOR} of {messages.few(list(map(str, workloads)))} excludes {names}",
             f"if that belongs to another product, install one with --{_SELECTOR}={_LABEL}={_VALUE}:"
             f" see {INSTALL_PAGE}",
             f"otherwise remove --{_SELECTOR} from its arguments (Helm value commandArgs)",
         )
-    elif rivals := list(_rivals(ours, found, controllers)):
-        own, other = rivals[0]
+    elif conflicts := list(_lease_conflicts(ours, workloads, controllers)):
+        own, other = conflicts[0]
         problem = f"{own} shares its leader lease with {other}, and is idle while that one leads"
         result = failed(name, problem, _in_arguments(f"set --leader-election-id={_VALUE}", own))
     elif unhandled:
@@ -79,29 +83,29 @@ def _select(_kubectl: Kubectl, found: list[Workload], needs: Needs) -> Checked:
     return Checked([result], ours)
 
 
-def _rivals(
-    ours: Sequence[Workload], found: Sequence[Workload], controllers: Sequence[Manifest]
+def _lease_conflicts(
+    ours: Sequence[Workload], workloads: Sequence[Workload], controllers: Sequence[Manifest]
 ) -> Iterator[tuple[Workload, Workload]]:
     """Yield each instance with another that can take its lease, but not over its controllers."""
     for own in filter(_lease, ours):
         handled = [each for each in controllers if _handles(own, each)]
-        for other in found:
+        for other in workloads:
             if _lease(other) == _lease(own) and any(_handles(other, c) is False for c in handled):
                 yield own, other
 
 
-def _lease(found: Workload) -> tuple[str, str] | None:
-    if found.hides_flags or not found.is_on("leader-election"):
+def _lease(workload: Workload) -> tuple[str, str] | None:
+    if workload.hides_flags or not workload.is_on("leader-election"):
         return None
-    namespace = found.flags.get("leader-election-namespace") or found.namespace
-    return namespace, found.flags.get("leader-election-id", "metacontroller")
+    namespace = workload.flags.get("leader-election-namespace") or workload.namespace
+    return namespace, workload.flags.get("leader-election-id", "metacontroller")
 
 
-def _advise(found: Workload) -> Iterator[Advice]:
+def _advise(workload: Workload) -> Iterator[Advice]:
     def advice(problem: str, change: str) -> Advice:
-        return Advice(problem, _in_arguments(change, found))
+        return Advice(problem, _in_arguments(change, workload))
 
-    given = found.flags
+    given = workload.flags
     if _number(given.get("workers", "5")) < 1:
         yield advice("it has no workers", "set --workers=5")
     # A negative rate turns the limit off.
@@ -111,17 +115,17 @@ def _advise(found: Workload) -> Iterator[Advice]:
         yield advice("its rate limit delays new Tenants", f"set {' '.join(low)}")
     if _number(given.get("zap-log-level", "")) >= _REQUEST_LOG_LEVEL:
         yield advice("it logs entire requests, with their specs", "set --zap-log-level=4")
-    if found.is_on("zap-devel"):
+    if workload.is_on("zap-devel"):
         yield advice("it runs in development mode", "set --zap-devel=false")
     if given.get("apply-strategy", "dynamic-apply") != "dynamic-apply":
         problem = "server-side apply takes over an object that another client has just created"
         yield advice(problem, "set --apply-strategy=dynamic-apply")
-    if found.manifest["spec"].get("replicas", 1) > 1 and not found.is_on("leader-election"):
+    if workload.manifest["spec"].get("replicas", 1) > 1 and not workload.is_on("leader-election"):
         yield advice("all of its replicas are active", "set --leader-election=true")
 
 
-def _in_arguments(change: str, found: Workload) -> str:
-    return f"{change} in the arguments of {found} (Helm value commandArgs)"
+def _in_arguments(change: str, workload: Workload) -> str:
+    return f"{change} in the arguments of {workload} (Helm value commandArgs)"
 
 
 def _number(text: str) -> float:
@@ -132,28 +136,30 @@ def _number(text: str) -> float:
         return 0
 
 
-def _check_permissions(kubectl: Kubectl, found: Workload, needs: Needs) -> Result:
+def _check_permissions(kubectl: Kubectl, workload: Workload, needs: Needs) -> Result:
     name = results.METACONTROLLER_PERMISSIONS
-    if access.denied(kubectl, [Access(found.account, "*", "*", "*")]):
+    if access.denied(kubectl, [Access(workload.account, "*", "*", "*")]):
         if not needs.controllers:
             return Result(name, "not checked", "the controllers that it must run are unknown")
-        handled = (each for each in needs.controllers if _handles(found, each) is not False)
-        if denied := access.denied(kubectl, (r for c in handled for r in _requests(found, c))):
+        handled = (each for each in needs.controllers if _handles(workload, each) is not False)
+        requests = (request for each in handled for request in _requests(workload, each))
+        if denied := access.denied(kubectl, requests):
             return failed(
                 name,
-                f"{found.account} may not {access.listed(denied)}",
+                f"{workload.account} may not {access.listed(denied)}",
                 "allow these in its ClusterRole (Helm value clusterRole.rules):",
                 *sorted(f"  {each}" for each in denied),
             )
     return passed(name, "it may manage the objects of database-hooks")
 
 
-def _requests(found: Workload, controller: Manifest) -> Iterator[Access]:
+def _requests(workload: Workload, controller: Manifest) -> Iterator[Access]:
     """Yield the requests that Metacontroller makes to run a controller."""
 
     def of(rule: Manifest, *verbs: str, subresource: str = "") -> Iterator[Access]:
-        group, resource = rule["apiVersion"].rpartition("/")[0], rule["resource"] + subresource
-        return (Access(found.account, verb, group, resource) for verb in verbs)
+        group = rule["apiVersion"].rpartition("/")[0]
+        resource = rule["resource"] + subresource
+        return (Access(workload.account, verb, group, resource) for verb in verbs)
 
     spec = controller["spec"]
     for parent in parents(controller):
@@ -166,7 +172,7 @@ def _requests(found: Workload, controller: Manifest) -> Iterator[Access]:
             yield from of(child, "update")
     related = (each for rule in parents(controller) for each in RELATED.get(rule["resource"], ()))
     for group, resource in (*_ALWAYS_WATCHED, *related):
-        yield from (Access(found.account, verb, group, resource) for verb in ("list", "watch"))
+        yield from (Access(workload.account, verb, group, resource) for verb in ("list", "watch"))
 
 
 METACONTROLLER = Dependency(

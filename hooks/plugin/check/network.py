@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from hooks.commands.check.results import NETWORK_POLICY, Result, failed, not_checked, passed
 from hooks.plugin.check import cluster
@@ -38,15 +38,9 @@ def evaluate(
     ]
     if not isolating:
         return passed(NETWORK_POLICY, "no NetworkPolicy restricts ingress to the controller")
-    rules = (rule for each in isolating for rule in each["spec"].get("ingress") or ())
-    anywhere: list[Manifest] = [{"namespaceSelector": {}}]
-    peers = [p for rule in rules if _opens(rule, controller) for p in rule.get("from") or anywhere]
-    for peer in peers:
-        is_local = caller.namespace == controller.namespace and "ipBlock" not in peer
-        selector = peer.get("namespaceSelector")
-        in_namespace = is_local if selector is None else selects(selector, namespace)
-        if in_namespace and selects(peer.get("podSelector") or {}, labels_of(caller.template)):
-            return passed(NETWORK_POLICY, f"it admits the namespace {caller.namespace}")
+    peers = list(_peers(isolating, controller))
+    if any(_admits(peer, controller, caller, namespace) for peer in peers):
+        return passed(NETWORK_POLICY, f"it admits the namespace {caller.namespace}")
     if any("ipBlock" in each for each in peers):
         return Result(NETWORK_POLICY, "not checked", "only an ipBlock could admit Metacontroller")
     names = ", ".join(map(manifests.name, isolating))
@@ -56,6 +50,25 @@ def evaluate(
         f"set the Helm value networkPolicy.metacontrollerNamespace={caller.namespace}",
         "with Kustomize, patch that namespace into the NetworkPolicy",
     )
+
+
+def _peers(policies: Sequence[Manifest], controller: Workload) -> Iterator[Manifest]:
+    """Yield the sources from which the policies allow connections to the hooks' port."""
+    anywhere: list[Manifest] = [{"namespaceSelector": {}}]
+    for policy in policies:
+        for rule in policy["spec"].get("ingress") or ():
+            if _opens(rule, controller):
+                yield from rule.get("from") or anywhere
+
+
+def _admits(peer: Manifest, controller: Workload, caller: Workload, namespace: Labels) -> bool:
+    """Return whether a source selects the caller's Pods, whose namespace has these labels."""
+    selector = peer.get("namespaceSelector")
+    if selector is None:
+        in_namespace = caller.namespace == controller.namespace and "ipBlock" not in peer
+    else:
+        in_namespace = selects(selector, namespace)
+    return in_namespace and selects(peer.get("podSelector") or {}, labels_of(caller.template))
 
 
 def _opens(rule: Manifest, controller: Workload) -> bool:

@@ -45,6 +45,12 @@ class _Part(NamedTuple):
     namespace: str
     name: str
 
+    @property
+    def argument(self) -> str:
+        """The name as kubectl takes and prints it, such as `deployment.apps/database-hooks`."""
+        group = f".{self.group}" if self.group else ""
+        return f"{self.kind.lower()}{group}/{self.name}"
+
     def __str__(self) -> str:
         return f"{self.kind} {'/'.join(filter(None, (self.namespace, self.name)))}"
 
@@ -86,21 +92,22 @@ def _build(kubectl: Kubectl, settings: Settings) -> list[Manifest]:
     return list(map(json.loads, printed.splitlines()))
 
 
-def _is_part(found: Manifest) -> bool:
-    sync = found.get("spec", {}).get("hooks", {}).get("sync")
+def _is_part(manifest: Manifest) -> bool:
+    sync = manifest.get("spec", {}).get("hooks", {}).get("sync")
     is_legacy = sync and "authorization" not in sync["webhook"]  # it only disables an older object
-    return not is_legacy and found["kind"] not in _CHECKED_ELSEWHERE
+    return not is_legacy and manifest["kind"] not in _CHECKED_ELSEWHERE
 
 
-def _part(found: Manifest, deployment: Workload) -> _Part:
+def _part(manifest: Manifest, deployment: Workload) -> _Part:
     """Return the object that corresponds to a shipped one in this installation."""
-    kind, group = found["kind"], found["apiVersion"].rpartition("/")[0]
+    kind = manifest["kind"]
+    group = manifest["apiVersion"].rpartition("/")[0]
     own = {
         "Service": manifests.name(deployment.manifest),
         "ServiceAccount": deployment.account.name,
     }
-    namespace = deployment.namespace if manifests.namespace(found) else ""
-    return _Part(kind, group, namespace, own.get(kind, manifests.name(found)))
+    namespace = deployment.namespace if manifests.namespace(manifest) else ""
+    return _Part(kind, group, namespace, own.get(kind, manifests.name(manifest)))
 
 
 def _mounted(deployment: Workload) -> Iterator[_Part]:
@@ -130,19 +137,22 @@ def _objects(kubectl: Kubectl, parts: Sequence[_Part], fix: tuple[str, ...]) -> 
             kinds = dict.fromkeys(each.kind for each in some)
             if len(kinds) == 1:
                 return [Result(PARTS, "not checked", cluster.cause(error), subject=some[0].kind)]
-            return [r for kind in kinds for r in check_some([p for p in some if p.kind == kind])]
-        found = [failed(PARTS, f"{each} does not exist", *fix) for each in missing]
-        return [
-            replace(result, state="warning") if part.kind in _DISPENSABLE_KINDS else result
-            for part, result in zip(missing, found, strict=True)
-        ]
+            by_kind = ([part for part in some if part.kind == kind] for kind in kinds)
+            return [result for group in by_kind for result in check_some(group)]
+        return [_missing_result(part, fix) for part in missing]
 
     return check_some(parts) or [passed(PARTS, "the objects of the enabled components exist")]
 
 
+def _missing_result(part: _Part, fix: tuple[str, ...]) -> Result:
+    result = failed(PARTS, f"{part} does not exist", *fix)
+    return replace(result, state="warning") if part.kind in _DISPENSABLE_KINDS else result
+
+
 def _missing(kubectl: Kubectl, parts: Sequence[_Part]) -> list[_Part]:
-    (namespace,) = {each.namespace for each in parts} - {""} or {""}
-    names = {".".join(filter(None, (p.kind.lower(), p.group))) + f"/{p.name}": p for p in parts}
+    namespaces = {each.namespace for each in parts if each.namespace}
+    (namespace,) = namespaces or {""}
+    names = {each.argument: each for each in parts}
     options = f"--namespace={namespace}", "--ignore-not-found", "--output=name"
     existing = kubectl.run("get", *names, *options).split()
     return [part for name, part in names.items() if name not in existing]
@@ -153,7 +163,7 @@ def _permissions(
 ) -> list[Result]:
     needed = {manifests.name(each): set(_requests(each, deployment)) for each in roles}
     denied = access.denied(kubectl, (one for each in needed.values() for one in each))
-    found = []
+    results = []
     for role, requests in needed.items():
         if lacking := requests & denied:
             problem = f"{deployment.account} may not {access.listed(lacking)}"
@@ -163,8 +173,8 @@ def _permissions(
                 result = Result(PERMISSIONS, "not checked", cause, subject=role)
             elif role in _DISPENSABLE_ROLES:
                 result = replace(result, state="warning")
-            found.append(result)
-    return found or [passed(PERMISSIONS, "the controller has those of the enabled components")]
+            results.append(result)
+    return results or [passed(PERMISSIONS, "the controller has those of the enabled components")]
 
 
 def _requests(role: Manifest, deployment: Workload) -> Iterator[Access]:

@@ -36,7 +36,7 @@ class Report:
     """The result of the check of the versions, and those of the Pod's other checks.
 
     Attributes:
-        settings: None unless the controller is of the plugin's release.
+        settings: the controller's settings; None unless it is of the plugin's release.
     """
 
     plugin: Result
@@ -56,11 +56,12 @@ def check(pod: Controller, deployment: Workload, *, has_postgresql: bool) -> Rep
         problem = f"the controller is older than the plugin ({__version__}), and has no checks"
         plugin = failed(PLUGIN, problem, "upgrade the controller: see docs/operate/upgrade.md")
         return Report(plugin, not_checked(f"{PLUGIN} failed", *names))
-    version, pause = document["version"], passed(PAUSE, "the controller is not paused")
+    version = document["version"]
     plugin = passed(PLUGIN, f"it and the controller are {version}")
     if version != __version__:
         problem = f"the plugin is {__version__}, and the controller {version}"
         plugin = failed(PLUGIN, problem, _SAME_RELEASE)
+    pause = passed(PAUSE, "the controller is not paused")
     if document["paused"]:
         resume = f"run {pod.kubectl.command('hooks', 'resume')}"
         pause = failed(PAUSE, "the controller is paused, so nothing is reconciled", resume)

@@ -35,7 +35,7 @@ class Needs:
 
     Attributes:
         controllers: its Metacontroller objects; None if they cannot be read.
-        store_kind: empty if the controller's settings are unknown.
+        store_kind: SecretStore or ClusterSecretStore; empty if the settings are unknown.
         store_names: the names that the stores can have.
     """
 
@@ -58,7 +58,8 @@ class Dependency:
 
     Attributes:
         program: the name of its image.
-        crd: the resource that it reconciles, and `api_version` the version that must be served.
+        crd: the resource that it reconciles.
+        api_version: the version of that resource that must be served.
         checks: the names of the checks of its Pods, scope, version, flags and permissions.
         too_old: what is wrong with a version before `oldest`.
         if_installed: the advice if it has CRDs, but no workload with access to all namespaces.
@@ -96,7 +97,7 @@ def check(kubectl: Kubectl, dependency: Dependency, needs: Needs) -> Checked:
     running, scope, *others = dependency.checks
     try:
         crd = cluster.read_crd(kubectl, dependency.crd)
-        found = _find(kubectl, dependency, needs) if crd else None
+        selected = _find(kubectl, dependency, needs) if crd else None
     except Failure as error:
         return Checked(not_checked(cluster.cause(error), *dependency.checks))
     served = [each["name"] for each in crd["spec"]["versions"] if each["served"]] if crd else []
@@ -106,15 +107,17 @@ def check(kubectl: Kubectl, dependency: Dependency, needs: Needs) -> Checked:
     elif dependency.api_version not in served:
         problem = f"the CRD {dependency.crd} does not serve {dependency.api_version}"
         missing = failed(running, problem, upgrade(dependency.oldest))
-    elif found is None:
+    elif selected is None:
         watched = f"{dependency.crd} and Secrets in all namespaces"
         problem = f"no Deployment or StatefulSet of it may watch {watched}"
         missing = failed(running, problem, install, dependency.if_installed)
-    elif not found.workloads:
-        return Checked([*found.results, *not_checked(f"see {scope}", running, *others)])
+    elif not selected.workloads:
+        return Checked([*selected.results, *not_checked(f"see {scope}", running, *others)])
     else:
-        checked = [r for each in found.workloads for r in _check(kubectl, dependency, each, needs)]
-        return Checked([checked[0], *found.results, *checked[1:]], found.workloads)
+        checked: list[Result] = []
+        for each in selected.workloads:
+            checked += _check(kubectl, dependency, each, needs)
+        return Checked([checked[0], *selected.results, *checked[1:]], selected.workloads)
     return Checked([missing, *not_checked(f"{running} failed", scope, *others)])
 
 
@@ -122,47 +125,50 @@ def _find(kubectl: Kubectl, dependency: Dependency, needs: Needs) -> Checked | N
     selected = None
     for by_label in (True, False):  # listing all workloads is slow on a large cluster
         program, crd = dependency.program, dependency.crd
-        if found := cluster.find_workloads(kubectl, program, crd, by_label=by_label):
-            selected = dependency.select(kubectl, found, needs)
+        if workloads := cluster.find_workloads(kubectl, program, crd, by_label=by_label):
+            selected = dependency.select(kubectl, workloads, needs)
             if all(each.state == "passed" for each in selected.results):
                 break
     return selected
 
 
-def pods(kubectl: Kubectl, name: str, found: Workload) -> Result:
+def pods(kubectl: Kubectl, name: str, deployment: Workload) -> Result:
     """Check that a workload's Pods are ready."""
-    if problem := workload.problem(kubectl, found.manifest):
+    if problem := workload.problem(kubectl, deployment.manifest):
         return failed(name, problem.cause, problem.fix)
-    return passed(name, f"{found} is ready")
+    return passed(name, f"{deployment} is ready")
 
 
 def _check(
-    kubectl: Kubectl, dependency: Dependency, found: Workload, needs: Needs
+    kubectl: Kubectl, dependency: Dependency, deployment: Workload, needs: Needs
 ) -> Iterator[Result]:
     running, _, version_check, flags_check, permissions_check = dependency.checks
-    yield pods(kubectl, running, found)
-    if not (version := image_version(found)):
+    yield pods(kubectl, running, deployment)
+    if not (version := image_version(deployment)):
         yield from not_checked("the image has no version in its tag", version_check)
     elif version < dependency.oldest:
         problem = f"{_text(version)} {dependency.too_old}"
         yield failed(version_check, problem, upgrade(dependency.oldest))
     else:
         yield passed(version_check, _text(version))
-    if found.hides_flags:
+    if deployment.hides_flags:
         yield from not_checked("the flags come from variables or a script", flags_check)
-    elif advice := list(dependency.advise(found)):
-        yield failed(flags_check, "; ".join(a.problem for a in advice), *(a.fix for a in advice))
+    elif advice := list(dependency.advise(deployment)):
+        problem = "; ".join(each.problem for each in advice)
+        yield failed(flags_check, problem, *(each.fix for each in advice))
     else:
         yield passed(flags_check, "as advised")
     try:
-        yield dependency.check_permissions(kubectl, found, needs)
+        yield dependency.check_permissions(kubectl, deployment, needs)
     except Failure as error:
         yield from not_checked(cluster.cause(error), permissions_check)
 
 
-def image_version(found: Workload) -> Version:
+def image_version(deployment: Workload) -> Version:
     """Return the version in the image's tag; empty if it has none."""
-    tag = found.container["image"].partition("@")[0].rpartition("/")[2].partition(":")[2]
+    without_digest = deployment.container["image"].partition("@")[0]
+    name_and_tag = without_digest.rpartition("/")[2]
+    tag = name_and_tag.partition(":")[2]
     return _version(tag)
 
 
@@ -172,8 +178,9 @@ def upgrade(oldest: Version) -> str:
 
 
 def _version(text: str) -> Version:
-    found = re.match(r"v?(\d+)\.(\d+)\.(\d+)", text)
-    return tuple(map(int, found.groups())) if found else ()
+    """Return (1, 32, 4) for `v1.32.4+k3s1`; empty if the text does not start with a version."""
+    match = re.match(r"v?(\d+)\.(\d+)\.(\d+)", text)
+    return tuple(map(int, match.groups())) if match else ()
 
 
 def _text(version: Version) -> str:

@@ -29,7 +29,7 @@ _PHASES = (
 )
 _CREATED, _LOGIN, _DELETED = "Created", "LoginWorks", "Deleted"
 _STAGES = ("Synced", *_PHASES, _LOGIN, READY)
-"""Those between the creation and the deletion."""
+"""The stages between the creation and the deletion."""
 _RETRIED = ("Reconciling", "DependencyUnavailable")
 """The reasons that can end without anyone's help."""
 _INTERRUPTED = "the Tenant is being deleted; interrupt again to stop waiting for that"
@@ -41,11 +41,12 @@ class Trial:
     """One throwaway Tenant.
 
     Attributes:
-        kubectl: one that Ctrl-C does not reach.
-        pod: explains a failure; None if the user cannot find the controller.
+        kubectl: a detached kubectl, which Ctrl-C does not reach.
+        pod: the controller, which explains a failure; None if the user cannot find it.
         seconds: the limit for provisioning, and again for the deletion.
         report: receives the result of each stage.
-        interruptions: the first ends the provisioning, and the second the wait for the deletion.
+        interruptions: the number of signals so far. The first ends the provisioning, and the
+            second the wait for the deletion.
     """
 
     kubectl: Kubectl
@@ -98,7 +99,8 @@ class Trial:
         return None
 
     def _await_ready(self, waiter: Waiter) -> None:
-        stages, problem = list(_STAGES), ""
+        stages = list(_STAGES)
+        problem = ""
         self._report(
             _CREATED, "passed", f"{Reference.of(self._last)}, after {waiter.elapsed:.1f} s"
         )
@@ -125,23 +127,27 @@ class Trial:
         """Read the Tenant. Return any problem that its status lacks, and whether to give up."""
         tenant = Reference.of(self._last)
         try:
-            found = objects.read(self.kubectl, [tenant]).get(tenant)
+            manifest = objects.read(self.kubectl, [tenant]).get(tenant)
         except Failure as error:
             return f"the Tenant cannot be read: {cluster.cause(error)}", False
-        if found is None or manifests.deleting(found):
+        if manifest is None or manifests.deleting(manifest):
             return "something else has deleted the Tenant", True
-        self._last, ready = found, manifests.condition(found, READY)
-        if _is_retained(found):
+        self._last = manifest
+        if _is_retained(manifest):
             return "something else has changed the Tenant's deletionPolicy", True
-        return "", ready.get("status") == "False" and ready.get("reason") not in _RETRIED
+        ready = manifests.condition(manifest, READY)
+        is_final = ready.get("status") == "False" and ready.get("reason") not in _RETRIED
+        return "", is_final
 
-    def _delete(self, found: Manifest) -> None:
-        tenant, waiter = Reference.of(found), Waiter(self.seconds)
+    def _delete(self, manifest: Manifest) -> None:
+        tenant = Reference.of(manifest)
+        waiter = Waiter(self.seconds)
         path = f"/apis/{objects.API_VERSION}/namespaces/{tenant.namespace}/postgresqltenants"
         options = json.dumps(
             {"propagationPolicy": "Background", "preconditions": {"uid": tenant.uid}}
         )
-        is_deleting, error = False, ""
+        is_deleting = False
+        error = ""
         for _ in waiter.polls():
             try:
                 if not is_deleting:
@@ -156,44 +162,50 @@ class Trial:
                 error = cluster.cause(failure)
             else:
                 if current is None:
-                    self._deleted(found, waiter)
+                    self._report_deleted(manifest, waiter)
                     return
-                found, is_deleting = current, manifests.deleting(current)
+                manifest = current
+                is_deleting = manifests.deleting(current)
                 error = "" if is_deleting else error
             if self.interruptions > 1:
                 break
-        self._left(found, waiter, error, is_deleting=is_deleting)
+        self._report_left(manifest, waiter, error, is_deleting=is_deleting)
 
-    def _deleted(self, found: Manifest, waiter: Waiter) -> None:
-        if _is_retained(found):
-            problem = f"the policy Retain has kept anything named {found['spec']['database']}"
+    def _report_deleted(self, manifest: Manifest, waiter: Waiter) -> None:
+        if _is_retained(manifest):
+            problem = f"the policy Retain has kept anything named {manifest['spec']['database']}"
             fix = "see docs/operate/adoption.md#remove-what-was-retained"
             self._report(_DELETED, "failed", problem, fix)
-        elif secret := self._await_secret(found, waiter):
+        elif secret := self._await_secret(manifest, waiter):
             problem = f"the Tenant is deleted, but its {secret} is left"
             self._report(_DELETED, "failed", problem, "the garbage collector should delete it")
         else:
             self._report(_DELETED, "passed", f"{waiter.elapsed:.1f} s after the request")
 
-    def _await_secret(self, found: Manifest, waiter: Waiter) -> str:
+    def _await_secret(self, manifest: Manifest, waiter: Waiter) -> str:
         """Wait for the Secret, which can outlast its owners. Return it if it is still seen."""
-        name = found.get("status", {}).get("credential", {}).get("secretRef", {}).get("name")
-        options = f"--namespace={manifests.namespace(found)}", "--ignore-not-found", "--output=name"
+        name = manifests.status(manifest).get("credential", {}).get("secretRef", {}).get("name")
+        if not name:
+            return ""
+        namespace = manifests.namespace(manifest)
+        options = f"--namespace={namespace}", "--ignore-not-found", "--output=name"
         left = ""
         with suppress(Failure):  # the user need not be allowed to read Secrets
-            for _ in waiter.polls() if name else ():
+            for _ in waiter.polls():
                 left = self.kubectl.run("get", f"secret/{name}", *options).strip()
                 if not left or self.interruptions > 1:
                     break
         return left
 
-    def _left(self, found: Manifest, waiter: Waiter, error: str, *, is_deleting: bool) -> None:
-        tenant = Reference.of(found)
+    def _report_left(
+        self, manifest: Manifest, waiter: Waiter, error: str, *, is_deleting: bool
+    ) -> None:
+        tenant = Reference.of(manifest)
         target = f"{kinds.TENANT.short}/{tenant.name}", "-n", tenant.namespace
-        cause, *fix = [error] if error else diagnosis.explain(self.kubectl, self.pod, found)
+        cause, *fix = [error] if error else diagnosis.explain(self.kubectl, self.pod, manifest)
         left = (
             f"{tenant} is left, and possibly its Secret, its password, and the role and database"
-            f" {found['spec']['database']}"
+            f" {manifest['spec']['database']}"
         )
         completion = f"to delete them, run {self.kubectl.command('delete', *target)}"
         if is_deleting:
@@ -222,15 +234,18 @@ def _tenant(instance: str, namespace: str) -> Manifest:
     }
 
 
-def _is_retained(found: Manifest) -> bool:
-    return bool(found["spec"].get("deletionPolicy") != "Delete")
+def _is_retained(tenant: Manifest) -> bool:
+    return bool(tenant["spec"].get("deletionPolicy") != "Delete")
 
 
-def _reached(found: Manifest) -> tuple[str, ...]:
+def _reached(tenant: Manifest) -> tuple[str, ...]:
     """Return the stages that the status shows."""
-    ready, phase = manifests.condition(found, READY), found.get("status", {}).get("phase")
+    ready = manifests.condition(tenant, READY)
+    phase = manifests.status(tenant).get("phase")
     if ready.get("status") == "True":
         return _STAGES
     if phase == READY:  # which it no longer is
         return _STAGES[:-2]
-    return _STAGES[: _STAGES.index(phase) + 1 if phase in _PHASES else bool(ready)]
+    if phase in _PHASES:
+        return _STAGES[: _STAGES.index(phase) + 1]
+    return _STAGES[:1] if ready else ()

@@ -11,10 +11,12 @@ from hooks.shared.manifests import Manifest
 Labels = Mapping[str, str]
 
 _COMMA = re.compile(r",(?![^(]*\))")
+"""A comma between terms: only the first in `app=shop,tier in (web,db)`."""
 _TERM = re.compile(
     r"(?P<absent>!\s*)?(?P<key>[\w./-]+)"
     r"(?:\s*(?P<sign>==?|!=)\s*(?P<value>[\w.-]*)|\s+(?P<word>in|notin)\s*\((?P<set>[\w.\s,-]*)\))?"
 )
+"""One term, such as `app`, `!app`, `app=shop`, `app!=shop` or `tier notin (web,db)`."""
 
 
 def parse(text: str) -> Manifest | None:
@@ -41,7 +43,8 @@ def selects(selector: Manifest, labels: Labels) -> bool:
     """Return whether a LabelSelector matches these labels."""
 
     def holds(term: Manifest) -> bool:
-        key, operator = str(term["key"]), str(term["operator"])
+        key = str(term["key"])
+        operator = str(term["operator"])
         if operator in ("Exists", "DoesNotExist"):
             return (key in labels) == (operator == "Exists")
         return (labels.get(key) in term["values"]) == (operator == "In")
@@ -50,6 +53,6 @@ def selects(selector: Manifest, labels: Labels) -> bool:
     return is_subset and all(map(holds, selector.get("matchExpressions", ())))
 
 
-def labels_of(found: Manifest) -> Labels:
+def labels_of(manifest: Manifest) -> Labels:
     """Return the labels of an object or of a Pod template."""
-    return manifests.metadata(found).get("labels") or {}
+    return manifests.metadata(manifest).get("labels") or {}
