@@ -32,10 +32,10 @@ class Command:
 
 
 def _help(_kubectl: Kubectl, given: argparse.Namespace) -> int:
-    top, of_commands = parsers()
-    if given.topic and given.topic not in of_commands:
+    top, command_parsers = parsers()
+    if given.topic and given.topic not in command_parsers:
         raise Usage(f"unknown command {given.topic}: use one of {', '.join(COMMANDS)}")
-    of_commands.get(given.topic, top).print_help()
+    command_parsers.get(given.topic, top).print_help()
     return 0
 
 
@@ -148,7 +148,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
     """Parse the command line. As with kubectl, options can also precede the command."""
-    top, of_commands = parsers()
+    top, command_parsers = parsers()
     index = position_of_command(words)
     if index >= len(words) or words[index] not in COMMANDS:
         top.parse_args([word for word in words[:index] if word in _OWN_OPTIONS] + words[index:])
@@ -156,8 +156,10 @@ def _parse(words: list[str]) -> tuple[Command, argparse.Namespace]:
     name = words.pop(index)
     given = argparse.Namespace()
     if name == "psql" and "--" in words:
-        words, given.passed = words[: words.index("--")], words[words.index("--") + 1 :]
-    return COMMANDS[name], of_commands[name].parse_intermixed_args(words, given)
+        separator = words.index("--")
+        given.passed = words[separator + 1 :]
+        words = words[:separator]
+    return COMMANDS[name], command_parsers[name].parse_intermixed_args(words, given)
 
 
 def position_of_command(words: Sequence[str]) -> int:
@@ -174,16 +176,17 @@ def parsers() -> tuple[argparse.ArgumentParser, dict[str, argparse.ArgumentParse
         prog="kubectl hooks", description="Operate database-hooks with your kubectl."
     )
     top.add_argument("--version", action="version", version=f"database-hooks {__version__}")
-    commands, found = top.add_subparsers(metavar="COMMAND"), {}
+    commands = top.add_subparsers(metavar="COMMAND")
+    command_parsers = {}
     for name, command in COMMANDS.items():
-        found[name] = commands.add_parser(
+        command_parsers[name] = commands.add_parser(
             name,
             help=command.summary,
             description=f"{command.summary[0].upper()}{command.summary[1:]}.",
             epilog=f"example: kubectl hooks {name} {command.example}",
         )
-        command.add_arguments(found[name])
-    return top, found
+        command.add_arguments(command_parsers[name])
+    return top, command_parsers
 
 
 if __name__ == "__main__":

@@ -30,11 +30,10 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Run the adoption in the Pod and, with --apply, wait until the objects are Ready."""
     targets = adopt_targets.resolve(kubectl, arguments)
     approved = set(map(str.strip, arguments.apply.split(","))) - {""}
-    is_selected = len(targets.tenants) > 1 or arguments.selector or arguments.all_namespaces
-    if is_selected and (approved & adopt_text.SINGLE_STEPS or arguments.password_stdin):
-        raise Usage(adopt_text.NAME_ONE_TENANT)
+    _check_approval(targets, arguments, approved)
     pod = controller.find(kubectl, arguments.controller_namespace)
-    code, documents = 0, []
+    code = 0
+    documents = []
     for target in targets.tenants or (f"--instance={targets.instance}",):
         exit_code, document = _run_in_pod(pod, target, arguments)
         if document is None:
@@ -52,6 +51,14 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     if not (approved and document["tenants"]):
         return code
     return _finish(kubectl, document, targets, arguments) or code
+
+
+def _check_approval(targets: Targets, arguments: argparse.Namespace, approved: set[str]) -> None:
+    """Raise Usage if a step for one Tenant could reach several. The Pod sees only one at a time."""
+    is_bulk = len(targets.tenants) > 1 or arguments.selector or arguments.all_namespaces
+    needs_one_tenant = approved & adopt_text.SINGLE_STEPS or arguments.password_stdin
+    if is_bulk and needs_one_tenant:
+        raise Usage(adopt_text.NAME_ONE_TENANT)
 
 
 def _run_in_pod(
@@ -131,6 +138,7 @@ def _accounts(document: Manifest) -> Iterator[tuple[Reference, Manifest]]:
 def _finish(
     kubectl: Kubectl, document: Manifest, targets: Targets, arguments: argparse.Namespace
 ) -> int:
+    """Replace the restored ExternalSecrets, sync the adopted objects, and return the exit code."""
     accounts = dict(_accounts(document))
     adopted = objects.read(kubectl, [each for each in accounts if accounts[each]["needsNoStep"]])
     live = {each: accounts[each] for each in adopted if not manifests.deleting(adopted[each])}
@@ -155,15 +163,25 @@ def _finish(
         )
     if targets.instance:  # its warnings may be about the records that were adopted
         sync_requests.trigger(kubectl, [Reference(INSTANCE, "", targets.instance, "")])
-    problems |= {
-        each: _why_not_adopted(entry)
-        for each, entry in accounts.items()
-        if not entry["needsNoStep"]
-    }
-    stream = sys.stderr if arguments.output == "json" else sys.stdout
+    return _report_accounts(accounts, results, problems, arguments.output)
+
+
+def _report_accounts(
+    accounts: Mapping[Reference, Manifest],
+    results: Mapping[Reference, Result],
+    sync_problems: Mapping[Reference, str | None],
+    output: str,
+) -> int:
+    """Print the outcome for each account, and return the exit code. A skipped one is no failure."""
+    problems = dict(sync_problems)
+    for each, entry in accounts.items():
+        if not entry["needsNoStep"]:
+            problems[each] = _why_not_adopted(entry)
+    stream = sys.stderr if output == "json" else sys.stdout
     for each, entry in accounts.items():
         if entry["result"] == "skipped" or _is_rejected_login(each, entry, results.get(each)):
-            stream.write(printable(f"{each}: {adopt_text.SKIPPED}: {problems.pop(each)}") + "\n")
+            problem = problems.pop(each)
+            stream.write(printable(f"{each}: {adopt_text.SKIPPED}: {problem}") + "\n")
     return report(problems, stream)
 
 
@@ -219,7 +237,10 @@ def _await_ready(
     while references:
         results |= sync_requests.synchronize(kubectl, references, waiter)
         failed = [each for each in references if results[each].problem]
-        references = failed if len(failed) < len(references) and not waiter.has_expired else []
+        has_progressed = len(failed) < len(references)
+        if not has_progressed or waiter.has_expired:
+            break
+        references = failed
     return results
 
 

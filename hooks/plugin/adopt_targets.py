@@ -56,25 +56,29 @@ def _tenants(kubectl: Kubectl, selected: Selection) -> tuple[str, ...]:
     return tuple(dict.fromkeys(map(target, selected.read(kubectl, [TENANT]))))
 
 
-def _tenant(found: Manifest) -> str:
-    """A login is adopted together with its Tenant."""
-    name = found["spec"]["tenantRef"] if found["kind"] == LOGIN.name else manifests.name(found)
-    return f"{manifests.namespace(found)}/{name}"
+def _tenant(account: Manifest) -> str:
+    """Return NAMESPACE/NAME of a Tenant, or of the Tenant with which a login is adopted."""
+    is_login = account["kind"] == LOGIN.name
+    name = account["spec"]["tenantRef"] if is_login else manifests.name(account)
+    return f"{manifests.namespace(account)}/{name}"
 
 
 def _in_kubectl_form(kubectl: Kubectl, arguments: Namespace) -> Namespace:
     """Rewrite --instance, NAMESPACE and NAMESPACE/NAME."""
     words, namespace = arguments.objects, arguments.namespace
+    is_bulk = arguments.all or arguments.all_namespaces or arguments.selector
     if arguments.instance is not None:
         words = [*words, f"{INSTANCE.short}/{arguments.instance}"]
-    elif len(words) == 1 and not (arguments.all or arguments.all_namespaces or arguments.selector):
+    elif len(words) == 1 and not is_bulk:
         first, slash, name = words[0].partition("/")
         if not slash and not namespace:
-            words, namespace = [], first
+            words = []
+            namespace = first
         elif slash and _is_namespace(kubectl, first, name, namespace):
             if namespace not in (None, first):
                 raise Usage(f"{words[0]} is not in the namespace of -n")
-            words, namespace = [f"{TENANT.short}/{name}"], first
+            words = [f"{TENANT.short}/{name}"]
+            namespace = first
     return Namespace(**vars(arguments) | {"objects": words, "namespace": namespace})
 
 
@@ -83,7 +87,8 @@ def _is_namespace(kubectl: Kubectl, first: str, name: str, namespace: str | None
     kind = kinds.spelled(first)
     if kind is None or first == namespace:
         return bool(first)
-    if namespace or not name or "." in first or not first.islower():
+    could_be_namespace = first.islower() and "." not in first
+    if namespace or not name or not could_be_namespace:
         return False
     if selection.exists(kubectl, Named(TENANT, name), first) is False:
         return False

@@ -41,7 +41,8 @@ def _candidates(before: list[str], word: str) -> list[str]:
     name = before.pop(index) if index < len(before) else None
     if name is not None and name not in COMMANDS:
         return []
-    actions = parsers()[1][name or "why"]._actions  # noqa: SLF001  argparse has no public accessor
+    _, command_parsers = parsers()
+    actions = command_parsers[name or "why"]._actions  # noqa: SLF001  argparse has no public accessor
     options = {option: each for each in actions for option in each.option_strings}
     given, words, pending = _scan(before, options)
     if pending:
@@ -61,13 +62,18 @@ def _scan(
     before: Sequence[str], options: Mapping[str, Action]
 ) -> tuple[Namespace, list[str], Action | None]:
     """Return the options' values, the other words, and an option that still lacks its value."""
-    given, words, pending = Namespace(namespace=None, as_groups=[]), [], None
+    given = Namespace(namespace=None, as_groups=[])
+    words = []
+    pending = None
     for word in before:
         option, equals, value = word.partition("=")
         if pending:
-            action, value, pending = pending, word, None
+            action = pending
+            value = word
+            pending = None
         elif option not in options or options[option].nargs == 0:
-            words += [] if word.startswith("-") else [word]
+            if not word.startswith("-"):
+                words.append(word)
             continue
         elif equals:
             action = options[option]
@@ -86,7 +92,9 @@ def _values(given: Namespace, action: Action) -> list[str]:
         return [f"{kinds.INSTANCE.short}/{name}" for name in _names(given, kinds.INSTANCE)]
     if action.dest in ("namespace", "controller_namespace"):
         return _names(given, kinds.NAMESPACE)
-    return _names(given, kinds.INSTANCE) if action.dest == "instance" else [*(action.choices or ())]
+    if action.dest == "instance":
+        return _names(given, kinds.INSTANCE)
+    return list(action.choices or ())
 
 
 def _objects(

@@ -18,6 +18,7 @@ from hooks.commands import print_errors
 from hooks.plugin import workload
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.plugin.workload import Problem
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 CONTAINER = "hooks"
@@ -59,14 +60,14 @@ class Controller:
     def not_running(self) -> NotRunning | None:
         """Return why no Pod is ready; None if one is, or if the Deployment cannot be read."""
         try:
-            found = self.kubectl.get(*self.deployment)
+            deployments = self.kubectl.get(*self.deployment)
         except Failure:
             return None
-        if not found:
+        if not deployments:
             cause = f"Deployment {self.namespace}/{self.name} does not exist"
             return NotRunning(Problem(cause, "install it, or check --controller-namespace"))
-        (deployment,) = found
-        if deployment["spec"]["replicas"] and deployment.get("status", {}).get("readyReplicas"):
+        (deployment,) = deployments
+        if deployment["spec"]["replicas"] and manifests.status(deployment).get("readyReplicas"):
             return None
         problem = workload.problem(self.kubectl, deployment)
         return NotRunning(problem) if problem else None
@@ -88,7 +89,8 @@ class Controller:
         """Run `hooks` in a Pod, or raise NotRunning. A stream that is None is inherited."""
         # By default, kubectl waits a minute for a Deployment without Pods.
         options = [*self.deployment, f"--container={CONTAINER}", "--pod-running-timeout=2s"]
-        options += [] if stdin == b"" else ["--stdin"]
+        if stdin != b"":
+            options.append("--stdin")
         command = ["exec", *options, "--", "python", "-m", "hooks", *arguments]
         sys.stdout.flush()
         with _forwarded_stderr() as (pipe, held):
@@ -96,7 +98,8 @@ class Controller:
             result = self.kubectl.call(command, stdin=stdin, timeout=timeout, **streams)
         has_exited = _EXITED.search(result.stderr or b"".join(held))
         is_killed = result.returncode > _KILLED
-        if result.returncode and (is_killed or not has_exited) and (error := self.not_running()):
+        is_cut_short = is_killed or not has_exited
+        if result.returncode and is_cut_short and (error := self.not_running()):
             raise error
         sys.stderr.write(_EXITED.sub(b"", b"".join(held)).decode(errors="replace"))
         if result.stderr:
@@ -137,11 +140,11 @@ def find(kubectl: Kubectl, namespace: str | None) -> Controller:
     if namespace:
         return Controller(kubectl, namespace)
     try:
-        found = metacontroller_objects(kubectl)
+        objects = metacontroller_objects(kubectl)
     except Failure as error:
         cause = str(error).splitlines()[-1]
         raise Failure(f"cannot find the controller, so {_ADVICE}: {cause}") from None
-    return called_by(kubectl, found)
+    return called_by(kubectl, objects)
 
 
 def metacontroller_objects(kubectl: Kubectl) -> list[Manifest]:
@@ -153,11 +156,11 @@ def called_by(kubectl: Kubectl, objects: Sequence[Manifest]) -> Controller:
     """Return the controller whose Service these Metacontroller objects name."""
     services = set(filter(None, map(_service, objects)))
     if len(services) != 1:
-        found = ", ".join(sorted(map("/".join, services))) or "no Service of database-hooks"
-        raise Failure(f"Metacontroller calls {found}: check the context, or {_ADVICE}")
+        called = ", ".join(sorted(map("/".join, services))) or "no Service of database-hooks"
+        raise Failure(f"Metacontroller calls {called}: check the context, or {_ADVICE}")
     return Controller(kubectl, *services.pop())
 
 
-def _service(found: Manifest) -> tuple[str, str] | None:
-    service = found["spec"].get("hooks", {}).get("sync", {}).get("webhook", {}).get("service")
+def _service(manifest: Manifest) -> tuple[str, str] | None:
+    service = manifest["spec"].get("hooks", {}).get("sync", {}).get("webhook", {}).get("service")
     return (service["namespace"], service["name"]) if service else None

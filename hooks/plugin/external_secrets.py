@@ -21,10 +21,10 @@ START = ("-n", _NAME, "scale", "deployment", _NAME, "--replicas=1")
 def is_stopped(kubectl: Kubectl) -> bool:
     """Return whether External Secrets is known to be scaled to zero, as the manual does it."""
     try:
-        found = kubectl.get(f"deployment/{_NAME}", f"--namespace={_NAME}")
+        deployments = kubectl.get(f"deployment/{_NAME}", f"--namespace={_NAME}")
     except Failure:  # only the advice depends on it
         return False
-    return any(each["spec"]["replicas"] == 0 for each in found)
+    return any(each["spec"]["replicas"] == 0 for each in deployments)
 
 
 def orphan(kubectl: Kubectl, child: Reference) -> None:
@@ -48,8 +48,8 @@ def await_deletion(
 ) -> Collection[Reference]:
     """Wait until the ExternalSecrets are gone, and return those that remain at the timeout."""
     for _ in waiter.polls():
-        found = objects.read(kubectl, children, _API_VERSION)
-        children = [each for each in found if manifests.deleting(found[each])]
+        current = objects.read(kubectl, children, _API_VERSION)
+        children = [each for each in current if manifests.deleting(current[each])]
         if not children:
             break
         waiter.show(

@@ -29,7 +29,8 @@ def list_databases(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     codes: list[int] = []
     for name in instances:
         if len(instances) > 1 and arguments.output == "text":
-            sys.stdout.write("\n" * bool(codes) + f"{Named(INSTANCE, name)}:\n")
+            separator = "\n" if codes else ""
+            sys.stdout.write(f"{separator}{Named(INSTANCE, name)}:\n")
         codes.append(pod.run(["list", name, output]).returncode)
     return max(codes)
 
@@ -40,7 +41,8 @@ def onboard(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     pod = controller.find(kubectl, arguments.controller_namespace)
     if kubectl.options:  # or the script would act as the user of the current context
         sys.stdout.write(f'kubectl() {{ command kubectl {shlex.join(kubectl.options)} "$@"; }}\n')
-    for words in runs or [["--all-namespaces"] if arguments.all_namespaces else []]:
+    without_namespace = ["--all-namespaces"] if arguments.all_namespaces else []
+    for words in runs or [without_namespace]:
         if code := pod.run(["onboard", *words]).returncode:
             return code
     return 0

@@ -68,8 +68,8 @@ class Kubectl:
         printed = self.run(
             "get", *args, "--ignore-not-found", "--output=json", stdin=stdin, timeout=timeout
         )
-        found = json.loads(printed) if printed.strip() else {"items": []}
-        return list(found.get("items", [found]))
+        document = json.loads(printed) if printed.strip() else {"items": []}
+        return list(document.get("items", [document]))
 
     def namespace(self) -> str:
         """Return the namespace that kubectl uses without -n."""

@@ -22,6 +22,7 @@ _PATCH = json.dumps({"defaults": None, "overrides": None})
 _OFFLINE = (f"--kubeconfig={os.devnull}",)
 """Without a kubeconfig, no credential plugin runs."""
 _SEPARATOR = re.compile(rb"^---[ \t\r]*(?:#.*)?\n", re.M)
+"""The line between two YAML documents: `---`, or `--- # a comment`."""
 _EMPTY = "apiVersion: kubectl.config.k8s.io/v1alpha1\nkind: Preference\n"
 
 
@@ -46,7 +47,8 @@ def _write_copy(content: bytes, directory: Path) -> str:
 
     It tolerates a file without such a document, except with --kuberc, so an empty one comes last.
     """
-    copy, empty = directory / "kuberc", directory / "empty"
+    copy = directory / "kuberc"
+    empty = directory / "empty"
     empty.write_text(_EMPTY)
     documents = [_patched(each, empty) for each in _SEPARATOR.split(content) if each.strip()]
     copy.write_bytes(b"\n---\n".join([*documents, _EMPTY.encode()]))

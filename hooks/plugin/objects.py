@@ -27,10 +27,10 @@ class Reference:
     uid: str
 
     @classmethod
-    def of(cls, found: Manifest) -> Reference:
+    def of(cls, manifest: Manifest) -> Reference:
         """Return the reference to an object that was read."""
-        names = manifests.namespace(found), manifests.name(found)
-        return cls(found["kind"], *names, manifests.uid(found))
+        names = manifests.namespace(manifest), manifests.name(manifest)
+        return cls(manifest["kind"], *names, manifests.uid(manifest))
 
     def __str__(self) -> str:
         name = f"{self.namespace}/{self.name}" if self.namespace else self.name
@@ -56,6 +56,6 @@ def read(
     """Read those of the objects that still exist."""
     if not references:
         return {}
-    found = kubectl.get("--filename=-", stdin=as_input(references, api_version))
-    current = {Reference.of(each): each for each in found}
+    existing = kubectl.get("--filename=-", stdin=as_input(references, api_version))
+    current = {Reference.of(each): each for each in existing}
     return {each: current[each] for each in references if each in current}

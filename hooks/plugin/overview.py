@@ -50,94 +50,121 @@ class Finding:
 
 def show(kubectl: Kubectl, selected: Selection, output: str, controller: str | None) -> int:
     """Print the overview; `controller` is what is known to stop all syncs. Return the exit code."""
-    wanted = selected.kinds or [k for k in MANAGED if k.namespaced or selected.all_namespaces]
-    found, instances, is_complete = _read(kubectl, selected, wanted)
-    known = {each.key: each for each in _findings([*instances, *found])}
-    listed = [known[key] for key in map(_key, found) if key in known]
-    is_stalled = any(each.reason in (_NO_STATUS, _OUTDATED) for each in listed)
-    note = controller or (freshness.NOT_SYNCED if is_stalled else None)
+    objects, instances, is_complete = _read(kubectl, selected)
+    known = {each.key: each for each in _findings([*instances, *objects])}
+    listed = [known[key] for key in map(_key, objects) if key in known]
+    note = controller or _stalled_note(listed)
     failed = sum(each.ready != "True" for each in listed)
     if output == "json":
         entries = [_entry(each, _cause(each, known)) for each in listed]
-        document = {"total": len(found), "objects": entries, "controller": note}
+        document = {"total": len(objects), "objects": entries, "controller": note}
         sys.stdout.write(f"{json.dumps(document, indent=2)}\n")
     else:
         lines = [f"Controller: {note}"] if note else []
         lines += _lines(listed, known, with_namespace=selected.all_namespaces)
-        warned = f", {len(listed) - failed} of them with a warning" * (len(listed) > failed)
-        lines.append(f"{len(found) - failed} of {len(found)} objects are Ready{warned}.")
+        lines.append(_summary(len(objects), failed=failed, warned=len(listed) - failed))
         sys.stdout.writelines(f"{printable(line)}\n" for line in lines)
     return EXIT_FAILURE if failed or controller or not is_complete else 0
 
 
-def _read(
-    kubectl: Kubectl, selected: Selection, wanted: Sequence[CliKind]
-) -> tuple[list[Manifest], list[Manifest], bool]:
+def _stalled_note(listed: Sequence[Finding]) -> str | None:
+    """Return the advice for a missing or outdated status, if any object has one."""
+    is_stalled = any(each.reason in (_NO_STATUS, _OUTDATED) for each in listed)
+    return freshness.NOT_SYNCED if is_stalled else None
+
+
+def _summary(total: int, *, failed: int, warned: int) -> str:
+    warnings = f", {warned} of them with a warning" if warned else ""
+    return f"{total - failed} of {total} objects are Ready{warnings}."
+
+
+def _read(kubectl: Kubectl, selected: Selection) -> tuple[list[Manifest], list[Manifest], bool]:
     """Return the selected objects, all readable Instances, and whether no read failed."""
-
-    def get(kind: CliKind, options: Sequence[str]) -> list[Manifest] | Failure:
-        try:
-            return kubectl.get(kind.resource, *options)
-        except Failure as error:
-            return error
-
+    wanted = selected.kinds or _default_kinds(selected)
     with ThreadPoolExecutor() as pool:
-        causes = pool.submit(get, INSTANCE, ())
-        results = dict(
-            zip(wanted, pool.map(lambda k: get(k, selected.options), wanted), strict=True)
-        )
-    errors = {kind: str(each) for kind, each in results.items() if isinstance(each, Failure)}
-    if not selected.kinds:  # the user has not asked for a kind that is not installed
-        errors = {kind: error for kind, error in errors.items() if _NO_CRD not in error}
-    lists = (each for each in results.values() if isinstance(each, list))
-    found = [each for items in lists for each in items if _is_served(each)]
-    if not found:
-        if errors and not all(isinstance(results.get(k), list) for k in (TENANT, LOGIN)):
+        causes = pool.submit(_readable_instances, kubectl)
+        by_kind, errors = _list_kinds(kubectl, selected, wanted)
+    objects = [each for items in by_kind.values() for each in items if _is_served(each)]
+    if not objects:
+        has_read_accounts = TENANT in by_kind and LOGIN in by_kind
+        if errors and not has_read_accounts:
             raise Failure(next(iter(errors.values())))
-        raise Usage(selected.nothing_found([k for k in wanted if k not in errors]))
-    print_errors(*(f"{k.name} is left out: {e.splitlines()[-1]}" for k, e in errors.items()))
-    instances = causes.result()
+        raise Usage(selected.nothing_found([kind for kind in wanted if kind not in errors]))
+    for kind, error in errors.items():
+        print_errors(f"{kind.name} is left out: {error.splitlines()[-1]}")
     is_complete = all(_FORBIDDEN in error and not selected.kinds for error in errors.values())
-    return found, instances if isinstance(instances, list) else [], is_complete
+    return objects, causes.result(), is_complete
 
 
-def _is_served(found: Manifest) -> bool:
+def _default_kinds(selected: Selection) -> list[CliKind]:
+    return [kind for kind in MANAGED if kind.namespaced or selected.all_namespaces]
+
+
+def _readable_instances(kubectl: Kubectl) -> list[Manifest]:
+    try:
+        return kubectl.get(INSTANCE.resource)
+    except Failure:  # they only explain why other objects wait
+        return []
+
+
+def _list_kinds(
+    kubectl: Kubectl, selected: Selection, wanted: Sequence[CliKind]
+) -> tuple[dict[CliKind, list[Manifest]], dict[CliKind, str]]:
+    """Return the objects of each kind that can be read, and the errors of the other kinds."""
+    with ThreadPoolExecutor() as pool:
+        reads = [pool.submit(kubectl.get, kind.resource, *selected.options) for kind in wanted]
+    by_kind = {}
+    errors = {}
+    for kind, read in zip(wanted, reads, strict=True):
+        try:
+            by_kind[kind] = read.result()
+        except Failure as error:
+            # A kind that is not installed matters only if the user has asked for it.
+            if selected.kinds or _NO_CRD not in str(error):
+                errors[kind] = str(error)
+    return by_kind, errors
+
+
+def _is_served(manifest: Manifest) -> bool:
     """Return False for a PostgresCluster that requests no init SQL from this controller."""
-    if found["kind"] != CLUSTER.name:
+    if manifest["kind"] != CLUSTER.name:
         return True
-    source = manifests.annotations(found).get(f"{_INIT_SQL}-from")
-    is_requested = bool(source or found.get("spec", {}).get("databaseInitSQL"))
-    return is_requested and _INIT_SQL in (manifests.metadata(found).get("labels") or {})
+    source = manifests.annotations(manifest).get(f"{_INIT_SQL}-from")
+    is_requested = bool(source or manifest.get("spec", {}).get("databaseInitSQL"))
+    return is_requested and _INIT_SQL in (manifests.metadata(manifest).get("labels") or {})
 
 
-def _key(found: Manifest) -> _Key:
-    return found["kind"], manifests.namespace(found), manifests.name(found)
+def _key(manifest: Manifest) -> _Key:
+    return manifest["kind"], manifests.namespace(manifest), manifests.name(manifest)
 
 
 def _findings(objects: Sequence[Manifest]) -> Iterator[Finding]:
     instance_of = {_key(each): manifests.spec_text(each, "instanceRef") for each in objects}
     for each in objects:
-        key, ready = _key(each), _ready(each)
-        tenant = TENANT.name, key[1], manifests.spec_text(each, "tenantRef") or ""
+        key = _key(each)
+        ready = _ready(each)
+        tenant_name = manifests.spec_text(each, "tenantRef") or ""
+        tenant = TENANT.name, manifests.namespace(each), tenant_name
         recorded = manifests.status(each).get("instance", "")
         instance = instance_of[key] or instance_of.get(tenant) or recorded
         waits_for = {"InstanceNotReady": (INSTANCE.name, "", instance), "TenantNotReady": tenant}
         if ready["status"] != "True":
-            reason, message = ready["reason"], ready.get("message", "")
+            reason = ready["reason"]
+            message = ready.get("message", "")
             yield Finding(key, ready["status"], reason, message, waits_for.get(reason))
         elif (warning := manifests.condition(each, WARNING)).get("status") == "True":
             yield Finding(key, "True", WARNING, warning.get("message", ""))
 
 
-def _ready(found: Manifest) -> Manifest:
+def _ready(manifest: Manifest) -> Manifest:
     """Return the Ready condition, or a substitute if it is missing or outdated."""
-    ready = manifests.condition(found, READY)
-    if found["kind"] == CLUSTER.name:  # another controller owns its status
-        state = manifests.annotations(found).get(f"{_INIT_SQL}-state", "")
+    ready = manifests.condition(manifest, READY)
+    if manifest["kind"] == CLUSTER.name:  # another controller owns its status
+        state = manifests.annotations(manifest).get(f"{_INIT_SQL}-state", "")
         reason, _, message = state.partition(": ")
         statuses = {"Applied": "True", "Reconciling": "Unknown", "DeferredToOperator": "Unknown"}
         ready = {"status": statuses.get(reason, "False"), "reason": reason, "message": message}
-    elif ready and freshness.is_outdated(found):
+    elif ready and freshness.is_outdated(manifest):
         message = "the object was not synced since its last change"
         return {"status": "Unknown", "reason": _OUTDATED, "message": message}
     if not ready.get("reason"):
@@ -180,7 +207,9 @@ def _lines(
         members = groups[reason, message]
         shortened = message if len(message) <= _MAX_MESSAGE else f"{message[:_MAX_MESSAGE]} ..."
         first, *others = {_cause(each, known) for each in members}
-        yield ("" if others else f"{name(first)}: ") + f"{reason}: {shortened}"
+        subject = "" if others else f"{name(first)}: "
+        yield f"{subject}{reason}: {shortened}"
         for each in members:
             if others or each is not first:
-                yield f"  {name(each)}" + ("" if each.reason == reason else f": {each.reason}")
+                own_reason = "" if each.reason == reason else f": {each.reason}"
+                yield f"  {name(each)}{own_reason}"

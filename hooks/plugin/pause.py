@@ -32,7 +32,7 @@ def pause(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     sys.stdout.flush()
     pod = controller.find(kubectl, arguments.controller_namespace)
     deployment = _deployment(pod)
-    if deployment.get("status", {}).get("availableReplicas") and _is_paused(pod) is None:
+    if manifests.status(deployment).get("availableReplicas") and _is_paused(pod) is None:
         raise Failure(_TOO_OLD)
     before = _variable(deployment["spec"]["template"])
     if "valueFrom" not in before and before.get("value") != "true":
@@ -84,8 +84,8 @@ def _set_elsewhere(pod: Controller) -> str:
 
 
 def _deployment(pod: Controller) -> Manifest:
-    for found in pod.kubectl.get(*pod.deployment, "--show-managed-fields"):
-        return found
+    if deployments := pod.kubectl.get(*pod.deployment, "--show-managed-fields"):
+        return deployments[0]
     raise Failure(f"there is no Deployment {pod.name} in the namespace {pod.namespace}")
 
 
@@ -104,14 +104,14 @@ def _set(pod: Controller, change: str) -> None:
 def _managers(deployment: Manifest) -> list[str]:
     """Return the field managers that have set the setting."""
     path = ("f:spec", "f:template", "f:spec", "f:containers", _key(CONTAINER), "f:env")
-    found = []
+    managers = []
     for entry in manifests.metadata(deployment).get("managedFields", ()):
         fields = entry.get("fieldsV1", {})
         for key in path:
             fields = fields.get(key, {})
         if "f:value" in fields.get(_key(_SETTING), {}):
-            found.append(entry["manager"])
-    return found
+            managers.append(entry["manager"])
+    return managers
 
 
 def _key(name: str) -> str:
@@ -141,7 +141,8 @@ def _await_rollout(pod: Controller, seconds: float, *, wanted: bool) -> bool | N
         for _ in waiter.polls():
             deployment = _deployment(pod)
             variable = _variable(deployment["spec"]["template"])
-            if "valueFrom" not in variable and (variable.get("value") == "true") != wanted:
+            sets_pause = variable.get("value") == "true"
+            if "valueFrom" not in variable and sets_pause != wanted:
                 raise Failure(
                     f"{', '.join(_managers(deployment)) or 'another client'} has changed"
                     f" {_SETTING} back: with Flux or Argo CD, change the setting in Git"
@@ -157,7 +158,8 @@ def _await_rollout(pod: Controller, seconds: float, *, wanted: bool) -> bool | N
 
 def _progress(pod: Controller, deployment: Manifest) -> str | None:
     """Return what is left of the rollout. Its status omits terminating Pods, which still serve."""
-    spec, status = deployment["spec"], deployment.get("status", {})
+    spec = deployment["spec"]
+    status = manifests.status(deployment)
     selector = workload.selector(deployment)
     pods = pod.kubectl.get("pods", f"--namespace={pod.namespace}", f"--selector={selector}")
     running = [each for each in pods if each["status"].get("phase") not in ("Succeeded", "Failed")]

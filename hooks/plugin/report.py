@@ -20,7 +20,9 @@ def report(
     failed = {each: problem for each, problem in problems.items() if problem}
     lacking = failed.keys() & ready
     lines = [f"{each}: Ready" for each in problems if each not in failed]
-    lines += (f"{each}: {'Ready, but ' * (each in lacking)}{text}" for each, text in failed.items())
+    for each, problem in failed.items():
+        prefix = "Ready, but " if each in lacking else ""
+        lines.append(f"{each}: {prefix}{problem}")
     if len(problems) > 1:
         count = len(problems) - len(failed) + len(lacking)
         but = f", {len(lacking)} of them with missing or unverified privileges" if lacking else ""

@@ -21,8 +21,8 @@ class Selection:
     Attributes:
         named: the objects that it names. If there are none, it selects by `kinds` and `selector`.
         kinds: the types that it gives without a name; empty for the command's default.
-        namespace: that of -n; None for that of the context.
-        is_bulk: it has --all, -A or -l.
+        namespace: the value of -n; None for the namespace of the context.
+        is_bulk: the command line has --all, -A or -l.
     """
 
     named: tuple[Named, ...] = ()
@@ -43,16 +43,16 @@ class Selection:
         """Return the objects. Raise Failure if a name, or the whole selection, matches nothing."""
         if not self.named:
             selected = self.kinds or default
-            if found := kubectl.get(",".join(each.resource for each in selected), *self.options):
-                return found
+            if objects := kubectl.get(",".join(each.resource for each in selected), *self.options):
+                return objects
             raise Failure(self.nothing_found(selected))
         words = (f"{each.kind.resource}/{each.name}" for each in self.named)
-        found = kubectl.get(*words, *self.options)
-        existing = {(each["kind"], manifests.name(each)) for each in found}
+        objects = kubectl.get(*words, *self.options)
+        existing = {(each["kind"], manifests.name(each)) for each in objects}
         if missing := [each for each in self.named if (each.kind.name, each.name) not in existing]:
             advice = " and -n" if any(each.kind.namespaced for each in missing) else ""
             raise Failure(f"there is no {', '.join(map(str, missing))}: check the name{advice}")
-        return found
+        return objects
 
     def nothing_found(self, selected: Sequence[CliKind]) -> str:
         """Return the error for a selection without names that matches nothing."""

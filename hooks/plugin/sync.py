@@ -29,11 +29,12 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
 
 
 def _select(kubectl: Kubectl, arguments: argparse.Namespace) -> list[Manifest]:
-    selected, default = selection.parse(arguments, kinds.POSTGRESQL), (kinds.TENANT, kinds.LOGIN)
+    selected = selection.parse(arguments, kinds.POSTGRESQL)
+    default = (kinds.TENANT, kinds.LOGIN)
     if not (selected.named or selected.is_bulk):
         raise Usage("specify TYPE/NAME, --all, -A or -l")
-    found = selected.read(kubectl, default)
-    if live := [each for each in found if selected.named or not manifests.deleting(each)]:
+    objects = selected.read(kubectl, default)
+    if live := [each for each in objects if selected.named or not manifests.deleting(each)]:
         return live
     raise Failure(selected.nothing_found(selected.kinds or default))
 

@@ -61,25 +61,25 @@ class Request:
     later: set[str] = field(default_factory=set)
 
     @classmethod
-    def before_write(cls, found: Manifest) -> Request:
+    def before_write(cls, manifest: Manifest) -> Request:
         """Start a request for an object that has just been read."""
-        return cls(frozenset({manifests.annotations(found).get(SYNC_REQUEST), _echo(found)}))
+        return cls(frozenset({manifests.annotations(manifest).get(SYNC_REQUEST), _echo(manifest)}))
 
-    def observe(self, found: Manifest) -> Literal["answered", "pending", "lost"]:
+    def observe(self, manifest: Manifest) -> Literal["answered", "pending", "lost"]:
         """Take in a read after our write. A lost request must be written again."""
-        value = manifests.annotations(found).get(SYNC_REQUEST, "")
+        value = manifests.annotations(manifest).get(SYNC_REQUEST, "")
         is_usable = 0 < len(value) <= _MAX_ECHO and value not in self.earlier
         if is_usable:
             self.later.add(value)
         # A later sync keeps the echo while it reports work in progress.
-        is_concluded = manifests.condition(found, READY).get("status") in ("True", "False")
-        if _echo(found) in self.later and is_concluded:
+        is_concluded = manifests.condition(manifest, READY).get("status") in ("True", "False")
+        if _echo(manifest) in self.later and is_concluded:
             return "answered"
         return "pending" if is_usable else "lost"
 
 
-def _echo(found: Manifest) -> str | None:
-    return manifests.status(found).get(HANDLED_SYNC_REQUEST)
+def _echo(manifest: Manifest) -> str | None:
+    return manifests.status(manifest).get(HANDLED_SYNC_REQUEST)
 
 
 def check_crds(kubectl: Kubectl, kinds: Collection[str]) -> None:
@@ -119,25 +119,25 @@ def synchronize(
     results: dict[Reference, Result] = {}
     for kind in objects.SHORT_NAMES:
         selected = [each for each in references if each.kind == kind]
-        found = objects.read(kubectl, selected)
-        results |= {each: Result("deleted") for each in selected if each not in found}
+        existing = objects.read(kubectl, selected)
+        results |= {each: Result("deleted") for each in selected if each not in existing}
         # The sync of such a login would be inconclusive until the timeout.
-        held = list(_with_failed_tenant(found, results))
+        held = list(_with_failed_tenant(existing, results))
         trigger(kubectl, held)
         results |= dict.fromkeys(held, Result("waits for its Tenant"))
-        found = {each: found[each] for each in found if each not in results}
-        for current in _polls(kubectl, found, results, waiter):
+        to_sync = {each: existing[each] for each in existing if each not in results}
+        for current in _polls(kubectl, to_sync, results, waiter):
             done = f"{len(results)} of {len(references)} done"
             waiter.show(f"Waiting for syncs: {', '.join([done, *_reasons(current)])}")
     return {each: results[each] for each in references}
 
 
 def _with_failed_tenant(
-    found: Mapping[Reference, Manifest], results: Mapping[Reference, Result]
+    existing: Mapping[Reference, Manifest], results: Mapping[Reference, Result]
 ) -> Iterator[Reference]:
     tenants = (each for each in results if each.kind == objects.TENANT)
     failed = {(each.namespace, each.name) for each in tenants if results[each].problem}
-    for each, manifest in found.items():
+    for each, manifest in existing.items():
         # Not every failure of a Tenant affects a login that already works.
         is_ready = manifests.condition(manifest, READY).get("status") == "True"
         if not is_ready and (each.namespace, manifests.spec_text(manifest, "tenantRef")) in failed:
@@ -153,27 +153,28 @@ def _reasons(pending: Iterable[Manifest]) -> list[str]:
 
 def _polls(
     kubectl: Kubectl,
-    found: Mapping[Reference, Manifest],
+    current: Mapping[Reference, Manifest],
     results: dict[Reference, Result],
     waiter: Waiter,
 ) -> Iterator[list[Manifest]]:
     """Request the syncs and add their results. After each poll, yield the objects without one."""
-    pending = {each: Request.before_write(manifest) for each, manifest in found.items()}
+    pending = {each: Request.before_write(manifest) for each, manifest in current.items()}
     lost = list(pending)
     for _ in waiter.polls():
         value = trigger(kubectl, lost)
         for each in lost:
             pending[each].later.add(value)
-        found, lost = objects.read(kubectl, pending), []
+        current = objects.read(kubectl, pending)
+        lost = []
         for each, request in pending.items():
-            if each not in found or manifests.deleting(found[each]):
-                results[each] = Result("being deleted" if each in found else "deleted")
-            elif (state := request.observe(found[each])) == "answered":
-                results[each] = Result("synced", found[each])
+            if each not in current or manifests.deleting(current[each]):
+                results[each] = Result("being deleted" if each in current else "deleted")
+            elif (state := request.observe(current[each])) == "answered":
+                results[each] = Result("synced", current[each])
             elif state == "lost":
                 lost.append(each)
         pending = {each: request for each, request in pending.items() if each not in results}
         if not pending:
             return
-        yield [found[each] for each in pending]
-    results |= {each: Result("timed out", found[each]) for each in pending}
+        yield [current[each] for each in pending]
+    results |= {each: Result("timed out", current[each]) for each in pending}

@@ -6,7 +6,8 @@ import sys
 import time
 from collections.abc import Iterator
 
-_FIRST_DELAY, _MAX_DELAY = 0.2, 2.0
+_FIRST_DELAY = 0.2
+_MAX_DELAY = 2.0
 
 
 class Waiter:

@@ -37,7 +37,8 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     explainer = _Explainer(arguments, pod)
     codes: list[int] = []
     for kind, name in selected.named:
-        sys.stdout.write("\n" if codes and arguments.output == "text" else "")
+        if codes and arguments.output == "text":
+            sys.stdout.write("\n")
         where = f"--namespace={namespace if kind.namespaced else ''}"
         codes.append(
             explainer.run(["why", kind.short, name, where, f"--output={arguments.output}"])
@@ -96,16 +97,17 @@ class _Explainer:
         options = [
             each for each in Kubectl.of(arguments).options if not each.startswith("--kubeconfig=")
         ]
-        options += ["--outside-pod", *(["--controller-stopped"] if self._obstacle else [])]
+        options.append("--outside-pod")
+        if self._obstacle:
+            options.append("--controller-stopped")
         # -P: a directory named hooks in the working directory must not be imported.
         command = [sys.executable, "-P", "-m", "hooks", *words, *options]
         sys.stdout.flush()
         result = subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=False)  # noqa: S603  no shell
         printed = result.stdout.decode(errors="replace")
         if self._obstacle and printed and arguments.output == "json":
-            printed = (
-                json.dumps(json.loads(printed) | {"controller": self._obstacle}, indent=2) + "\n"
-            )
+            document = json.loads(printed) | {"controller": self._obstacle}
+            printed = json.dumps(document, indent=2) + "\n"
         sys.stdout.write(printed)
         # A status that nothing updates does not show that the object is Ready.
         return result.returncode or (EXIT_FAILURE if self._obstacle else 0)

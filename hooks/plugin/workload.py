@@ -30,8 +30,8 @@ class Problem:
 
 def problem(kubectl: Kubectl, deployment: Manifest) -> Problem | None:
     """Return the problem of a Deployment or StatefulSet; None if all desired Pods are ready."""
-    found = _Workload(kubectl, deployment).problem()
-    return found and Problem(printable(found.cause), printable(found.fix))
+    raw = _Workload(kubectl, deployment).problem()
+    return Problem(printable(raw.cause), printable(raw.fix)) if raw else None
 
 
 def selector(deployment: Manifest) -> str:
@@ -50,19 +50,20 @@ def selector(deployment: Manifest) -> str:
 @dataclass(frozen=True, slots=True)
 class _Workload:
     kubectl: Kubectl
-    found: Manifest
+    manifest: Manifest
 
     def problem(self) -> Problem | None:
-        desired, title = self.found["spec"].get("replicas", 1), _title(self.found)
+        desired = self.manifest["spec"].get("replicas", 1)
+        title = _title(self.manifest)
         if not desired:
-            scale = self._command("scale", _argument(self.found), "--replicas=1")
+            scale = self._command("scale", _argument(self.manifest), "--replicas=1")
             return Problem(f"{title} is scaled to zero", f"run {scale}")
         try:
-            pods = self._get("pods", f"--selector={selector(self.found)}")
+            pods = self._get("pods", f"--selector={selector(self.manifest)}")
         except Failure:
-            ready = self.found.get("status", {}).get("readyReplicas", 0)
+            ready = manifests.status(self.manifest).get("readyReplicas", 0)
             cause = f"{title} has {ready} of {desired} Pods ready, and they cannot be listed"
-            return Problem(cause, self._describe(self.found)) if ready < desired else None
+            return Problem(cause, self._describe(self.manifest)) if ready < desired else None
         pods = list(filter(is_active, pods))
         unready = [e for e in pods if manifests.condition(e, "Ready").get("status") != "True"]
         if len(pods) - len(unready) >= desired:
@@ -75,7 +76,8 @@ class _Workload:
         return self._not_ready(unready[0]) if unready else self._not_created(len(pods), desired)
 
     def _failures(self, pod: Manifest) -> Iterator[Problem]:
-        scheduled, status = manifests.condition(pod, "PodScheduled"), pod.get("status", {})
+        scheduled = manifests.condition(pod, "PodScheduled")
+        status = manifests.status(pod)
         if scheduled.get("status") == "False":
             yield Problem(
                 f"{_title(pod)} cannot be scheduled: {_message(scheduled)}",
@@ -89,7 +91,8 @@ class _Workload:
                 yield failure
 
     def _of_container(self, pod: Manifest, container: Manifest) -> Problem | None:
-        name, state = container["name"], container.get("state", {})
+        name = container["name"]
+        state = container.get("state", {})
         subject = f"container {name} of {_title(pod)}"
         reason = state.get("waiting", {}).get("reason")
         if reason in _PULL_FAILURES:
@@ -115,19 +118,19 @@ class _Workload:
 
     def _not_ready(self, pod: Manifest) -> Problem:
         """A volume that cannot be mounted, or a failing probe, is reported only in an Event."""
-        state = "not ready" if pod.get("status", {}).get("phase") == "Running" else "not started"
+        state = "not ready" if manifests.status(pod).get("phase") == "Running" else "not started"
         warning = self._last_warning(pod)
         cause = f"{_title(pod)} is {state}" + (f": {warning}" if warning else "")
         return Problem(cause, self._describe(pod))
 
     def _not_created(self, count: int, desired: int) -> Problem:
-        failure = manifests.condition(self.found, "ReplicaFailure")
-        message = _message(failure) if failure else self._last_warning(self.found)
+        failure = manifests.condition(self.manifest, "ReplicaFailure")
+        message = _message(failure) if failure else self._last_warning(self.manifest)
         what = f"cannot create a Pod: {message}" if message else f"has {count} of {desired} Pods"
-        return Problem(f"{_title(self.found)} {what}", self._describe(self.found))
+        return Problem(f"{_title(self.manifest)} {what}", self._describe(self.manifest))
 
-    def _last_warning(self, found: Manifest) -> str:
-        fields = f"--field-selector=involvedObject.uid={manifests.uid(found)},type=Warning"
+    def _last_warning(self, manifest: Manifest) -> str:
+        fields = f"--field-selector=involvedObject.uid={manifests.uid(manifest)},type=Warning"
         try:
             events = self._get("events", fields)
         except Failure:
@@ -136,18 +139,18 @@ class _Workload:
         return _message(events[-1]) if events else ""
 
     def _get(self, *args: str) -> list[Manifest]:
-        return self.kubectl.get(*args, f"--namespace={manifests.namespace(self.found)}")
+        return self.kubectl.get(*args, f"--namespace={manifests.namespace(self.manifest)}")
 
-    def _describe(self, found: Manifest) -> str:
-        return f"run {self._command('describe', _argument(found))}"
+    def _describe(self, manifest: Manifest) -> str:
+        return f"run {self._command('describe', _argument(manifest))}"
 
     def _command(self, *args: str) -> str:
-        return self.kubectl.command("-n", manifests.namespace(self.found), *args)
+        return self.kubectl.command("-n", manifests.namespace(self.manifest), *args)
 
 
 def is_active(pod: Manifest) -> bool:
     """Return whether a Pod has neither ended nor been deleted."""
-    has_ended = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
+    has_ended = manifests.status(pod).get("phase") in ("Succeeded", "Failed")
     return not (has_ended or manifests.deleting(pod))
 
 
@@ -155,9 +158,9 @@ def _message(entry: Manifest) -> str:
     return str(entry.get("message") or entry.get("reason")).strip().removesuffix(".")
 
 
-def _title(found: Manifest) -> str:
-    return f"{found['kind']} {manifests.namespace(found)}/{manifests.name(found)}"
+def _title(manifest: Manifest) -> str:
+    return f"{manifest['kind']} {manifests.namespace(manifest)}/{manifests.name(manifest)}"
 
 
-def _argument(found: Manifest) -> str:
-    return f"{found['kind'].lower()}/{manifests.name(found)}"
+def _argument(manifest: Manifest) -> str:
+    return f"{manifest['kind'].lower()}/{manifests.name(manifest)}"
