@@ -63,11 +63,9 @@ def controllers(settings: Settings, effects: Effects) -> tuple[Controller, ...]:
 def all_controllers(settings: Settings, effects: Effects) -> tuple[tuple[bool, Controller], ...]:
     """Create the hooks of every resource, each paired with whether it is enabled."""
     router_hosts = frozenset(settings.druid_router_hosts)
-    postgresql, sql, ingestions = (
-        settings.serve_postgresql,
-        settings.serve_init_sql,
-        settings.serve_druid,
-    )
+    postgresql = settings.serve_postgresql
+    sql = settings.serve_init_sql
+    ingestions = settings.serve_druid
     return (
         (postgresql, InstanceHooks(_instance_config(settings), partial(effects, "instance"))),
         (postgresql, TenantHooks(tenant_config(settings), partial(effects, "tenant"))),
@@ -193,7 +191,8 @@ class TokenFiles:
             if fingerprint != before:
                 token = path.read_bytes().strip()
         except OSError as error:
-            fingerprint, token = str(error), b""
+            fingerprint = str(error)
+            token = b""
         if fingerprint != before and not token:
             _log.warning("token_file_unusable", path=str(path))
         self._seen[path] = (fingerprint, token)

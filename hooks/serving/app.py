@@ -78,7 +78,7 @@ class Controller(Protocol):
     def customize(self, request: Request) -> list[Manifest]:
         """Return the rules that select related objects, derived from the spec alone."""
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, manifest: Manifest, services: Services, /) -> Diagnosis:
         """Diagnose an object without writing anything."""
 
 
@@ -88,8 +88,8 @@ class Limits:
 
     Attributes:
         in_flight: the maximum number of concurrent requests per resource.
-        seconds: the time limit of each.
-        is_paused: all are deferred.
+        seconds: the time limit of each request.
+        is_paused: the controller is paused, so every request is deferred.
     """
 
     in_flight: int = 10
@@ -131,7 +131,8 @@ def respond(
     response = call_hook(controller, request, services())
     body = contract.render(response, kinds=controller.children, finalizing=request.finalizing)
     log_fields: dict[str, object] = {"children": len(response.children), "resync": response.recheck}
-    log_fields |= {"finalized": response.finalized} if request.finalizing else {}
+    if request.finalizing:
+        log_fields |= {"finalized": response.finalized}
     if response.ready:
         log_fields |= {
             "ready": response.ready.get("status"),
@@ -152,7 +153,8 @@ def call_hook(
     try:
         response = call(request, services)
     except ParentDeleted as error:
-        unchanged, status = contract.unchanged_children(request), manifests.status(request.parent)
+        unchanged = contract.unchanged_children(request)
+        status = manifests.status(request.parent)
         if controller.decorates:
             return Decoration(unchanged, finalized=request.finalizing)
         logged = {"problem": f"{error}, so nothing was done"}

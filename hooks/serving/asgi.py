@@ -47,7 +47,7 @@ class AsgiApp:
         Args:
             wsgi: the application, which must not block on a request without a body.
             tokens: the application's tokens. Here they only decide whether a body is read.
-            threads: one for each request that may block at the same time, plus a few for the rest.
+            threads: the number of requests that may block at once, plus a few for the rest.
         """
         self.wsgi = wsgi
         self._tokens = tokens

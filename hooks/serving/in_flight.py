@@ -67,7 +67,8 @@ class InFlightLimiter:
         Raises:
             Overloaded: it exceeds a limit.
         """
-        request, started = object(), self._clock()
+        request = object()
+        started = self._clock()
         with self._lock:
             state = self._resources[resource]
             if len(state.in_flight) >= self._limit:

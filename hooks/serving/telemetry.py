@@ -23,25 +23,34 @@ from hooks import __version__
 from hooks.shared.masking import MASK
 
 MAX_REASONS = 100
-"""Distinct values of the `reason` label; the code defines half as many."""
+"""The limit on distinct values of the `reason` label; the code defines half as many."""
 MAX_VALUE_LENGTH = 10_000
-"""Characters of a string in a log line; a traceback has a few thousand."""
+"""The limit on the characters of a string in a log line; a traceback has a few thousand."""
 
 _SECRET_WORD = re.compile(
     "(pg)?passw(or)?ds?|passphrase|secrets?|tokens?|authorization|verifier|credentials?"
 )
+"""The last word of a key whose value is secret, such as `password`, `pgpasswd` or `tokens`."""
 _SECRET_PAIRS = frozenset({("secret", "id"), ("private", "key"), ("api", "key")})
 _WORD = re.compile(r"[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])")
+"""One word of a name in any case: `clientAPIKey` has `client`, `API` and `Key`."""
 
 _SECRET_VALUES: tuple[tuple[re.Pattern[str], str], ...] = (
+    # A private key in PEM format, even if its end is cut off.
     (re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*KEY-----|$)", re.S), MASK),
+    # PostgreSQL's password verifiers: `SCRAM-SHA-256$4096:...`, and `md5` with 32 hex digits.
     (re.compile(r"SCRAM-SHA-256\$[^\s'\"]+"), MASK),
     (re.compile(r"\bmd5[0-9a-f]{32}\b"), MASK),
+    # The tokens of Vault and OpenBao, such as `hvs.CAES...` and `s.Xk3...`.
     (re.compile(r"\bhv[sbr]\.[A-Za-z0-9_-]+"), MASK),
     (re.compile(r"(?<![\w.])[sbr]\.[A-Za-z0-9_-]{20,}"), MASK),
+    # A JWT, such as `eyJhbGci.eyJzdWIi.SIGNATURE`.
     (re.compile(r"\beyJ[\w-]+\.eyJ[\w-]+\.[\w-]*"), MASK),
+    # The credentials in an Authorization header, such as `Bearer abc123`.
     (re.compile(r"(?i)\b(bearer|basic)\s+[\w.~+/=-]{6,}"), rf"\1 {MASK}"),
+    # The password in a URL, such as `postgresql://orders:PASSWORD@host`.
     (re.compile(r"(?i)\b(\w+://[^\s:/@]*):[^\s/]+@"), rf"\1:{MASK}@"),
+    # The value in `password=abc` or `"token": "abc"`, also with escaped quotes.
     (
         re.compile(
             r"(?i)(password|passwd|token|secret|secret_id)(\s*=\s*|\\?[\"']\s*:\s*)"
@@ -136,9 +145,9 @@ def _masked(value: object) -> object:
 def _is_secret_key(key: str) -> bool:
     """Classify a key by its last words: `admin_password` is secret, `secret_name` is not."""
     words = [word.lower() for word in _WORD.findall(key)]
-    return bool(words) and (
-        _SECRET_WORD.fullmatch(words[-1]) is not None or tuple(words[-2:]) in _SECRET_PAIRS
-    )
+    if not words:
+        return False
+    return _SECRET_WORD.fullmatch(words[-1]) is not None or tuple(words[-2:]) in _SECRET_PAIRS
 
 
 def _to_json_value(value: object) -> object:
@@ -240,7 +249,7 @@ class Effects:
 
         Args:
             resource: the resource that was being reconciled.
-            action: the dataclass that describes it.
+            action: the dataclass that describes the write.
             outcome: "ok", or the class name of the error.
         """
         operation = snake_case(type(action).__name__)
