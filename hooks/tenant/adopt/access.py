@@ -26,7 +26,8 @@ def kept_roles(findings: Findings, draft: Plan) -> tuple[str, ...]:
 
 def problems(findings: Findings) -> Iterator[str]:
     """Reject unknown names in --keep-connect, because a typo would lock the intended role out."""
-    chosen, names = findings.choices.keep_connect, {role.name for role in findings.dependents}
+    chosen = findings.choices.keep_connect
+    names = {role.name for role in findings.dependents}
     if chosen and names and chosen not in ({"all"}, {"none"}):
         for name in sorted(chosen - names):
             yield f"--keep-connect: {name!r} is not a login role that relies on PUBLIC: remove it"
@@ -81,7 +82,8 @@ def _owner_notes(owner: Owner, plan: Plan) -> Iterator[str]:
             f"{subject} also owns {messages.few(others)}: deletionPolicy Delete would disable its"
             " access to them"
         )
-    if not (owner.can_login or plan.has_step("imported") or (plan.row and plan.row.rotation.slots)):
+    has_slots = plan.row is not None and bool(plan.row.rotation.slots)
+    if not (owner.can_login or plan.has_step("imported") or has_slots):
         yield f'the Tenant is not Ready until you run ALTER ROLE "{owner.name}" LOGIN'
 
 

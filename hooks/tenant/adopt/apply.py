@@ -14,23 +14,42 @@ from hooks.tenant.adopt.model import Plan
 
 def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore) -> None:
     """Write OpenBao first and the Tenant's row last, so that a sync never finds the row alone."""
-    row, former = plan.row, plan.former
+    row = plan.row
     assert row is not None  # noqa: S101  the plan has steps
     credentials = generate(row.role) if plan.has_step("credential", "moved") else plan.verified
+    _write_to_openbao(plan, row, credentials, facts, store)
+    _write_to_server(plan, row, credentials, admin)
+
+
+def _write_to_openbao(
+    plan: Plan,
+    row: Row,
+    credentials: Credentials | None,
+    facts: AccountFacts,
+    store: CredentialStore,
+) -> None:
+    """Give the credential to the Tenant, and destroy the previous Tenant's at another path."""
     owner = facts.spec.identity.owner(row.instance_name, row.instance_uid)
-    found = refill.stored(facts.credential_finding)
-    write_credential(store, row.kv_path, found, owner, credentials)
+    stored = refill.stored(facts.credential_finding)
+    write_credential(store, row.kv_path, stored, owner, credentials)
     if plan.has_step("revert"):
-        approve_restored(store, row.kv_path, found)
+        approve_restored(store, row.kv_path, stored)
+    former = plan.former
     if former and former.kv_path != row.kv_path:
         old = store.read(former.kv_path)
         if old is not None and old.owner.get("tenant-uid") == former.uid:
             store.destroy(former.kv_path)
+
+
+def _write_to_server(plan: Plan, row: Row, credentials: Credentials | None, admin: Admin) -> None:
+    """Lock out the roles that must lose their access, then register the database."""
+    former = plan.former
+    moves_role = plan.has_step("moved") and row.role_oid is not None
     if former and former.role_oid is not None and plan.has_step("lost"):
         # Its members could otherwise connect to the new database while that is being prepared.
         admin.tenants.roles.drop_role(row.role, oid=former.role_oid)
     admin.logins.roles.forbid_logins_elsewhere(row.database, row.namespace)
-    if former and plan.has_step("moved") and row.role_oid is not None:
+    if former and moves_role:
         row = _retire_roles(row, former, admin)
     # After an import, a sync neither sets LOGIN nor replaces an md5 hash, so do both here.
     is_reset = plan.has_step("imported") and plan.has_step("credential")
@@ -40,28 +59,29 @@ def apply(plan: Plan, facts: AccountFacts, admin: Admin, store: CredentialStore)
         keep=plan.keep,
         credentials=row.credentials(credentials) if credentials and is_reset else None,
     )
-    if credentials and plan.has_step("moved") and row.role_oid is not None:
+    if credentials and moves_role:
         admin.tenants.slots.enable(row, row.credentials(credentials))  # or the next sync does
 
 
 def write_credential(
     store: CredentialStore,
     path: str,
-    found: StoredCredential | None,
+    stored: StoredCredential | None,
     owner: Mapping[str, str],
     credentials: Credentials | None,
 ) -> None:
     """Write the ownership metadata, and the credentials if there are any, unless they match."""
-    if found and dict(found.owner) != owner:
-        store.reassign(path, owner, was=found.owner.get("tenant-uid", ""))
-    if credentials and (found is None or found.credentials != credentials):
-        store.store(path, credentials, after=(found or store.reserve(path, owner)).version)
+    if stored and dict(stored.owner) != owner:
+        store.reassign(path, owner, was=stored.owner.get("tenant-uid", ""))
+    if credentials and (stored is None or stored.credentials != credentials):
+        latest = stored or store.reserve(path, owner)
+        store.store(path, credentials, after=latest.version)
 
 
-def approve_restored(store: CredentialStore, path: str, found: StoredCredential | None) -> None:
+def approve_restored(store: CredentialStore, path: str, stored: StoredCredential | None) -> None:
     """Store a restored credential again. A sync sets a newly written version on the role."""
-    assert found and found.credentials  # noqa: S101, PT018  otherwise the step is `credential`
-    store.store(path, found.credentials, after=found.version)
+    assert stored and stored.credentials  # noqa: S101, PT018  otherwise the step is `credential`
+    store.store(path, stored.credentials, after=stored.version)
 
 
 def _retire_roles(row: Row, former: Row, admin: Admin) -> Row:

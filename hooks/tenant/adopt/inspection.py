@@ -9,7 +9,7 @@ from hooks.account.credential import refill
 from hooks.account.facts import AccountFacts
 from hooks.account.server import intent
 from hooks.account.session import AccountSession
-from hooks.clients import Credentials, Row
+from hooks.clients import Admin, Credentials, Row
 from hooks.clients.postgres.connecting.scram import ITERATIONS
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.errors import EffectError, Refused, read_or_error
@@ -22,12 +22,12 @@ def inspect(
     facts: AccountFacts, logins: Iterable[LoginPlan], choices: Choices, session: AccountSession
 ) -> Findings:
     """Read who uses the database, and verify the password if the database is not registered."""
-    admin, spec, former = session.admin(), facts.spec, steps.former_row(facts)
+    admin = session.admin()
+    spec = facts.spec
+    former = steps.former_row(facts)
     registry = admin.registry.info()
     # A sync grants CONNECT to the database's own PostgreSQLLogins.
-    rows = admin.logins.rows.in_database(spec.database)
-    rows += [each.row for each in logins if each.row and each.steps]
-    own = {name for row in rows for name in row.usernames}
+    own = _login_usernames(admin, spec.database, logins)
     findings = Findings(
         choices,
         admin.adoption.database_owner(spec.database),
@@ -43,7 +43,8 @@ def inspect(
         return findings
     if findings.owner.name != spec.role:
         return replace(findings, owner_role=admin.tenants.roles.role(findings.owner.name))
-    row, required = former or intent(spec, facts.instance), steps.required(facts)
+    row = former or intent(spec, facts.instance)
+    required = steps.required(facts)
     credentials = refill.usable(facts.credential_finding, row)
     if choices.password:
         credentials = Credentials(spec.role, choices.password)
@@ -55,7 +56,15 @@ def inspect(
     return _with_login(findings, facts, credentials, session)
 
 
+def _login_usernames(admin: Admin, database: str, logins: Iterable[LoginPlan]) -> set[str]:
+    """Return the usernames of a database's PostgreSQLLogins, including those to be adopted."""
+    rows = admin.logins.rows.in_database(database)
+    rows += [each.row for each in logins if each.row and each.steps]
+    return {name for row in rows for name in row.usernames}
+
+
 def _obstacle(facts: AccountFacts, row: Row, session: AccountSession) -> str | None:
+    """Return why the password in the Tenant's Secret cannot be tested, if there is a reason."""
     if isinstance(facts.secrets.target, EffectError):
         return str(facts.secrets.target)
     held = passwords.in_secret(facts.secrets.target, row)
@@ -71,7 +80,8 @@ def _with_login(
     session: AccountSession,
 ) -> Findings:
     """Read how the server authenticates the role, and log in to an unregistered database."""
-    spec, postgres = facts.spec, session.services.postgres
+    spec = facts.spec
+    postgres = session.services.postgres
     address = session.admin().adoption.server_address()
     endpoint = replace(facts.instance.endpoint, database=spec.database, hostaddr=address)
     username = credentials.username if credentials else spec.role

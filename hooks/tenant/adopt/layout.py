@@ -28,16 +28,20 @@ def problems(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[s
     The order is part of the advice: if the statements are run from first to last, running
     applications keep their access. So a change of owner comes after the fixes of the role.
     """
-    login_role, database, row = facts.server.role, facts.server.database, draft.former
+    login_role = facts.server.role
+    database = facts.server.database
+    row = draft.former
     if database is None:
         # If only the database was dropped, step `lost` recreates the recorded role too.
         if login_role is not None and (row is None or login_role.oid != row.role_oid):
             yield "the database does not exist: correct spec.database, restore it, or drop the role"
         return
     yield from _database_problems(facts.spec.database, database)
-    owner, is_registered = findings.owner, row is not None
+    owner = findings.owner
+    is_registered = row is not None
     login_role_owns = login_role is not None and database.owner_oid == login_role.oid
-    if owner and (login_role_owns or (not is_registered and _can_become_login_role(owner))):
+    can_import_owner = not is_registered and _can_become_login_role(owner)
+    if owner and (login_role_owns or can_import_owner):
         yield from _missing_admin_privileges(facts, draft, owner)
         yield from _role_problems(facts, owner.name, findings.owner_role or login_role)
         if not is_registered:
@@ -52,15 +56,18 @@ def problems(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[s
         yield from _change_owner_for_import(facts, owner)
 
 
-def _can_become_login_role(owner: Owner) -> bool:
+def _can_become_login_role(owner: Owner | None) -> bool:
     """Return whether the owner can be the Tenant's role, under its name or after a rename."""
+    if owner is None:
+        return False
     can_be_renamed = not owner.can_login  # no client has it as its username
     return not owner.is_administrator and bool(IDENTIFIER.match(owner.name) or can_be_renamed)
 
 
 def _restore_owner(facts: AccountFacts) -> str:
     """Advise how a registered database gets its login role back as its owner."""
-    name, database = facts.spec.role, facts.spec.database
+    name = facts.spec.role
+    database = facts.spec.database
     if facts.server.role is None:
         return "the role does not exist: restore it, or drop the database as well"
     transfer = f"ALTER DATABASE {quote(database)} OWNER TO {quote(name)}"
@@ -73,7 +80,9 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
     An administrator hands the database over. An owner with a valid name becomes `spec.loginRole`.
     Any other owner is renamed or replaced.
     """
-    name, database, exists = facts.spec.role, facts.spec.database, facts.server.role is not None
+    name = facts.spec.role
+    database = facts.spec.database
+    exists = facts.server.role is not None
     problem = f"database {database!r} is owned by {owner.name!r}, not by role {name!r}"
     create = [] if exists else [f"CREATE ROLE {quote(name)}"]
     create.append(f"GRANT {quote(name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION")
@@ -101,7 +110,9 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
 
 def _replace_owner(facts: AccountFacts, owner: Owner, create: list[str]) -> str:
     """Advise renaming an owner that is a group, or else making it a member of the login role."""
-    old, new, database = quote(owner.name), quote(facts.spec.role), facts.spec.database
+    old = quote(owner.name)
+    new = quote(facts.spec.role)
+    database = facts.spec.database
     if not owner.can_login:
         defaults = (f"ALTER {each} SET role = {new}" for each in sorted(owner.default_role_of))
         rename = _transaction(database, f"ALTER ROLE {old} RENAME TO {new}", *defaults)
@@ -147,7 +158,8 @@ def _missing_admin_privileges(facts: AccountFacts, draft: Plan, owner: Owner) ->
 
 def _other_uses(facts: AccountFacts, owner: Owner) -> Iterator[str]:
     """Yield the owner's other uses, which would break once it is a Tenant's role."""
-    subject, identity = f"role {owner.name!r}", facts.spec.identity
+    subject = f"role {owner.name!r}"
+    identity = facts.spec.identity
     yield from _other_databases(owner)
     for member in sorted(owner.managed_members):
         yield (
@@ -175,7 +187,8 @@ def _other_databases(owner: Owner) -> Iterator[str]:
 def _role_problems(facts: AccountFacts, name: str, role: Role | None) -> Iterator[str]:
     if role is None:
         return
-    subject, alter = f"role {name!r}", f"ALTER ROLE {quote(name)}"
+    subject = f"role {name!r}"
+    alter = f"ALTER ROLE {quote(name)}"
     for attribute in sorted(role.attributes - facts.instance.options.allowed_attributes(name)):
         who = "as the admin role" if attribute.startswith("CREATE") else "have a superuser"
         fix = f"if the application does not need it, {who} run {alter} NO{attribute}"
@@ -194,12 +207,12 @@ def _role_problems(facts: AccountFacts, name: str, role: Role | None) -> Iterato
 def _database_problems(name: str, database: Database) -> Iterator[str]:
     if database.connection_limit < -1:
         yield f"database {name!r} is invalid after an interrupted DROP DATABASE: drop it again"
-    for is_found, setting, value, wanted in (
+    for is_set, setting, value, wanted in (
         (not database.allows_connections, "ALLOW_CONNECTIONS", "false", "true"),
         (database.connection_limit == 0, "CONNECTION LIMIT", "0", "-1"),
         (database.is_template, "IS_TEMPLATE", "true", "false"),
     ):
-        if is_found:
+        if is_set:
             yield (
                 f"database {name!r} has {setting} {value}: have its owner or a superuser run"
                 f" ALTER DATABASE {quote(name)} {setting} {wanted}"

@@ -23,18 +23,18 @@ from hooks.tenant.adopt.model import Choices, LoginPlan, Step, another_owner
 def objects(kubernetes: Kubernetes, namespace: str, tenant: str) -> dict[str, Manifest]:
     """Read the PostgreSQLLogins that reference a Tenant, by name."""
     try:
-        found = kubernetes.labelled(LOGINS, namespace, "").values()
+        in_namespace = kubernetes.labelled(LOGINS, namespace, "").values()
     except EffectError as error:
         if error.code != "404":  # the CRD is not installed
             raise
         return {}
-    own = (each for each in found if manifests.spec_text(each, "tenantRef") == tenant)
+    own = (each for each in in_namespace if manifests.spec_text(each, "tenantRef") == tenant)
     return {manifests.name(each): each for each in own}
 
 
-def waiting(found: Mapping[str, Manifest]) -> tuple[LoginPlan, ...]:
+def waiting(login_objects: Mapping[str, Manifest]) -> tuple[LoginPlan, ...]:
     """Return the plans for the logins of a Tenant that cannot be adopted, or is not provisioned."""
-    return tuple(LoginPlan(name, state="waits for its Tenant") for name in sorted(found))
+    return tuple(LoginPlan(name, state="waits for its Tenant") for name in sorted(login_objects))
 
 
 def restored(admin: Admin, database: str, namespace: str) -> Iterator[LoginPlan]:
@@ -51,38 +51,44 @@ def restored(admin: Admin, database: str, namespace: str) -> Iterator[LoginPlan]
 
 
 def plan_all(
-    found: Mapping[str, Manifest], tenant: AccountFacts, choices: Choices, session: AccountSession
+    login_objects: Mapping[str, Manifest],
+    tenant: AccountFacts,
+    choices: Choices,
+    session: AccountSession,
 ) -> Iterator[LoginPlan]:
     """Yield a plan for each of the Tenant's PostgreSQLLogins, and for each row without one."""
-    spec, is_moved = tenant.spec, "moved" in steps.required(tenant)
+    spec = tenant.spec
+    is_moved = "moved" in steps.required(tenant)
     rows = restored(session.admin(), spec.database, spec.identity.namespace)
-    registered = {each.name: each for each in rows if each.name in found or not is_moved}
-    for name in sorted(found.keys() | registered.keys()):
-        if name not in found:
+    registered = {each.name: each for each in rows if each.name in login_objects or not is_moved}
+    for name in sorted(login_objects.keys() | registered.keys()):
+        if name not in login_objects:
             yield replace(registered[name], state="no object")
             continue
         try:
             if name in registered:
-                plan = _with_object(registered[name], found[name], tenant, choices, session)
+                plan = _with_object(registered[name], login_objects[name], tenant, choices, session)
             else:
-                plan = unregistered_logins.plan(found[name], tenant, choices, session)
+                plan = unregistered_logins.plan(login_objects[name], tenant, choices, session)
         except EffectError as error:
             plan = LoginPlan(name).failed(str(error))
-        identity = replace(spec.identity, uid=manifests.uid(found[name]), name=name)
+        identity = replace(spec.identity, uid=manifests.uid(login_objects[name]), name=name)
         yield replace(plan, owner=identity.owner(tenant.instance.name, tenant.instance.uid))
 
 
 def _with_object(
     plan: LoginPlan,
-    found: Manifest,
+    login: Manifest,
     tenant: AccountFacts,
     choices: Choices,
     session: AccountSession,
 ) -> LoginPlan:
     """Add the steps that give the registered role and its password to the PostgreSQLLogin."""
-    former, row, owner = plan.former, plan.row, tenant.spec.identity
+    former = plan.former
+    row = plan.row
+    owner = tenant.spec.identity
     assert former is not None and row is not None  # noqa: S101, PT018  the plan is of a row
-    if manifests.deleting(found):  # it would drop the role that it is given
+    if manifests.deleting(login):  # it would drop the role that it is given
         return replace(plan, state="being deleted")
     if former.state == "deleting" or former.role_oid is None:
         return replace(plan, state="new")
@@ -91,7 +97,7 @@ def _with_object(
             f"role {former.role!r} is registered for a PostgreSQLLogin of this name, of another"
             " Tenant: see docs/operate/adoption.md#remove-a-leftover-login"
         )
-    if (uid := manifests.uid(found)) != former.uid:
+    if (uid := manifests.uid(login)) != former.uid:
         # The UID is the default salt, and a new verifier would break logins through poolers.
         salt = former.salt or base64.b64encode(former.uid.encode()).decode()
         description = f"take over role {former.role!r} from a previous PostgreSQLLogin of this name"
@@ -113,7 +119,8 @@ def apply(plan: LoginPlan, session: AccountSession) -> LoginPlan:
 
 def _write(plan: LoginPlan, row: Row, session: AccountSession) -> None:
     """Write OpenBao first and the UID last, so that a sync never finds the row alone."""
-    logins, former = session.admin().logins, plan.former
+    logins = session.admin().logins
+    former = plan.former
     if former is None or plan.has_step("retained", "refill", "credential"):
         credentials = generate(row.role) if plan.has_step("credential") else plan.verified
         store = session.services.credentials

@@ -35,7 +35,7 @@ class Risk:
 
     Attributes:
         never_provisioned: there is no trace of a role or a password, so it has nothing to lose.
-        password_at_risk: why its Secret may hold the only copy of it; None if it does not.
+        password_at_risk: why its Secret may hold the only copy of its password; otherwise None.
     """
 
     never_provisioned: bool = False
@@ -65,7 +65,7 @@ class Findings:
         previous_credential: what OpenBao holds for the Tenant that `moved` replaces.
         probe: the result of logging in to an unregistered database.
         verified: the credentials that the server accepted, with their verifier's salt.
-        is_from_secret: those are the Secret's, because OpenBao has none.
+        is_from_secret: the credentials to test come from the Secret, because OpenBao has none.
         obstacle: why the Secret's password could not be tested.
     """
 
@@ -131,11 +131,13 @@ class LoginPlan(Approvable):
     """What an adoption would do for a PostgreSQLLogin.
 
     Attributes:
-        former, row: its registry row, before and after; None if it has none.
-        state: reported if it has neither steps nor problems.
-        stored, owner: what OpenBao holds, and the ownership metadata to write there.
+        former: its registry row before the adoption; None if it has none.
+        row: its registry row after the adoption.
+        state: what is reported if it has neither steps nor problems.
+        stored: the credential that OpenBao holds.
+        owner: the ownership metadata to write to OpenBao.
         verified: existing credentials to store in OpenBao.
-        uid, restored_external_secret, risk, is_skipped: as for a Tenant.
+        uid, restored_external_secret, risk, is_skipped: these mean the same as in `Plan`.
     """
 
     name: str
@@ -163,16 +165,16 @@ class Plan(Approvable):
 
     Attributes:
         problems: what must be fixed first. A plan with problems has no steps.
-        steps: empty if the Tenant matches its ownership records.
-        row, former: the registry row to write, and the one that it replaces. None if a preflight
-            check failed.
-        logins: applied after the Tenant's own steps, each if its steps are approved too.
+        steps: the changes to approve; empty if the Tenant matches its ownership records.
+        row: the registry row to write; None if a preflight check failed.
+        former: the registry row that `row` replaces, if any.
+        logins: the plans of its logins. Each is applied after the Tenant's, if it is approved too.
         keep: the roles that are granted the database privileges that PUBLIC loses.
         verified: existing credentials to store in OpenBao.
         notes: side effects to report.
-        uid: that of the object; empty if it does not exist or was not observed.
+        uid: the Tenant's UID; empty if the Tenant does not exist or was not observed.
         restored_external_secret: its ExternalSecret, if that came from a backup and has no owner.
-        risk: set by `assess`.
+        risk: what the Tenant has to lose while it is not adopted, once `assess` has run.
         is_skipped: it cannot be adopted, but has nothing to lose, so that is not a failure.
     """
 
@@ -213,7 +215,8 @@ class Plan(Approvable):
     def is_complete(self, approved: frozenset[StepName]) -> bool:
         """Return whether nothing failed and, unless this is a dry run, nothing was left out."""
         counted = [each for each in self.parts if not each.is_skipped]
-        if self.is_skipped and counted and (self.problems or approved):
+        is_left_out = self.is_skipped and bool(self.problems or approved)
+        if is_left_out and counted:
             return False  # a login that has something to lose waits for it
         return not any(
             each.problems or (approved and each.unapproved(approved)) for each in counted

@@ -27,7 +27,8 @@ def in_secret(secret: object, row: Row) -> Credentials | None:
 
 def obstacle(row: Row, username: str, endpoint: Endpoint, session: AccountSession) -> str | None:
     """Return why the server would reject any password of this role, with the fix."""
-    role, alter = session.admin().tenants.roles.role(username), f"ALTER ROLE {quote(username)}"
+    role = session.admin().tenants.roles.role(username)
+    alter = f"ALTER ROLE {quote(username)}"
     if role is None or username in row.rotation.retired:
         return None
     if not role.can_login:
@@ -49,12 +50,15 @@ def for_login(
     plan: LoginPlan, row: Row, tenant: AccountFacts, choices: Choices, session: AccountSession
 ) -> LoginPlan:
     """Add the step that gives OpenBao a password for a login, if it needs one."""
-    api, endpoint = session.services.kubernetes, tenant.instance.endpoint
+    api = session.services.kubernetes
+    endpoint = tenant.instance.endpoint
     secret = api.secret(row.namespace, row.secret_name) if tenant.server.database else None
-    held, candidate = in_secret(secret, row), None
+    held = in_secret(secret, row)
+    candidate = None
     if held is not None:
         child = api.get(EXTERNAL_SECRETS, login_child_name(row.name), row.namespace)
-        stamp, server = external_secret.stamp_of(child or {}), (session.services.postgres, endpoint)
+        stamp = external_secret.stamp_of(child or {})
+        server = (session.services.postgres, endpoint)
         candidate = refill.candidate(row, plan.stored, held, stamp, server)
     stored = plan.stored if candidate else _checked(plan, row, session)
     names = adoption.password_steps(row, stored, candidate or ABSENT)
@@ -69,7 +73,9 @@ def _checked(
     plan: LoginPlan, row: Row, session: AccountSession
 ) -> StoredCredential | refill.Outdated | None:
     """Return a login's credential, or Outdated if a sync would reject it as restored."""
-    stored, stamp, services = plan.stored, row.rotation.accepted, session.services
+    stored = plan.stored
+    stamp = row.rotation.accepted
+    services = session.services
     if stored is None or stored.owner.get("tenant-uid") != row.uid:
         return stored
     if not stamp:

@@ -63,15 +63,12 @@ def _other_problems(tenant: TenantFacts) -> tuple[str, ...]:
 
 
 def _draft(facts: AccountFacts, findings: Findings) -> Plan:
-    role, database, former = facts.server.role, facts.server.database, steps.former_row(facts)
-    wanted, names = intent(facts.spec, facts.instance), steps.required(facts)
+    role = facts.server.role
+    database = facts.server.database
+    former = steps.former_row(facts)
+    wanted = intent(facts.spec, facts.instance)
     recorded = former or wanted
-    if findings.choices.new_password:
-        names = ["credential" if name == "refill" else name for name in names]
-    if findings.verified and findings.is_from_secret:
-        names = ["refill" if name == "credential" else name for name in names]
-    elif findings.verified or findings.choices.password:
-        names = [name for name in names if name not in ("refill", "credential")]
+    names = _step_names(facts, findings)
     described = tuple(_describe(name, facts, recorded) for name in names)
     is_moved = not facts.spec.identity.has_name_of(recorded)
     if "lost" in names:
@@ -91,8 +88,21 @@ def _draft(facts: AccountFacts, findings: Findings) -> Plan:
     return Plan((), described, row, former)
 
 
+def _step_names(facts: AccountFacts, findings: Findings) -> list[StepName]:
+    """Return the steps that a sync reports, adjusted for what is now known about the password."""
+    names = steps.required(facts)
+    if findings.choices.new_password:
+        names = ["credential" if name == "refill" else name for name in names]
+    if findings.verified and findings.is_from_secret:
+        return ["refill" if name == "credential" else name for name in names]
+    if findings.verified or findings.choices.password:
+        return [name for name in names if name not in ("refill", "credential")]
+    return names
+
+
 def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
-    subject, source = f"database {recorded.database!r}", f"{recorded.namespace}/{recorded.name}"
+    subject = f"database {recorded.database!r}"
+    source = f"{recorded.namespace}/{recorded.name}"
     description = {
         "lost": f"recreate the missing {subject}, empty",
         "moved": f"take over {subject} from Tenant {source}, with a new password",
@@ -105,7 +115,8 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
         return Step(name, description)
     if "imported" not in steps.required(facts):
         return Step.for_password(name, refill.stored(facts.credential_finding))
-    step, role = Step.for_password(name, None), facts.server.role
+    step = Step.for_password(name, None)
+    role = facts.server.role
     effect = ", and set LOGIN on the role"
     if role and role.can_login:
         effect = ", which locks out current clients; --password-stdin keeps theirs instead"
@@ -114,12 +125,14 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
 
 def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Plan:
     """Keep the password and its salt if possible: a new verifier breaks logins through poolers."""
-    row, former, verified = draft.row, draft.former, findings.verified
+    row = draft.row
+    former = draft.former
+    verified = findings.verified
     if row is None or row.database_oid is None:
         return draft
-    is_import = draft.has_step("imported")
     salt = verified.salt if verified else (former or row).uid.encode()
-    if findings.can_record_salt and row.salt is None and (is_import or salt != row.uid.encode()):
+    needs_record = draft.has_step("imported") or salt != row.uid.encode()  # the UID is the default
+    if findings.can_record_salt and row.salt is None and needs_record:
         draft = replace(draft, row=replace(row, salt=base64.b64encode(salt).decode()))
     if draft.has_step("refill") and isinstance(facts.vault.refill, Credentials):
         return replace(draft, verified=facts.vault.refill)

@@ -9,6 +9,7 @@ from hooks.account.facts import AccountFacts
 from hooks.account.role.gates import INVALID_PASSWORD
 from hooks.account.secret.gates import name_conflict
 from hooks.clients import Row, SessionInfo, StoredCredential
+from hooks.clients.postgres.connecting.challenge import Challenge
 from hooks.clients.postgres.connecting.scram import ITERATIONS
 from hooks.clients.postgres.databases.extensions import manual_install
 from hooks.core.decision import Stuck, Wait
@@ -26,7 +27,8 @@ def problems(
     tenant: TenantFacts, draft: Plan, instances: frozenset[str], findings: Findings
 ) -> Iterator[str]:
     """Yield everything that prevents the adoption, each with its fix."""
-    facts, former = tenant.account, draft.former
+    facts = tenant.account
+    former = draft.former
     if former is not None:
         yield from _registry(facts, former, instances)
         yield from _base_path(facts, former, findings)
@@ -49,13 +51,18 @@ def problems(
     yield from access.problems(findings)
     if draft.has_step("imported") and findings.verified and not findings.can_record_salt:
         yield "the registry must be migrated first: see the status of the PostgreSQLInstance"
-    credential = facts.credential
-    if (
-        isinstance(credential, StoredCredential)
-        and credential.owner.get("tenant-uid") not in owners
-        and not (draft.has_step("lost") and is_unused(facts, credential))
-    ):
+    if _has_foreign_credential(facts, draft, owners):
         yield another_owner(facts.spec.kv_path, "Tenant")
+
+
+def _has_foreign_credential(facts: AccountFacts, draft: Plan, owner_uids: set[str]) -> bool:
+    """Return whether the Tenant's path in OpenBao holds a credential that it cannot take over."""
+    credential = facts.credential
+    if not isinstance(credential, StoredCredential):
+        return False
+    if credential.owner.get("tenant-uid") in owner_uids:
+        return False
+    return not (draft.has_step("lost") and is_unused(facts, credential))
 
 
 def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
@@ -90,15 +97,16 @@ def _base_path(facts: AccountFacts, former: Row, findings: Findings) -> Iterator
 
 def _renamed(facts: AccountFacts) -> list[str]:
     """Report a recorded object that was renamed, unless another one has taken its name."""
-    spec, server = facts.spec, facts.server
+    spec = facts.spec
+    server = facts.server
     return [
         f"the recorded {kind} was renamed to {renamed!r}: run"
         f" ALTER {kind.upper()} {quote(renamed)} RENAME TO {quote(name)}"
-        for kind, name, found, renamed in (
+        for kind, name, current, renamed in (
             ("role", spec.role, server.role, server.renamed_role),
             ("database", spec.database, server.database, server.renamed_database),
         )
-        if found is None and renamed is not None
+        if current is None and renamed is not None
     ]
 
 
@@ -114,38 +122,59 @@ def _spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
 
 def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
     """Check that the controller can log in, with the supplied password if there is one."""
-    name, supplied = facts.spec.role, findings.choices.password
-    challenge, probe = findings.challenge, findings.probe
-    convert = (
-        f"in psql, run SET password_encryption = 'scram-sha-256' and \\password {name}, then update"
-        " any pooler that stores its hash"
-    )
-    stored = (
-        facts.credential.credentials if isinstance(facts.credential, StoredCredential) else None
-    )
-    if supplied and draft.former and (stored is None or stored.password != supplied):
+    name = facts.spec.role
+    supplied = findings.choices.password
+    challenge = findings.challenge
+    if supplied and draft.former and supplied != _stored_password(facts):
         yield "--password-stdin only applies to an import, but the database is registered"
     elif isinstance(challenge, EffectError):
         yield f"role {name!r}: {challenge}"
-    elif challenge is None or (draft.has_step("imported") and not supplied):
+    elif challenge is None:
         return
-    elif supplied and findings.owner and not findings.owner.can_login:
+    elif supplied:
+        yield from _supplied_password(name, challenge, findings)
+    elif challenge.method == "md5" and not draft.has_step("imported"):  # an import replaces it
+        yield _md5_problem(name)
+
+
+def _stored_password(facts: AccountFacts) -> str | None:
+    stored = facts.credential
+    if isinstance(stored, StoredCredential) and stored.credentials is not None:
+        return stored.credentials.password
+    return None
+
+
+def _supplied_password(name: str, challenge: Challenge, findings: Findings) -> Iterator[str]:
+    """Yield why the password from --password-stdin was not verified for this role."""
+    probe = findings.probe
+    if findings.owner and not findings.owner.can_login:
         yield (
             f"role {name!r} is NOLOGIN, so its password cannot be verified: only if it has none,"
             " use --apply imported,credential without --password-stdin; otherwise have a superuser"
             f" run ALTER ROLE {quote(name)} LOGIN"
         )
     elif challenge.method == "md5":
-        yield f"role {name!r} has an md5 password: {convert}"
-    elif supplied and challenge.iterations != ITERATIONS:
+        yield _md5_problem(name)
+    elif challenge.iterations != ITERATIONS:
         yield (
             f"the verifier of role {name!r} has {challenge.iterations} iterations: set"
-            f" scram_iterations = {ITERATIONS} for your session; then, {convert}"
+            f" scram_iterations = {ITERATIONS} for your session; then, {_scram_fix(name)}"
         )
-    elif supplied and isinstance(probe, EffectError) and findings.verified is None:
+    elif isinstance(probe, EffectError) and findings.verified is None:
         problem = f"the password of role {name!r} was not verified: {probe}"
-        md5 = f"if it is correct but stored as md5, {convert}"
+        md5 = f"if it is correct but stored as md5, {_scram_fix(name)}"
         yield f"{problem}; {md5}" if probe.code == INVALID_PASSWORD else problem
+
+
+def _md5_problem(name: str) -> str:
+    return f"role {name!r} has an md5 password: {_scram_fix(name)}"
+
+
+def _scram_fix(name: str) -> str:
+    return (
+        f"in psql, run SET password_encryption = 'scram-sha-256' and \\password {name}, then update"
+        " any pooler that stores its hash"
+    )
 
 
 def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:

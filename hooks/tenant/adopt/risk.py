@@ -38,9 +38,9 @@ _Part = TypeVar("_Part", Plan, LoginPlan)
 
 @dataclass(frozen=True, slots=True)
 class _Account:
-    """Where the records of a Tenant or a login would be; `found` is empty if it is deleted."""
+    """Where the records of a Tenant or a login would be; `manifest` is empty if it is deleted."""
 
-    found: Manifest
+    manifest: Manifest
     previous: Previous
     child_name: str
     kv_path: str
@@ -69,14 +69,17 @@ def assess(
 
     def of_tenant() -> Risk:
         read_logins()  # if they cannot be listed, the Tenant stands for their unknown risk
-        found = read_tenant()
-        child = child_name(manifests.spec_text(found, "instanceRef") or "", name)
-        account = _Account(found, status.previous(found), child, config.kv_path(namespace, name))
+        manifest = read_tenant()
+        child = child_name(manifests.spec_text(manifest, "instanceRef") or "", name)
+        account = _Account(
+            manifest, status.previous(manifest), child, config.kv_path(namespace, name)
+        )
         return _read(account, rows_of(lambda each: each.tenants.rows), services)
 
     def of_login(login: str) -> Risk:
-        found, path = read_logins().get(login, {}), config.kv_path(namespace, name, login)
-        account = _Account(found, Previous.of(found), login_child_name(login), path)
+        manifest = read_logins().get(login, {})
+        path = config.kv_path(namespace, name, login)
+        account = _Account(manifest, Previous.of(manifest), login_child_name(login), path)
         return _read(account, rows_of(lambda each: each.logins.rows), services)
 
     def with_risk(part: _Part, read: Callable[[], Risk]) -> _Part:
@@ -98,7 +101,8 @@ def _from_plan(part: Plan | LoginPlan, tenant: Plan, approved: frozenset[StepNam
         return Risk()
     if part.has_step("refill"):
         return _at_risk("only its Secret has it, until the step refill is applied")
-    return None if part.unapproved(KEEPING_STEPS) or tenant.unapproved(KEEPING_STEPS) else Risk()
+    needs_other_steps = part.unapproved(KEEPING_STEPS) or tenant.unapproved(KEEPING_STEPS)
+    return None if needs_other_steps else Risk()
 
 
 def _at_risk(cause: str) -> Risk:
@@ -110,11 +114,12 @@ def _unknown(error: EffectError) -> Risk:
 
 
 def _read(account: _Account, rows: list[Row] | EffectError, services: Services) -> Risk:
-    if not account.found:
+    if not account.manifest:
         return Risk()
-    namespace, name = manifests.namespace(account.found), manifests.name(account.found)
-    own = [] if isinstance(rows, EffectError) else rows
-    own = [row for row in own if (row.namespace, row.name) == (namespace, name)]
+    namespace = manifests.namespace(account.manifest)
+    name = manifests.name(account.manifest)
+    known_rows = [] if isinstance(rows, EffectError) else rows
+    own = [row for row in known_rows if (row.namespace, row.name) == (namespace, name)]
     secrets = list(_secrets(account, own, services.kubernetes))
     stored = read_or_error(lambda: services.credentials.read(account.kv_path))
     for each in secrets:
@@ -128,14 +133,15 @@ def _read(account: _Account, rows: list[Row] | EffectError, services: Services) 
 
 def _secrets(account: _Account, rows: list[Row], api: Kubernetes) -> Iterator[Secret]:
     """Yield the Secrets with a password that may have been projected for the account."""
-    found, namespace = account.found, manifests.namespace(account.found)
+    manifest = account.manifest
+    namespace = manifests.namespace(manifest)
     child = None
     if _is_name(account.child_name):
         child = api.get(EXTERNAL_SECRETS, account.child_name, namespace)
     names = {
         account.child_name,
-        _text_at(found, "spec", "credential", "secretName"),
-        _text_at(found, "status", "credential", "secretRef", "name"),
+        _text_at(manifest, "spec", "credential", "secretName"),
+        _text_at(manifest, "status", "credential", "secretRef", "name"),
         _text_at(child, "spec", "target", "name"),
         *(row.secret_name for row in rows),
     }
@@ -149,7 +155,7 @@ def _is_name(text: str) -> bool:
     return not any(reference_problems("", text))
 
 
-def _text_at(found: object, *path: str) -> str:
+def _text_at(value: object, *path: str) -> str:
     for key in path:
-        found = found.get(key) if isinstance(found, dict) else None
-    return found if isinstance(found, str) else ""
+        value = value.get(key) if isinstance(value, dict) else None
+    return value if isinstance(value, str) else ""

@@ -42,24 +42,25 @@ def adopt(
     """
     namespace, name = target
     parent = services.kubernetes.get(TENANTS, name, namespace)
-    found = logins.objects(services.kubernetes, namespace, name)
+    login_objects = logins.objects(services.kubernetes, namespace, name)
     new_password = "credential" in approved and "refill" not in approved
     choices = replace(choices or Choices(), new_password=new_password)
     with connect(TENANT, config, services) as session:
         if parent is None:
-            orphans = _with_uids(_plan_orphans(session, target, found.values()), {}, found)
-            return _apply_to_logins(orphans, found, approved, session)
+            orphans = _plan_orphans(session, target, login_objects.values())
+            orphans = _with_uids(orphans, {}, login_objects)
+            return _apply_to_logins(orphans, login_objects, approved, session)
         spec = parse(parent, config)
         if isinstance(spec, list):
-            return Plan(tuple(spec), logins=logins.waiting(found))
+            return Plan(tuple(spec), logins=logins.waiting(login_objects))
         session.instance(spec.account.instance)
         _lock(session.admin(), spec)
         tenant = facts.gather(spec, status.previous(parent), session)
-        plan = _plan(tenant, found, choices, session)
+        plan = _plan(tenant, login_objects, choices, session)
         if manifests.deleting(parent) and plan.has_step("retained", "moved", "imported"):
             problem = "the Tenant is being deleted: create it again first"
-            return Plan((problem,), logins=logins.waiting(found))
-        plan = _with_uids(plan, parent, found)
+            return Plan((problem,), logins=logins.waiting(login_objects))
+        plan = _with_uids(plan, parent, login_objects)
         if not manifests.deleting(parent):
             plan = _with_restored_external_secrets(plan, tenant, services.kubernetes)
         if plan.unapproved(approved):
@@ -67,23 +68,20 @@ def adopt(
         if plan.steps:
             apply(plan, tenant.account, session.admin(), services.credentials)
             services.events.add(_adopted(plan), about=parent)
-        return _apply_to_logins(plan, found, approved, session)
+        return _apply_to_logins(plan, login_objects, approved, session)
 
 
 def failure(services: Services, target: tuple[str, str], error: EffectError) -> Plan:
     """Return the plan of an adoption that raised this error."""
-    found = read_or_error(lambda: logins.objects(services.kubernetes, *target))
-    return Plan(
-        (str(error),), logins=() if isinstance(found, EffectError) else logins.waiting(found)
-    )
+    login_objects = read_or_error(lambda: logins.objects(services.kubernetes, *target))
+    waiting = () if isinstance(login_objects, EffectError) else logins.waiting(login_objects)
+    return Plan((str(error),), logins=waiting)
 
 
 def _lock(admin: Admin, spec: TenantSpec) -> None:
     """Lock the Tenant, its logins, and the previous owner, which another cluster may still sync."""
-    identity, previous = (
-        spec.account.identity,
-        admin.tenants.rows.of_database(spec.account.database),
-    )
+    identity = spec.account.identity
+    previous = admin.tenants.rows.of_database(spec.account.database)
     keys = {
         identity.uid,
         (previous or identity).uid,
@@ -95,26 +93,29 @@ def _lock(admin: Admin, spec: TenantSpec) -> None:
 
 def _plan(
     tenant: facts.TenantFacts,
-    found: Mapping[str, Manifest],
+    login_objects: Mapping[str, Manifest],
     choices: Choices,
     session: AccountSession,
 ) -> Plan:
-    account, findings = tenant.observation, None
+    account = tenant.observation
+    findings = None
     instances = frozenset(map(manifests.uid, session.services.kubernetes.list(INSTANCES)))
     planned: tuple[LoginPlan, ...] = ()
     if isinstance(account, AccountFacts):
-        planned = tuple(logins.plan_all(found, account, choices, session))
+        planned = tuple(logins.plan_all(login_objects, account, choices, session))
         findings = inspect(account, planned, choices, session)
     plan = planning.plan(tenant, instances, findings)
     if not plan.problems:
         plan = _with_restored_slots(plan, session.admin())
     if plan.row is None or not (plan.former or plan.steps):
-        return replace(plan, logins=logins.waiting(found))
+        return replace(plan, logins=logins.waiting(login_objects))
     return replace(plan, logins=planned)
 
 
-def _with_uids(plan: Plan, parent: Manifest, found: Mapping[str, Manifest]) -> Plan:
-    known = (replace(each, uid=manifests.uid(found.get(each.name, {}))) for each in plan.logins)
+def _with_uids(plan: Plan, parent: Manifest, login_objects: Mapping[str, Manifest]) -> Plan:
+    known = (
+        replace(each, uid=manifests.uid(login_objects.get(each.name, {}))) for each in plan.logins
+    )
     return replace(plan, uid=manifests.uid(parent), logins=tuple(known))
 
 
@@ -127,7 +128,8 @@ def _with_restored_external_secrets(plan: Plan, tenant: facts.TenantFacts, api: 
     def of_login(login: LoginPlan) -> LoginPlan:
         if login.state not in ("nothing to adopt", "new"):  # its password was not checked
             return login
-        name, namespace = login_child_name(login.name), tenant.account.spec.identity.namespace
+        name = login_child_name(login.name)
+        namespace = tenant.account.spec.identity.namespace
         child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, name, namespace))
         return replace(login, restored_external_secret=if_restored(child))
 
@@ -153,7 +155,7 @@ def _with_restored_slots(plan: Plan, admin: Admin) -> Plan:
 
 def _apply_to_logins(
     plan: Plan,
-    found: Mapping[str, Manifest],
+    login_objects: Mapping[str, Manifest],
     approved: frozenset[StepName],
     session: AccountSession,
 ) -> Plan:
@@ -161,8 +163,8 @@ def _apply_to_logins(
         if not login.steps or login.unapproved(approved):
             return login
         applied = logins.apply(login, session)
-        if not applied.problems and login.name in found:
-            session.services.events.add(_adopted(login), about=found[login.name])
+        if not applied.problems and login.name in login_objects:
+            session.services.events.add(_adopted(login), about=login_objects[login.name])
         return applied
 
     return replace(plan, logins=tuple(map(apply_to, plan.logins)))
@@ -174,11 +176,11 @@ def _adopted(plan: Plan | LoginPlan) -> Event:
 
 
 def _plan_orphans(
-    session: AccountSession, target: tuple[str, str], found: Iterable[Manifest]
+    session: AccountSession, target: tuple[str, str], login_objects: Iterable[Manifest]
 ) -> Plan:
     """Plan for the roles of a deleted Tenant's PostgreSQLLogins, so that those can be deleted."""
     namespace, tenant = target
-    for login in found:
+    for login in login_objects:
         reported = manifests.status(login)
         if reported.get("database"):
             session.instance(str(reported.get("instance")))

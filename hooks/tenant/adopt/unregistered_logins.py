@@ -37,10 +37,10 @@ from hooks.tenant.adopt.model import Choices, LoginPlan, Step, another_owner
 
 
 def plan(
-    found: Manifest, tenant: AccountFacts, choices: Choices, session: AccountSession
+    login: Manifest, tenant: AccountFacts, choices: Choices, session: AccountSession
 ) -> LoginPlan:
     """Return the plan for a login of this Tenant. Raises EffectError if a read fails."""
-    row = _intent(found, tenant)
+    row = _intent(login, tenant)
     draft = LoginPlan(row.name)
     if invalid := (
         *identifier_problems("spec.loginRole", row.role),
@@ -53,8 +53,8 @@ def plan(
         return draft.failed(conflict)
     draft = replace(draft, stored=stored)
     if server.role is None:
-        return _without_role(draft, row, found, session)
-    if stored or Previous.of(found).provisioned:
+        return _without_role(draft, row, login, session)
+    if stored or Previous.of(login).provisioned:
         row = _with_role(row, server.role, session)
         row = _with_salt(row, refill.usable(stored, row), tenant, session)
         step = Step("restored", f"adopt the current role {row.role!r}")
@@ -69,13 +69,15 @@ def plan(
     )
 
 
-def _intent(found: Manifest, tenant: AccountFacts) -> Row:
+def _intent(login: Manifest, tenant: AccountFacts) -> Row:
     """Return the row that a sync would insert, with the access level of the spec."""
-    owner, name, spec = intent(tenant.spec, tenant.instance), manifests.name(found), found["spec"]
+    owner = intent(tenant.spec, tenant.instance)
+    name = manifests.name(login)
+    spec = login["spec"]
     access = spec.get("access", "ReadOnly")
     return replace(
         owner,
-        uid=manifests.uid(found),
+        uid=manifests.uid(login),
         name=name,
         role=spec.get("loginRole") or default_login_role(owner.role, name),
         kv_path=tenant.spec.config.kv_path(owner.namespace, owner.name, name),
@@ -103,10 +105,10 @@ def _conflict(row: Row, server: Snapshot, stored: StoredCredential | None) -> st
 
 
 def _without_role(
-    draft: LoginPlan, row: Row, found: Manifest, session: AccountSession
+    draft: LoginPlan, row: Row, login: Manifest, session: AccountSession
 ) -> LoginPlan:
     """A sync creates the role by itself, unless a Secret shows that it replaces a dropped one."""
-    if manifests.deleting(found):
+    if manifests.deleting(login):
         return replace(draft, state="being deleted")
     api = session.services.kubernetes
     held = api.secret(row.namespace, row.secret_name)
