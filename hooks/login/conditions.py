@@ -43,18 +43,18 @@ _PUBLIC_IS_SHARED = (
 
 def privilege_conditions(facts: LoginFacts) -> dict[str, Condition | None]:
     """Return the conditions on the privileges, unless this sync did not get to read them."""
-    found = facts.privileges
-    if found is UNREAD:
+    privileges = facts.privileges
+    if privileges is UNREAD:
         return {}
-    if isinstance(found, EffectError):
-        return _not_verified(found)
-    is_missing = _is_missing(found)
-    if isinstance(found.needs, EffectError) and not is_missing:
-        return _not_verified(found.needs, list(drift.excess(found)))
+    if isinstance(privileges, EffectError):
+        return _not_verified(privileges)
+    is_missing = _is_missing(privileges)
+    if isinstance(privileges.needs, EffectError) and not is_missing:
+        return _not_verified(privileges.needs, list(drift.excess(privileges)))
     message = f"see the condition {PRIVILEGES_MATCH}"
     missing = Condition(PRIVILEGES_MISSING, "True", "MissingPrivileges", message)
     return {
-        PRIVILEGES_MATCH: _match(facts, found),
+        PRIVILEGES_MATCH: _match(facts, privileges),
         PRIVILEGES_MISSING: missing if is_missing else None,
     }
 
@@ -69,22 +69,30 @@ def _not_verified(
     return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
 
 
-def _is_missing(found: Privileges) -> bool:
-    is_needed = isinstance(found.needs, tuple) and any(each.privileges for each in found.needs)
-    return bool(any(drift.missing(found)) or is_needed or found.absent or found.type_schemas)
+def _is_missing(privileges: Privileges) -> bool:
+    is_needed = isinstance(privileges.needs, tuple) and any(
+        each.privileges for each in privileges.needs
+    )
+    return bool(
+        any(drift.missing(privileges)) or is_needed or privileges.absent or privileges.type_schemas
+    )
 
 
-def _match(facts: LoginFacts, found: Privileges) -> Condition:
-    access = found.access
-    excess, missing = list(drift.excess(found)), list(drift.missing(found))
-    notes = [*_whole_schemas(facts), *advice.on_functions(found)]
-    if not (excess or _is_missing(found)):
+def _match(facts: LoginFacts, privileges: Privileges) -> Condition:
+    access = privileges.access
+    excess = list(drift.excess(privileges))
+    missing = list(drift.missing(privileges))
+    notes = [*_whole_schemas(facts), *advice.on_functions(privileges)]
+    if not (excess or _is_missing(privileges)):
         message = ". ".join([f"the role has the privileges of {access}", *notes])
         return Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)
-    parts = [f"exceeds {access}: {drift.describe(excess)}"] if excess else []
-    parts += [f"lacks {drift.describe(missing)}"] if missing else []
-    parts += _other_problems(found)
-    notes += drift.large_objects(found)
+    parts = []
+    if excess:
+        parts.append(f"exceeds {access}: {drift.describe(excess)}")
+    if missing:
+        parts.append(f"lacks {drift.describe(missing)}")
+    parts += _other_problems(privileges)
+    notes += drift.large_objects(privileges)
     if any(each.is_shared for each in excess):
         notes.append(_PUBLIC_IS_SHARED)
     if missing and not access.is_authoritative:
@@ -95,23 +103,23 @@ def _match(facts: LoginFacts, found: Privileges) -> Condition:
             f"To grant what is missing, run kubectl -n {login.namespace} annotate --overwrite"
             f" pglogin {login.name} {REAPPLY}={facts.revision}"
         )
-    message = ". ".join([f"role {found.role!r} {'. It '.join(parts)}", *notes])
+    message = ". ".join([f"role {privileges.role!r} {'. It '.join(parts)}", *notes])
     reason = "ExcessPrivileges" if excess else "MissingPrivileges"
     return Condition(PRIVILEGES_MATCH, "False", reason, message)
 
 
-def _other_problems(found: Privileges) -> Iterator[str]:
+def _other_problems(privileges: Privileges) -> Iterator[str]:
     """Yield what keeps the role from using its objects, other than its privileges on them."""
-    if found.absent:
-        absent = drift.describe([drift.Difference(each) for each in found.absent])
-        yield f"is waiting for objects in {found.access} that do not exist: {absent}"
-    if for_types := list(advice.missing_for_types(found)):
+    if privileges.absent:
+        absent = drift.describe([drift.Difference(each) for each in privileges.absent])
+        yield f"is waiting for objects in {privileges.access} that do not exist: {absent}"
+    if for_types := list(advice.missing_for_types(privileges)):
         yield (
             "cannot use the operators of extension types in its tables, so comparisons can fail or"
             f" return wrong rows, without USAGE on {drift.describe(for_types)}"
         )
     for noun in ("tables", "views", "functions"):
-        if lacking := advice.missing_for(found, noun):
+        if lacking := advice.missing_for(privileges, noun):
             yield f"cannot fully use its {noun} without {drift.describe(lacking)}"
 
 

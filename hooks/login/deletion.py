@@ -26,11 +26,12 @@ _HANDED_OVER = Fix(
 
 def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
-    server, credential = facts.account.server, facts.account.credential
-    stored = isinstance(credential, StoredCredential) and credential.credentials is not None
-    nothing = isinstance(server, Snapshot) and server.row is None and server.role is None
+    server = facts.account.server
+    credential = facts.account.credential
+    is_stored = isinstance(credential, StoredCredential) and credential.credentials is not None
+    is_absent = isinstance(server, Snapshot) and server.row is None and server.role is None
     # If the server has the Tenant, it was restored from a backup that predates this login.
-    if nothing and stored and isinstance(facts.tenant_row, Row):
+    if is_absent and is_stored and isinstance(facts.tenant_row, Row):
         return Met()
     is_unregistered = isinstance(server, Snapshot) and server.row is None and server.role
     if is_unregistered and facts.account.identity.owns(credential):
@@ -43,7 +44,9 @@ def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
 
 def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
     """The role is the one that was created for this PostgreSQLLogin, on this Instance."""
-    left, row, role = facts.account, facts.account.row, facts.account.role
+    left = facts.account
+    row = facts.account.row
+    role = facts.account.role
     if row is None or role is None:
         return Met()
     if role.oid != row.role_oid:
@@ -65,13 +68,16 @@ def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
 
 def deletion_recorded(facts: LoginDeletion) -> Verdict[Removal]:
     """The deletion is recorded in the status and the registry before anything is dropped."""
-    left, message = facts.account, "dropping the role; the database is retained"
+    left = facts.account
+    message = "dropping the role; the database is retained"
     return deletion.recorded(left, instance_replaced=left.manual_fix, message=message)
 
 
 def privileges_revoked(facts: LoginDeletion) -> Verdict[Removal]:
     """The owner of the database has revoked the role's privileges."""
-    row, server, owner = facts.account.row, facts.account.server, facts.tenant_row
+    row = facts.account.row
+    server = facts.account.server
+    owner = facts.tenant_row
     if row is None or facts.account.role is None or _keeps_role(facts):
         return Met()
     if isinstance(owner, EffectError):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from hooks.clients import Privileges
 from hooks.clients.postgres.privileges.access import INCLUDED
@@ -31,55 +32,67 @@ class Difference:
     is_shared: bool = False
 
 
-def excess(found: Privileges) -> Iterator[Difference]:
+class _Revocation(NamedTuple):
+    """What the grants that one REVOKE removes have in common. The grantee None is PUBLIC."""
+
+    grantee: str | None
+    revoker: str
+    option_only: bool
+
+
+def excess(privileges: Privileges) -> Iterator[Difference]:
     """Yield what the role can do beyond its spec, now or on future objects."""
-    for role in found.predefined_roles:
+    for role in privileges.predefined_roles:
         yield Difference(f"membership in {role}")
-    if found.large_object_owners:
+    if privileges.large_object_owners:
         yield Difference("ownership of large objects")
-    for group in (*found.groups, *_called_without_usage(found)):
+    for group in (*privileges.groups, *_called_without_usage(privileges)):
         is_ignored = group.scope != "object" and group.is_owned
-        if is_ignored or group.included is None or is_manual(found, group):
+        if is_ignored or group.included is None or is_manual(privileges, group):
             continue
         if not group.is_visible and (group.is_definer or group.kind != "ROUTINE"):
             continue
         if group.is_owned:
             yield Difference(f"ownership of {objects(group)}")
         else:
-            yield from _excess_grants(found, group, group.included)
+            yield from _excess_grants(privileges, group, group.included)
 
 
-def is_manual(found: Privileges, group: ObjectGroup) -> bool:
+def is_manual(privileges: Privileges, group: ObjectGroup) -> bool:
     """Return whether the group has ordinary routines, for which the spec is not authoritative."""
-    is_listed = found.access.is_authoritative and found.access.manages_functions
+    is_listed = privileges.access.is_authoritative and privileges.access.manages_functions
     return group.kind == "ROUTINE" and not (group.is_definer or is_listed)
 
 
-def _called_without_usage(found: Privileges) -> Iterator[ObjectGroup]:
+def _called_without_usage(privileges: Privileges) -> Iterator[ObjectGroup]:
     """Yield the SECURITY DEFINER routines that the role can call only through a table or view."""
-    for need in found.needs if isinstance(found.needs, tuple) else ():
-        is_hidden = need.routine and not need.routine.is_visible and not need.privileges
-        if need.routine and is_hidden and not found.access.lists_function(need.schema, need.name):
+    if not isinstance(privileges.needs, tuple):
+        return
+    for need in privileges.needs:
+        if need.routine is None or need.routine.is_visible or need.privileges:
+            continue
+        if not privileges.access.lists_function(need.schema, need.name):
             yield replace(need.routine, is_visible=True)
 
 
 def _excess_grants(
-    found: Privileges, group: ObjectGroup, included: frozenset[str]
+    privileges: Privileges, group: ObjectGroup, included: frozenset[str]
 ) -> Iterator[Difference]:
-    by_source: dict[tuple[str | None, str, bool], list[str]] = {}
+    by_revocation: dict[_Revocation, list[str]] = {}
     for grant in group.grants:
         is_included = grant.privilege in included or _is_customary(group, grant)
         if grant.is_grantable or not is_included:
-            source = grant.grantee, found.revoker(group, grant), is_included
-            by_source.setdefault(source, []).append(grant.privilege)
-    for (grantee, revoker, option_only), privileges in by_source.items():
+            revoker = privileges.revoker(group, grant)
+            revocation = _Revocation(grant.grantee, revoker, option_only=is_included)
+            by_revocation.setdefault(revocation, []).append(grant.privilege)
+    for (grantee, revoker, option_only), unwanted in by_revocation.items():
         option = " WITH GRANT OPTION" if option_only else ""
-        description = f"{group.listed(privileges)}{option} on {objects(group)}"
-        if grantee != found.role:
+        description = f"{group.listed(unwanted)}{option} on {objects(group)}"
+        if grantee != privileges.role:
             description += f" through {quote_grantee(grantee)}"
-        if grantee == found.role or (grantee is None and group.is_definer):
-            revoke = group.revoke(privileges, _names(group), grantee, option_only=option_only)
-            fix = _fix_on(found, group, revoke, revoker)
+        if grantee == privileges.role or (grantee is None and group.is_definer):
+            revoke = group.revoke(unwanted, _names(group), grantee, option_only=option_only)
+            fix = _fix_on(privileges, group, revoke, revoker)
             yield Difference(description, fix, is_shared=grantee is None)
         else:  # revoking it would affect other roles
             yield Difference(description)
@@ -94,19 +107,22 @@ def _is_customary(group: ObjectGroup, grant: Grant) -> bool:
     return is_read and (group.kind == "SCHEMA" or is_extension)
 
 
-def missing(found: Privileges) -> Iterator[Difference]:
+def missing(privileges: Privileges) -> Iterator[Difference]:
     """Yield what the spec includes and the role lacks; a statement if the owner cannot grant it."""
-    for group in found.groups:
+    for group in privileges.groups:
         lacking = (group.included or frozenset()) - _usable(group.grants)
         if lacking and group.is_expected and not group.is_owned:
             description = f"{group.listed(lacking)} on {objects(group)}"
-            grant = "" if group.is_managed else group.grant(lacking, _names(group), found.role)
-            yield Difference(description, grant and _fix_on(found, group, grant, group.owner))
+            if group.is_managed:
+                yield Difference(description)
+            else:
+                grant = group.grant(lacking, _names(group), privileges.role)
+                yield Difference(description, _fix_on(privileges, group, grant, group.owner))
 
 
-def large_objects(found: Privileges) -> Iterator[str]:
+def large_objects(privileges: Privileges) -> Iterator[str]:
     """Yield a sentence, with both fixes, for each of the login's roles that owns large objects."""
-    for role in found.large_object_owners:
+    for role in privileges.large_object_owners:
         owned = (
             "FROM pg_catalog.pg_largeobject_metadata"
             f" WHERE pg_catalog.pg_get_userbyid(lomowner) = '{role}'"
@@ -115,71 +131,79 @@ def large_objects(found: Privileges) -> Iterator[str]:
         transfer = (
             "DO $$ DECLARE o pg_catalog.oid; BEGIN SET search_path = pg_catalog;"
             f" FOR o IN SELECT oid {owned} LOOP EXECUTE"
-            f" pg_catalog.format('ALTER LARGE OBJECT %s OWNER TO {quote(found.owner)}', o); EXECUTE"
+            " pg_catalog.format('ALTER LARGE OBJECT %s OWNER"
+            f" TO {quote(privileges.owner)}', o); EXECUTE"
             " pg_catalog.format('GRANT SELECT, UPDATE ON LARGE OBJECT %s"
-            f" TO {quote(found.role)}', o);"
+            f" TO {quote(privileges.role)}', o);"
             " COMMIT; END LOOP; END $$"
         )
         delete = f"SET ROLE NONE; SELECT pg_catalog.lo_unlink(oid) {owned}"
         yield (
             f"The large objects of role {role!r} make the owner's pg_dump fail, and block the"
             " deletion of this login: give them to the owner, after which the login can still read"
-            f" and write them, but not unlink them ({fix_as(found, '', transfer)});"
-            f" or delete them ({fix_as(found, role, delete)})"
+            f" and write them, but not unlink them ({fix_as(privileges, '', transfer)});"
+            f" or delete them ({fix_as(privileges, role, delete)})"
         )
 
 
-def _fix_on(found: Privileges, group: ObjectGroup, statement: str, runner: str) -> str:
+def _fix_on(privileges: Privileges, group: ObjectGroup, statement: str, runner: str) -> str:
     """Advise a statement, adapted if the database owner cannot use the objects' schema."""
     if group.closed_schema and runner == group.owner:
-        return fix_as(found, found.owner, f"{found.reopen(group)}; {statement}")
-    needs_superuser = not group.is_managed and runner == group.owner == found.owner
-    return fix_as(found, "" if needs_superuser else runner, statement)
+        return fix_as(privileges, privileges.owner, f"{privileges.reopen(group)}; {statement}")
+    needs_superuser = not group.is_managed and runner == group.owner == privileges.owner
+    return fix_as(privileges, "" if needs_superuser else runner, statement)
 
 
-def fix_as(found: Privileges, runner: str, statement: str) -> str:
+def fix_as(privileges: Privileges, runner: str, statement: str) -> str:
     """Advise a role, or without one a superuser. Any but the team's own may be an administrator."""
-    if runner in (found.owner, found.role, *found.large_object_owners):
+    if runner in (privileges.owner, privileges.role, *privileges.large_object_owners):
         return f"as role {runner!r}, run {statement}"
     who = f"role {runner!r}" if runner else "a superuser"
-    return in_database(found.database, statement, runner=who)
+    return in_database(privileges.database, statement, runner=who)
 
 
-def has_no_access(found: Privileges) -> bool:
+def has_no_access(privileges: Privileges) -> bool:
     """Return whether the role can use none of its tables and routines, or else no future table."""
-    tables = [g for g in found.groups if g.kind in ("TABLE", "ROUTINE") and g.included]
-    exist = any(group.scope == "object" and group.is_expected for group in tables)
-    can_connect = any("CONNECT" in _usable(group.grants) for group in found.groups)
-    if not can_connect or not any(group.is_expected for group in tables):
-        return not can_connect
-    return not any(
-        group.is_visible and (group.is_owned or _usable(group.grants))
-        for group in tables
-        if (group.scope == "object") == exist
-        and (group.is_expected or group.column or found.direct(group))
-    )
+    can_connect = any("CONNECT" in _usable(group.grants) for group in privileges.groups)
+    if not can_connect:
+        return True
+    covered = [g for g in privileges.groups if g.kind in ("TABLE", "ROUTINE") and g.included]
+    existing = [group for group in covered if group.scope == "object"]
+    future = [group for group in covered if group.scope != "object"]
+    for groups in (existing, future):
+        if any(group.is_expected for group in groups):
+            return not any(_gives_access(privileges, group) for group in groups)
+    return False
 
 
-def has_grants_inside(found: Privileges) -> bool:
+def _gives_access(privileges: Privileges, group: ObjectGroup) -> bool:
+    """Return whether the role can use objects that are meant for it, unlike an extension's."""
+    is_meant = group.is_expected or bool(group.column or privileges.direct(group))
+    has_privilege = group.is_owned or bool(_usable(group.grants))
+    return is_meant and group.is_visible and has_privilege
+
+
+def has_grants_inside(privileges: Privileges) -> bool:
     """Return whether an ACL other than the database's own names the role."""
-    return any(found.direct(group) for group in found.groups if group.kind != "DATABASE")
+    return any(privileges.direct(group) for group in privileges.groups if group.kind != "DATABASE")
 
 
-def open_schema(found: Privileges) -> str | None:
+def open_schema(privileges: Privileges) -> str | None:
     """Return the problem and its fix if PUBLIC can create objects in a schema."""
-    for group in found.groups:
+    for group in privileges.groups:
         is_open = any((each.grantee, each.privilege) == (None, "CREATE") for each in group.grants)
         if is_open and (group.kind, group.scope) == ("SCHEMA", "object"):
             schema = group.names[0]
             revoke = f"REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
             if group.is_managed:
-                fix = f"have role {found.owner!r} run {revoke} there"
+                fix = f"have role {privileges.owner!r} run {revoke} there"
             else:  # REVOKE alone would lock the owner out too
-                grant = f"GRANT CREATE ON SCHEMA {schema} TO {quote(found.owner)}"
-                fix = in_database(found.database, f"{grant}; {revoke}")
+                grant = f"GRANT CREATE ON SCHEMA {schema} TO {quote(privileges.owner)}"
+                fix = in_database(privileges.database, f"{grant}; {revoke}")
             return (
-                f"PUBLIC can create objects in schema {schema} of database {found.database!r}, so"
-                f" the login could plant code that other roles run: {fix}"
+                f"PUBLIC can create objects in schema {schema} of database"
+                f" {privileges.database!r}, so the login could plant code that other roles run:"
+                f" {fix}"
             )
     return None
 

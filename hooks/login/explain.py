@@ -13,14 +13,15 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
+def next_steps(login: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
     """Yield the commands to run next."""
     if why.ready.reason == TENANT_NOT_READY:
-        yield f"{kubectl(found)} get pgtenant -o wide"
+        yield f"{kubectl(login)} get pgtenant -o wide"
         return
-    tenant, child = found["spec"]["tenantRef"], login_child_name(manifests.name(found))
+    tenant = login["spec"]["tenantRef"]
+    child = login_child_name(manifests.name(login))
     yield from commands(
-        found,
+        login,
         why.next_step(),
         short="pglogin",
         child=child,

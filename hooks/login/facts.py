@@ -59,7 +59,8 @@ class LoginFacts(Observed):
     @property
     def access(self) -> Access:
         """The privileges of the spec, with the registry's record of earlier function grants."""
-        row, access = self.row_if_read, self.spec.access
+        row = self.row_if_read
+        access = self.spec.access
         had_functions = row is not None and row.had_function_grants
         return replace(access, manages_functions=True) if had_functions else access
 
@@ -68,7 +69,8 @@ class LoginFacts(Observed):
         """Whether the role and the database are the recorded ones, of the same namespace."""
         if self.row_if_read is None or not self.account.has_verified_role:
             return False
-        database, owner = self.account.server.database, self.owner
+        database = self.account.server.database
+        owner = self.owner
         return (
             database is not None
             and (database.oid, database.owner_oid) == (owner.database_oid, owner.role_oid)
@@ -91,8 +93,10 @@ def gather(spec: LoginSpec, parent: Manifest, session: AccountSession) -> LoginF
         failure = UNREAD if row is ABSENT else row
         return LoginFacts(spec, tenant, row, instance=instance, observation=failure)
     previous = Previous.of(parent)
-    found = read_or_error(lambda: account.observe(spec.account(row), previous, instance, session))
-    facts = LoginFacts(spec, tenant, row, instance=instance, observation=found)
+    observation = read_or_error(
+        lambda: account.observe(spec.account(row), previous, instance, session)
+    )
+    facts = LoginFacts(spec, tenant, row, instance=instance, observation=observation)
     if facts.row_if_read is None and instance.options.max_logins:
         facts = replace(facts, others=read_or_error(lambda: _count_others(spec, row, session)))
     return _with_privileges(role_settings.observe(facts, session), session)
@@ -122,23 +126,29 @@ def _tenant_row(login: Identity, tenant: Manifest | None, session: AccountSessio
 def _with_privileges(facts: LoginFacts, session: AccountSession) -> LoginFacts:
     if not facts.is_verified or not facts.account.row.was_enabled:
         return facts
-    row, probe, access = facts.account.row, facts.account.probes.direct, facts.access
+    row = facts.account.row
+    probe = facts.account.probes.direct
+    access = facts.access
 
     def read_as_owner() -> Privileges:
         with as_owner(facts.owner, row.role, session) as owner:
             return owner.read(access)
 
-    found = probe.privileges if isinstance(probe, SessionInfo) else None
+    privileges = probe.privileges if isinstance(probe, SessionInfo) else None
     # A role can slow down its own sessions with settings, which must not prevent a revocation.
-    if found is None or (access.is_authoritative and isinstance(found, EffectError)):
-        found = read_or_error(read_as_owner)
-    if isinstance(found, Privileges):
-        found = replace(found, access=access)  # the probe knows only the spec
-    if not access.is_authoritative and isinstance(found, Privileges) and any(drift.missing(found)):
+    if privileges is None or (access.is_authoritative and isinstance(privileges, EffectError)):
+        privileges = read_or_error(read_as_owner)
+    if isinstance(privileges, Privileges):
+        privileges = replace(privileges, access=access)  # the probe knows only the spec
+    if (
+        not access.is_authoritative
+        and isinstance(privileges, Privileges)
+        and any(drift.missing(privileges))
+    ):
         revision = read_or_error(lambda: session.admin().logins.rows.revision(row.uid))
         facts = replace(facts, revision=revision if isinstance(revision, str) else "")
     inherited = read_or_error(lambda: session.admin().memberships.inherited_by_owner(row.role))
-    return replace(facts, privileges=found, inherited=inherited)
+    return replace(facts, privileges=privileges, inherited=inherited)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +157,7 @@ class LoginDeletion:
 
     Attributes:
         granted_in: the OIDs of the databases in which it has privileges.
-        tenant_uid: of the Tenant in this cluster; empty if there is none.
+        tenant_uid: the UID of the Tenant in this cluster; empty if there is none.
         is_left_behind: the Tenant is on another Instance now, and the password of the owner that
             could revoke the privileges in the retained database is no longer in OpenBao.
     """
@@ -177,14 +187,16 @@ def gather_deletion(
     if tenant is not None:
         left = replace(left, instance_name=tenant["spec"]["instanceRef"])
     left = deletion.observe(left, session, lambda row: login_child_name(row.name))
-    row, role = left.row, left.role
+    row = left.row
+    role = left.role
     if row is None and tenant is not None:
         owner = read_or_absent(lambda: session.admin().tenants.rows.row(manifests.uid(tenant)))
         return LoginDeletion(_with_unregistered_role(left, session), owner)
     if row is None or role is None:
         return LoginDeletion(left)
     owner = read_or_absent(lambda: session.admin().tenants.rows.of_database(row.database))
-    databases, roles = session.accounts().roles.dependent_databases, left.members or (role,)
+    databases = session.accounts().roles.dependent_databases
+    roles = left.members or (role,)
     granted_in = read_or_error(lambda: frozenset[int]().union(*(databases(r.oid) for r in roles)))
     is_moved = tenant is not None and tenant["spec"]["instanceRef"] != row.instance_name
     is_left_behind = (
@@ -202,9 +214,9 @@ def _with_unregistered_role(left: DeletionFacts, session: AccountSession) -> Del
     if stored is None or not isinstance(server, Snapshot):
         return left
     role = read_or_error(lambda: session.accounts().roles.role(stored.username))
-    return replace(
-        left, server=role if isinstance(role, EffectError) else replace(server, role=role)
-    )
+    if isinstance(role, EffectError):
+        return replace(left, server=role)
+    return replace(left, server=replace(server, role=role))
 
 
 def _read_tenant(

@@ -102,7 +102,8 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
 
 def within_quota(facts: LoginFacts) -> Verdict[Provision]:
     """The Instance allows the Tenant another PostgreSQLLogin, or this one is not new."""
-    account, instance = facts.account, facts.account.instance
+    account = facts.account
+    instance = facts.account.instance
     if account.server.row is not None or facts.spec.identity.owns(account.credential):
         return Met()
     if isinstance(facts.others, EffectError):

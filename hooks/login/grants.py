@@ -104,14 +104,20 @@ def resolve(spec: AccessModel, parent: Manifest) -> tuple[Access, Implicit]:
         return Access.everywhere(spec.access), Implicit()
     applied_nulls = _applied_nulls(parent)
     entries = []
-    empty, whole = set[str](), set[str]()
+    empty: set[str] = set()
+    whole: set[str] = set()
     for grant in spec.grants or ():
-        schema, is_whole = grant.schema_name, bool(grant.all_tables)
+        schema = grant.schema_name
+        is_whole = bool(grant.all_tables)
         if grant.tables is None and grant.all_tables is None:
             is_null = grant.model_fields_set & {"tables", "all_tables"} or schema in applied_nulls
             is_whole = not is_null
-            (whole if is_whole else empty).add(schema)
-        entries.append(Entry(grant.access, schema, None if is_whole else tuple(grant.tables or ())))
+            if is_whole:
+                whole.add(schema)
+            else:
+                empty.add(schema)
+        tables = None if is_whole else tuple(grant.tables or ())
+        entries.append(Entry(grant.access, schema, tables))
     access = Access(
         spec.access,
         tuple(entries),

@@ -38,7 +38,8 @@ def as_owner(
             f"the password of the Tenant's own role is not at {tenant.kv_path}: "
             + (instead or f"see PostgreSQLTenant {tenant.name}"),
         )
-    admin, postgres = session.admin(), session.services.postgres
+    admin = session.admin()
+    postgres = session.services.postgres
     endpoint = replace(endpoint_of(session.manifest or {}), database=tenant.database)
     advice = limits.advice(InstanceOptions.of(session.manifest or {}), tenant)
     with ExitStack() as stack:
@@ -50,8 +51,8 @@ def as_owner(
         except OutOfTime:
             raise
         except EffectError as error:
-            found = admin.tenants.roles.role(credentials.username)
-            raise _explained(error, tenant, credentials.username, found, instead) from error
+            owner_role = admin.tenants.roles.role(credentials.username)
+            raise _explained(error, tenant, credentials.username, owner_role, instead) from error
         yield opened
 
 
@@ -59,13 +60,16 @@ def _explained(
     error: EffectError, tenant: Row, name: str, role: Role | None, instead: str
 ) -> EffectError:
     """Add the role whose login failed, and the fix."""
-    cause, fix = error.detail, lockout_fix(error, tenant.database, tenant.role, name)
+    cause = error.detail
+    fix = lockout_fix(error, tenant.database, tenant.role, name)
     # A superuser is locked out as well, unless only a privilege is missing.
     needs_fix = isinstance(error, LimitReached) or (fix and not isinstance(error, Denied))
     if role is not None and not role.can_login:
-        cause, fix = "it has NOLOGIN", f'run ALTER ROLE "{name}" LOGIN'
+        cause = "it has NOLOGIN"
+        fix = f'run ALTER ROLE "{name}" LOGIN'
     elif role is not None and role.expired:
-        cause, fix = "it has expired", f"run ALTER ROLE \"{name}\" VALID UNTIL 'infinity'"
+        cause = "it has expired"
+        fix = f"run ALTER ROLE \"{name}\" VALID UNTIL 'infinity'"
     if instead and not needs_fix:
         fix = instead
     parts = (f"as role {name!r}, which owns the database", cause, fix)

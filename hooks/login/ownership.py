@@ -38,7 +38,8 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
 
 def with_adoption_advice(facts: LoginFacts) -> AccountFacts:
     """Return the account, with advice that names all of the adoption steps that it requires."""
-    account, steps = facts.account, _required_steps(facts.account)
+    account = facts.account
+    steps = _required_steps(facts.account)
     if not steps:
         return account
     command = adoption.command_for(account, facts.spec.tenant)
@@ -57,7 +58,8 @@ def with_adoption_advice(facts: LoginFacts) -> AccountFacts:
 
 
 def _required_steps(account: AccountFacts) -> list[StepName]:
-    row, role = account.row_of_name, account.server.role
+    row = account.row_of_name
+    role = account.server.role
     if row is None and role is None:
         return ["lost"] if secret.has_left_over_secret(account) else []
     if row is None:
@@ -79,7 +81,9 @@ def _required_steps(account: AccountFacts) -> list[StepName]:
 
 def registered(facts: AccountFacts) -> Verdict[Provision]:
     """The registry has a row for this PostgreSQLLogin, and it matches the spec."""
-    server, credential, conflict = facts.server, facts.credential, _conflict(facts)
+    server = facts.server
+    credential = facts.credential
+    conflict = _conflict(facts)
     before = registration.previous_instance(facts)
     if before is not None:
         moved = f"the role is on PostgreSQLInstance {before}, and the Tenant is on another one now:"

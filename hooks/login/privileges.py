@@ -42,20 +42,36 @@ def urgent(facts: LoginFacts) -> Iterator[Act[Provision]]:
 
 
 def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
-    row, owner, access = facts.account.row, facts.owner, facts.access
-    for each in () if isinstance(facts.inherited, EffectError) else facts.inherited:
+    yield from _membership_revocations(facts)
+    yield from _privilege_revocations(facts)
+
+
+def _membership_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    """Yield the actions that keep the Tenant's role from inheriting the login's."""
+    if isinstance(facts.inherited, EffectError):
+        return
+    owner = facts.owner.role
+    for each in facts.inherited:
         if each.is_direct and each.is_revocable:
-            message = f"revoking role {row.role!r} from role {owner.role!r}"
-            yield Act(RevokeMembership(each, owner.role), PROVISIONING_FAILED, message)
-    is_downgrade = access.name == "ReadOnly" != row.access
+            message = f"revoking role {facts.account.row.role!r} from role {owner!r}"
+            yield Act(RevokeMembership(each, owner), PROVISIONING_FAILED, message)
+
+
+def _privilege_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    """Yield the action that revokes what exceeds the spec, if one is needed."""
+    row = facts.account.row
+    owner = facts.owner
+    access = facts.access
+    is_new_level = row.access != access.name
+    is_downgrade = is_new_level and access.name == "ReadOnly"
     message = f"revoking the privileges of role {row.role!r} that exceed {access}"
     if row.was_enabled and is_downgrade and row.rights_in == owner.database_oid:
         yield _set_access(facts)
     # ReadWrite includes every privilege of a list, except those on functions.
-    elif access.is_authoritative or (access.manages_functions and row.access != access.name):
+    elif access.is_authoritative or (access.manages_functions and is_new_level):
         default, existing = _pending(facts, plan.revoke_excess())
         if default or existing:
-            is_change = bool(default) or row.access != access.name
+            is_change = bool(default) or is_new_level
             revoke = RevokeUnlisted(row, access, owner, default or existing, is_change)
             yield Act(revoke, PROVISIONING_FAILED, message)
     elif isinstance(facts.privileges, Privileges) and plan.excess_defaults(facts.privileges):
@@ -64,12 +80,16 @@ def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
 
 def _pending(facts: LoginFacts, planner: plan.Planner) -> tuple[str, str]:
     """Return the first statement for default privileges and for existing objects, if any."""
-    found = facts.privileges
-    if not isinstance(found, Privileges):
+    privileges = facts.privileges
+    if not isinstance(privileges, Privileges):
         return "", ""
-    default = next(plan.steps(found, planner, defaults=True), None)
-    existing = next(plan.steps(found, planner, defaults=False), None)
-    return default.statement if default else "", existing.statement if existing else ""
+    default = _first_statement(plan.steps(privileges, planner, defaults=True))
+    existing = _first_statement(plan.steps(privileges, planner, defaults=False))
+    return default, existing
+
+
+def _first_statement(steps: Iterator[plan.Step]) -> str:
+    return next((step.statement for step in steps), "")
 
 
 def _set_access(facts: LoginFacts) -> Act[Provision]:
@@ -92,13 +112,12 @@ def _records(facts: LoginFacts) -> Iterator[Act[Provision]]:
 
 def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     """The privileges of spec.access were granted, and the default privileges are no wider."""
-    row, access = facts.account.row, facts.access
+    row = facts.account.row
+    access = facts.access
     for action in (*_revocations(facts), *_records(facts)):
         return action
-    if not row.was_enabled or (row.access, row.rights_in) != (
-        access.name,
-        facts.owner.database_oid,
-    ):
+    is_recorded = row.access == access.name and row.rights_in == facts.owner.database_oid
+    if not (row.was_enabled and is_recorded):
         return _set_access(facts)
     if access.is_authoritative:
         default, existing = _pending(facts, plan.grant_missing())
@@ -128,27 +147,31 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
 
 def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
     """The role can use the database, and no schema is open to PUBLIC."""
-    found, account, probe = facts.privileges, facts.account, facts.account.probes.direct
-    if isinstance(found, Unavailable) and isinstance(probe, SessionInfo):
-        return Wait.on(found)
+    privileges = facts.privileges
+    account = facts.account
+    probe = facts.account.probes.direct
+    if isinstance(privileges, Unavailable) and isinstance(probe, SessionInfo):
+        return Wait.on(privileges)
     if isinstance(probe, PreloadFailed):
         fix = lockout_fix(probe, account.row.database, account.row.role, account.username)
         return Wait.on(with_fix(probe, fix), reason=PROVISIONING_FAILED)
     # The database is closed to the login and to its owner, whose error has the fix.
     if (
-        isinstance(found, EffectError)
+        isinstance(privileges, EffectError)
         and account.secrets.target
         and isinstance(probe, Denied | Unread)
     ):
-        return Wait.on(found, reason=PROVISIONING_FAILED)
+        return Wait.on(privileges, reason=PROVISIONING_FAILED)
     match = privilege_conditions(facts).get(PRIVILEGES_MATCH)
     note = match.message if match and match.status != "True" else ""
-    if isinstance(found, Privileges) and account.secrets.target is not None:
-        if problem := drift.open_schema(found):
+    if isinstance(privileges, Privileges) and account.secrets.target is not None:
+        if problem := drift.open_schema(privileges):
             return Stuck(PROVISIONING_FAILED, problem)
-        if drift.has_no_access(found):
+        if drift.has_no_access(privileges):
             kinds = "table or function" if facts.access.functions else "table"
-            problem = f"the login cannot use any {kinds} in database {found.database!r}: {note}"
+            problem = (
+                f"the login cannot use any {kinds} in database {privileges.database!r}: {note}"
+            )
             return Stuck(PROVISIONING_FAILED, problem)
     return Met(note)
 

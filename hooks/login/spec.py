@@ -109,8 +109,10 @@ def parse(parent: Manifest, config: Config) -> LoginSpec | list[str]:
         model = _Login.model_validate(parent.get("spec") or {})
     except ValidationError as error:
         return problems_of(error)
-    identity, role = Identity.of(LOGIN, parent), model.login_role
-    child, given = login_child_name(identity.name), model.credential.secret_name
+    identity = Identity.of(LOGIN, parent)
+    role = model.login_role
+    child = login_child_name(identity.name)
+    given = model.credential.secret_name
     secret = child if given is None else given
     problems = [
         *reference_problems("spec.tenantRef", model.tenant_ref),

@@ -15,13 +15,16 @@ from hooks.shared.manifests import Manifest
 
 def report(facts: LoginFacts) -> KindStatus:
     """Return a login's part of the response."""
-    conditions, recheck = privilege_conditions(facts), privileges.recheck(facts)
+    conditions = privilege_conditions(facts)
+    recheck = privileges.recheck(facts)
     return KindStatus(_fields(facts), owns_database(facts), conditions, recheck)
 
 
 def _fields(facts: LoginFacts) -> Manifest:
     """Return the names from the row, or from the spec once they are known and valid."""
-    row, spec, tenant_row = facts.row_if_read, facts.spec, facts.tenant_row
+    row = facts.row_if_read
+    spec = facts.spec
+    tenant_row = facts.tenant_row
     if row is None:
         if not isinstance(tenant_row, Row):
             return {}

@@ -28,7 +28,9 @@ class GiveRights:
     owner: Row
 
     def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
-        logins, row, database = session.admin().logins, self.row, self.owner.database_oid
+        logins = session.admin().logins
+        row = self.row
+        database = self.owner.database_oid
         access = self.access
         with as_owner(self.owner, row.role, session) as owner:
             if not row.was_enabled and (problem := drift.open_schema(owner.read(access))):
@@ -148,7 +150,8 @@ class TakeRights:
     def __call__(self, session: AccountSession) -> None:
         roles = session.admin().logins.roles
         slots = roles.slots_of(self.role).items()
-        for role in (*(name for name, oid in slots if roles.dependent_databases(oid)), self.role):
+        slots_with_dependencies = [name for name, oid in slots if roles.dependent_databases(oid)]
+        for role in (*slots_with_dependencies, self.role):
             drop = in_database(self.owner.database, f'DROP OWNED BY "{role}"')
             instead = (
                 f"to keep objects that {role!r} owns, follow {KEEP_OBJECTS}; otherwise, {drop}"
@@ -165,7 +168,9 @@ class RemoveEarlier:
     owner: Row
 
     def __call__(self, _facts: AccountFacts, session: AccountSession) -> None:
-        admin, credentials, row = session.admin(), session.services.credentials, self.row
+        admin = session.admin()
+        credentials = session.services.credentials
+        row = self.row
         if row.state != "deleting":
             admin.logins.rows.mark(row.uid, state="deleting", was=frozenset({"planned", "managed"}))
         role = admin.logins.roles.role(row.role)
