@@ -43,13 +43,20 @@ class Entry:
     """An access level on relations. Names are not quoted.
 
     Attributes:
-        schema: None for all schemas.
-        tables: None for all relations. If it is empty, the entry gives only USAGE on the schema.
+        schema: the schema of the relations; None for all schemas.
+        tables: the names of the relations; None for all of them. If it is empty, the entry gives
+            only USAGE on the schema.
     """
 
     level: Level
     schema: str | None = None
     tables: tuple[str, ...] | None = None
+
+    def covers(self, schema: str, table: str, level: Level) -> bool:
+        """Return whether it gives at least this level on a table."""
+        has_schema = self.schema in (None, schema)
+        has_table = self.tables is None or table in self.tables
+        return has_schema and has_table and self.level in (level, "ReadWrite")
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,12 +121,7 @@ class Access:
 
     def covers(self, schema: str, table: str, level: Level) -> bool:
         """Return whether an entry gives at least this level on a table."""
-        return any(
-            entry.schema in (None, schema)
-            and (entry.tables is None or table in entry.tables)
-            and entry.level in (level, "ReadWrite")
-            for entry in self.entries
-        )
+        return any(entry.covers(schema, table, level) for entry in self.entries)
 
     def __str__(self) -> str:
         if self.name != "Custom":

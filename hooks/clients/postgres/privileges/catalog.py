@@ -40,10 +40,10 @@ def read(connection: PostgresConnection, role: str, access: Access) -> Privilege
     """Read what a role can do in the connected database, and what its tables and views need."""
     query = objects.query(objects.USER_ROUTINES, needs.to_follow(connection))
     values = _values(role, access)
-    found, listed = _read(connection, role, access, query, values)
+    privileges, listed = _read(connection, role, access, query, values)
     if listed is None:
-        return found
-    return replace(found, needs=read_or_error(lambda: needs.read(connection, values, listed)))
+        return privileges
+    return replace(privileges, needs=read_or_error(lambda: needs.read(connection, values, listed)))
 
 
 def read_acls(
@@ -57,16 +57,18 @@ def read_acls(
     """Read what a role can do in the connected database, without what its tables and views need.
 
     Args:
-        connection: of any role.
-        role: whose privileges are read.
+        connection: a connection to the database, as any role.
+        role: the role whose privileges are read.
         access: what the role should be able to do.
         names: how many object names to return per group.
         exhaustive: include system objects, and the kinds that no access level covers.
     """
     query = objects.query(objects.ALL_OTHER_KINDS if exhaustive else objects.USER_ROUTINES)
-    values = _values(role, access) | {"names": names} | ({"first": "0"} if exhaustive else {})
-    found, _ = _read(connection, role, access, query, values)
-    return found
+    values = _values(role, access) | {"names": names}
+    if exhaustive:
+        values["first"] = "0"
+    privileges, _ = _read(connection, role, access, query, values)
+    return privileges
 
 
 @translating("cannot read the login's privileges")
@@ -75,35 +77,38 @@ def _read(
 ) -> tuple[Privileges, dict[str, Any] | None]:
     """Return the privileges, and the argument for `needs.read` if that is needed."""
     (row,) = connection.rows(query, values)
-    found = objects.Result(*row)
+    result = objects.Result(*row)
     database = connection.session_info.database
-    if len(found.groups) > MAX_GROUPS:
+    if len(result.groups) > MAX_GROUPS:
         raise Blocked(
             SYSTEM,
             f"database {database!r} has more than {MAX_GROUPS} distinct access control lists, which"
             " is the most that the controller evaluates: make the grants on its objects more"
             " uniform, for example with group roles",
         )
-    groups = [_group(each) for each in found.groups]
+    groups = [_group(each) for each in result.groups]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))
-    absent = _absent(access, set(found.present), set(found.present_functions))
+    absent = _absent(access, set(result.present), set(result.present_functions))
     privileges = Privileges(
         role,
         database,
-        found.owner,
+        result.owner,
         access,
         tuple(groups),
-        predefined_roles=tuple(sorted(set(found.predefined_roles))),
+        predefined_roles=tuple(sorted(set(result.predefined_roles))),
         absent=tuple(dict.fromkeys(absent)),
-        type_schemas=tuple(found.type_schemas),
-        granted_functions=tuple(FunctionName(*each) for each in found.granted_functions),
-        large_object_owners=tuple(found.large_object_owners),
+        type_schemas=tuple(result.type_schemas),
+        granted_functions=tuple(FunctionName(*each) for each in result.granted_functions),
+        large_object_owners=tuple(result.large_object_owners),
     )
-    return privileges, found.to_follow
+    return privileges, result.to_follow
 
 
 def _key(*names: str) -> str:
-    """Encode a name so that it can be sent even if the database's encoding cannot represent it."""
+    """Encode a name so that it can be sent even if the database's encoding cannot represent it.
+
+    For example, the table `app.t` has the key `617070.74`.
+    """
     return ".".join(name.encode().hex() for name in names)
 
 
@@ -176,9 +181,11 @@ def _listed_paths(access: Access) -> Iterator[tuple[str, ...]]:
     yield from ((each.schema,) for each in access.functions)
 
 
-def _group(found: dict[str, Any]) -> ObjectGroup:
-    names, grants = tuple(found.pop("names")), tuple(Grant(*each) for each in found.pop("grants"))
-    included = INCLUDED[LEVELS[found.pop("level")]].get(found["kind"])
-    if found.pop("is_used_by_writes") and included is not None:
+def _group(fields: dict[str, Any]) -> ObjectGroup:
+    names = tuple(fields.pop("names"))
+    grants = tuple(Grant(*each) for each in fields.pop("grants"))
+    level = LEVELS[fields.pop("level")]
+    included = INCLUDED[level].get(fields["kind"])
+    if fields.pop("is_used_by_writes") and included is not None:
         included |= {"USAGE"}
-    return ObjectGroup(**found, names=names, included=included, grants=grants)
+    return ObjectGroup(**fields, names=names, included=included, grants=grants)

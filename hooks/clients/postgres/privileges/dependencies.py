@@ -46,9 +46,9 @@ def remove_from_policies(connection: PostgresConnection, role: str) -> None:
 def require_none(connection: PostgresConnection, role: str) -> None:
     """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
     for dependency, example in connection.rows(_REMAINING, [role]):
-        found = catalog.read_acls(connection, role, NO_ACCESS, exhaustive=True)
-        revokes = _delegated_revokes(found)[:_MAX_STATEMENTS]
-        where = f"in database {found.database!r}, such as {example}"
+        privileges = catalog.read_acls(connection, role, NO_ACCESS, exhaustive=True)
+        revokes = _delegated_revokes(privileges)[:_MAX_STATEMENTS]
+        where = f"in database {privileges.database!r}, such as {example}"
         if dependency == "o":
             cause = f"the login owns objects {where}:"
         elif dependency == "r":
@@ -56,17 +56,17 @@ def require_none(connection: PostgresConnection, role: str) -> None:
         else:
             cause = f"another role granted the login privileges on objects {where}:"
         raise Blocked(
-            SYSTEM, f"{cause} {removal_advice(connection, role, found.database, revokes)}"
+            SYSTEM, f"{cause} {removal_advice(connection, role, privileges.database, revokes)}"
         )
 
 
-def _delegated_revokes(found: Privileges) -> list[str]:
+def _delegated_revokes(privileges: Privileges) -> list[str]:
     """Return statements for grants made through a grant option, which DROP OWNED leaves."""
     statements = []
-    for group in found.groups:
-        grants = found.direct(group)
-        for grantor in sorted({grant.grantor for grant in grants} - {group.owner, found.role}):
-            privileges = [grant.privilege for grant in grants if grant.grantor == grantor]
-            revoke = group.revoke(privileges, ", ".join(group.names), found.role)
+    for group in privileges.groups:
+        grants = privileges.direct(group)
+        for grantor in sorted({grant.grantor for grant in grants} - {group.owner, privileges.role}):
+            granted = [grant.privilege for grant in grants if grant.grantor == grantor]
+            revoke = group.revoke(granted, ", ".join(group.names), privileges.role)
             statements.append(f"SET ROLE {quote(grantor)}; {revoke}; SET ROLE NONE")
     return statements

@@ -24,7 +24,7 @@ class Grant:
 
     Attributes:
         grantee: the login, a role that it is a member of, or None for PUBLIC.
-        is_inherited: usable without SET ROLE.
+        is_inherited: the login can use it without SET ROLE.
     """
 
     privilege: str
@@ -49,7 +49,8 @@ class ObjectGroup:
 
     Attributes:
         kind: the keyword that GRANT uses, such as TABLE.
-        names: the first few, quoted and qualified. For default privileges: their schemas.
+        names: the names of the first few objects, quoted and qualified. For default privileges,
+            these are the names of their schemas.
         included: what the login's access allows on them; None for a kind that no level covers.
         scope: whether the ACL is that of existing objects, or a default for future ones.
         column: the quoted and comma-separated names, if the ACL is that of columns.
@@ -115,14 +116,14 @@ class Need:
     """An object that a listed table, view or function uses with the login's privileges.
 
     Attributes:
-        kind: such as `table`, `view` or `routine`.
+        kind: the type of the object, such as `table`, `view` or `routine`.
         identity: its name in SQL, quoted and qualified; `schema` and `name` are not quoted.
-        privileges: those that the login lacks. Only a SECURITY DEFINER routine can have none.
+        privileges: what the login lacks on it. This is empty only for a SECURITY DEFINER routine.
         needed_by: one of the objects that use it directly, such as `view app.v`.
         origin: the kind of listed objects that need it, directly or not.
         is_system: it is part of PostgreSQL.
         routine: a group of only this routine; None for a relation.
-        columns: those of a relation that are read and that the login lacks, not quoted. It is
+        columns: the relation's columns that are read and that the login lacks, not quoted. It is
             empty if any one column is enough, and None if the login needs and lacks them all.
     """
 
@@ -145,15 +146,15 @@ class Privileges:
     Attributes:
         owner: the role that owns the database.
         access: what the groups were compared with.
-        predefined_roles: those that the role is a member of, directly or not.
+        predefined_roles: the predefined roles that the role is a member of, directly or not.
         absent: the objects that `access` names and that do not exist, such as `schema "app"`.
         type_schemas: the unlisted schemas, not quoted, that the role cannot use although listed
             relations have columns of their extension types.
         needs: the first objects that keep the role from using its tables and views, then the
             SECURITY DEFINER routines that those call.
-        granted_functions: those that spec.functionGrants could list, and whose ACL names the role.
-            It has one more than `catalog.MAX_GRANTED_FUNCTIONS` if it is incomplete.
-        large_object_owners: those of the role and its slots that own a large object.
+        granted_functions: the routines that spec.functionGrants could list, and whose ACL names
+            the role. It has one more than `catalog.MAX_GRANTED_FUNCTIONS` if it is incomplete.
+        large_object_owners: the login's roles, including its slots, that own a large object.
     """
 
     role: str

@@ -154,10 +154,11 @@ def read(
     """Return the objects on which the role lacks a privilege, then SECURITY DEFINER routines.
 
     Args:
-        connection: of any role.
+        connection: a connection to the database, as any role.
         values: the parameters of the statement in `objects`.
-        listed: `views` has, by the OID of each, whether the role should also write to it.
-            `relations` is an array literal with the OIDs of all, or None if there are many.
+        listed: the result of `to_follow`, which has three keys.
+            `views` maps the OID of each view to whether the role should also write to it.
+            `relations` is an array literal with the OIDs of its relations; None if there are many.
             `bodies` is an array literal with the OIDs of the routines to follow.
 
     Raises:
@@ -172,8 +173,8 @@ def read(
     )
     limit = MAX_DEPENDENCIES + 1
     own = {"views": json.dumps(listed["views"]), "limit": limit, "needs": _MAX_NEEDS}
-    ((count, found),) = connection.rows(query, {**values, **listed, **own})
-    needs = tuple(_need(each) for each in found or ())
+    ((count, rows),) = connection.rows(query, {**values, **listed, **own})
+    needs = tuple(_need(each) for each in rows or ())
     if count == limit and not any(each.privileges for each in needs):
         raise Blocked(
             SYSTEM,
@@ -183,10 +184,10 @@ def read(
     return needs
 
 
-def _need(found: dict[str, Any]) -> Need:
-    if routine := found.pop("routine"):
-        names, grants = tuple(routine.pop("names")), routine.pop("grants")
-        grants = tuple(Grant(*each) for each in grants)
+def _need(fields: dict[str, Any]) -> Need:
+    if routine := fields.pop("routine"):
+        names = tuple(routine.pop("names"))
+        grants = tuple(Grant(*each) for each in routine.pop("grants"))
         routine = ObjectGroup("ROUTINE", names, included=frozenset(), grants=grants, **routine)
-    arrays = {key: tuple(value) for key, value in found.items() if isinstance(value, list)}
-    return Need(**found | arrays, routine=routine)
+    arrays = {key: tuple(value) for key, value in fields.items() if isinstance(value, list)}
+    return Need(**fields | arrays, routine=routine)

@@ -151,7 +151,8 @@ class Result(NamedTuple):
 
     Attributes:
         present: the keys of the listed schemas, relations and columns that exist.
-        present_functions: the same for routines, which can have the name of a relation.
+        present_functions: the keys of the listed routines that exist. They are separate, because a
+            routine can have the name of a relation.
         to_follow: the value of the expression that was passed to `query`.
     """
 
@@ -218,7 +219,7 @@ def query(others: str, to_follow: str = "NULL") -> str:
     """Return the statement, which selects a `Result`.
 
     Args:
-        others: `USER_ROUTINES` or `ALL_OTHER_KINDS`.
+        others: the SELECT for the remaining kinds, either `USER_ROUTINES` or `ALL_OTHER_KINDS`.
         to_follow: an expression that can read the CTEs of `matching`.
     """
     kinds = (_DATABASE, _SCHEMAS, _RELATIONS, _COLUMNS, _DEFAULT_PRIVILEGES, others)

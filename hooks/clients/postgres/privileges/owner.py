@@ -165,31 +165,34 @@ class OwnerSession:
         A planner starts once those before it are done. Otherwise USAGE on a schema could expose a
         table in it whose privileges are still to be revoked.
         """
-        previous: list[list[str]] = []
+        previous: list[plan.Step] = []
         repeats = 0
         while repeats < _ATTEMPTS:
-            found = catalog.read_acls(
+            privileges = catalog.read_acls(
                 self._connection, self._role, access, names=_BATCH, exhaustive=exhaustive
             )
-            plans = (plan.steps(found, planner, defaults=defaults) for planner in planners)
-            batches = ([list(step) for step in islice(each, _BATCH)] for each in plans)
+            plans = (plan.steps(privileges, planner, defaults=defaults) for planner in planners)
+            batches = (list(islice(each, _BATCH)) for each in plans)
             steps = next(filter(None, batches), None)
             if not steps:
                 return
-            repeats, previous = (repeats + 1 if steps == previous else 0), steps
-            block = sql.SQL(_APPLY).format(steps=steps, wait=repeats > 0)
+            repeats = repeats + 1 if steps == previous else 0
+            previous = steps
+            as_array = [list(step) for step in steps]
+            block = sql.SQL(_APPLY).format(steps=as_array, wait=repeats > 0)
             self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
-        for group in found.groups:
-            if group.closed_schema and found.direct(group):
+        for group in privileges.groups:
+            if group.closed_schema and privileges.direct(group):
                 raise Blocked(
                     SYSTEM,
                     f"the owner lacks USAGE on schema {group.closed_schema}: as role"
-                    f" {found.owner!r}, run {found.reopen(group)} in {found.database!r}",
+                    f" {privileges.owner!r}, run {privileges.reopen(group)}"
+                    f" in {privileges.database!r}",
                 )
         raise Blocked(
             SYSTEM,
             "a statement of the owner had no effect: if this persists,"
-            f" {in_database(found.database, previous[0][1])}",
+            f" {in_database(privileges.database, previous[0].statement)}",
         )
 
     def _wait_for(self, transactions: list[str]) -> None:

@@ -5,8 +5,8 @@ holds on its objects (`grants`) and those that its spec allows (`included`). A *
 the two for one object, and `steps` applies a planner to every object. For a ReadOnly login that
 can insert into a table but not read it:
 
-    steps(found, revoke_excess(), defaults=False)  # REVOKE INSERT ON TABLE public.t FROM ...
-    steps(found, grant_missing(), defaults=False)  # GRANT SELECT ON TABLE public.t TO ...
+    steps(privileges, revoke_excess(), defaults=False)  # REVOKE INSERT ON TABLE public.t FROM ...
+    steps(privileges, grant_missing(), defaults=False)  # GRANT SELECT ON TABLE public.t TO ...
 
 An object that is as it should be has no step, so `owner` reads and plans until none is left.
 """
@@ -36,33 +36,33 @@ class DefaultPrivilege(NamedTuple):
     privilege: str
 
 
-def steps(found: Privileges, planner: Planner, *, defaults: bool) -> Iterator[Step]:
+def steps(privileges: Privileges, planner: Planner, *, defaults: bool) -> Iterator[Step]:
     """Yield a planner's statements for all objects, except those that the login owns.
 
     Args:
-        found: what the catalog shows.
+        privileges: what the catalog shows.
         planner: the result of `grant_missing`, `revoke_excess` or `revoke_all`.
         defaults: plan ALTER DEFAULT PRIVILEGES for future objects, instead of GRANT or REVOKE on
             existing ones.
     """
-    for group in found.groups:
+    for group in privileges.groups:
         is_default = group.scope != "object"
-        if is_default == defaults and group.owner != found.role:
+        if is_default == defaults and group.owner != privileges.role:
             for name in group.names:
-                for statement in planner(found, group, name):
+                for statement in planner(privileges, group, name):
                     yield Step(name if group.is_lockable else "", statement)
 
 
-def excess_defaults(found: Privileges) -> frozenset[DefaultPrivilege]:
+def excess_defaults(privileges: Privileges) -> frozenset[DefaultPrivilege]:
     """Return the owner's database-wide default privileges that exceed the login's spec.
 
     A ReadOnly login has these after the restore of a dump from when it was ReadWrite.
     """
     return frozenset(
         DefaultPrivilege(group.kind, grant.privilege)
-        for group in found.groups
+        for group in privileges.groups
         if group.scope == "default" and group.is_expected and group.included is not None
-        for grant in found.direct(group)
+        for grant in privileges.direct(group)
         if grant.is_grantable or grant.privilege not in group.included
     )
 
@@ -70,11 +70,11 @@ def excess_defaults(found: Privileges) -> frozenset[DefaultPrivilege]:
 def grant_missing(*, kind: str | None = None) -> Planner:
     """Return a planner that grants what the spec allows, on objects of one kind or of all."""
 
-    def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
-        held = {grant.privilege for grant in found.direct(group)}
+    def plan(privileges: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+        held = {grant.privilege for grant in privileges.direct(group)}
         missing = (group.included or frozenset()) - held
         if missing and group.is_expected and group.is_managed and kind in (None, group.kind):
-            yield group.grant(missing, name, found.role)
+            yield group.grant(missing, name, privileges.role)
 
     return plan
 
@@ -91,16 +91,16 @@ def revoke_excess(*, only: frozenset[DefaultPrivilege] | None = None) -> Planner
             return True
         return group.is_expected and DefaultPrivilege(group.kind, grant.privilege) in only
 
-    def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
-        if _is_outside_spec(found, group):
+    def plan(privileges: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+        if _is_outside_spec(privileges, group):
             return
-        allowed = _allowed(found, group)
-        grants = [grant for grant in _revocable(found, group) if is_selected(group, grant)]
+        allowed = _allowed(privileges, group)
+        grants = [grant for grant in _revocable(privileges, group) if is_selected(group, grant)]
         if excess := {grant.privilege for grant in grants} - allowed:
-            kept = _grant_listed_columns(found, group, name) if "SELECT" in excess else ()
-            yield "; ".join([group.revoke(excess, name, found.role), *kept])
+            kept = _grant_listed_columns(privileges, group, name) if "SELECT" in excess else ()
+            yield "; ".join([group.revoke(excess, name, privileges.role), *kept])
         if options := {grant.privilege for grant in grants if grant.is_grantable} & allowed:
-            yield group.revoke(options, name, found.role, option_only=True)
+            yield group.revoke(options, name, privileges.role, option_only=True)
 
     return plan
 
@@ -108,45 +108,51 @@ def revoke_excess(*, only: frozenset[DefaultPrivilege] | None = None) -> Planner
 def revoke_all() -> Planner:
     """Return a planner that revokes everything that the database owner can revoke."""
 
-    def plan(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
-        if privileges := {grant.privilege for grant in _revocable(found, group)}:
-            yield group.revoke(privileges, name, found.role)
+    def plan(privileges: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+        if held := {grant.privilege for grant in _revocable(privileges, group)}:
+            yield group.revoke(held, name, privileges.role)
 
     return plan
 
 
-def _grant_listed_columns(found: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
+def _grant_listed_columns(privileges: Privileges, group: ObjectGroup, name: str) -> Iterator[str]:
     """Yield the grants that keep listed columns readable when their table loses SELECT.
 
     Columns that have the privilege are included, because the REVOKE on the table erases it.
     """
-    if found.access.columns and (group.kind, group.scope, group.column) == ("TABLE", "object", ""):
-        for each in found.groups:
+    is_whole_table = group.kind == "TABLE" and group.scope == "object" and not group.column
+    if privileges.access.columns and is_whole_table:
+        for each in privileges.groups:
             if each.column and each.is_expected and each.is_managed and name in each.names:
-                yield each.grant(["SELECT"], name, found.role)
+                yield each.grant(["SELECT"], name, privileges.role)
 
 
-def _is_outside_spec(found: Privileges, group: ObjectGroup) -> bool:
+def _is_outside_spec(privileges: Privileges, group: ObjectGroup) -> bool:
     """Return whether manual grants stay because the spec does not cover the group's kind.
 
     That applies to types, and to routines unless the login has had spec.functionGrants. With access
     Custom, the default privileges on both are revoked.
     """
     if group.kind == "ROUTINE":
-        return not found.access.manages_functions
-    is_custom_default = found.access.is_authoritative and group.scope != "object"
+        return not privileges.access.manages_functions
+    is_custom_default = privileges.access.is_authoritative and group.scope != "object"
     return group.included is None and not is_custom_default
 
 
-def _allowed(found: Privileges, group: ObjectGroup) -> frozenset[str]:
+def _allowed(privileges: Privileges, group: ObjectGroup) -> frozenset[str]:
     """Return the privileges that the login may keep on the group."""
     # Custom sets default privileges per listed schema. They are obsolete once the schema is not
     # listed, even after a change to ReadOnly or ReadWrite, whose defaults are database-wide.
-    if group.scope == "schema default" and group.owner == found.owner and not group.is_expected:
+    is_owner_schema_default = group.scope == "schema default" and group.owner == privileges.owner
+    if is_owner_schema_default and not group.is_expected:
         return frozenset()
     return group.included or frozenset()
 
 
-def _revocable(found: Privileges, group: ObjectGroup) -> list[Grant]:
+def _revocable(privileges: Privileges, group: ObjectGroup) -> list[Grant]:
     """Return the grants to the login that a REVOKE by the database owner removes."""
-    return [grant for grant in found.direct(group) if found.revoker(group, grant) == found.owner]
+    return [
+        grant
+        for grant in privileges.direct(group)
+        if privileges.revoker(group, grant) == privileges.owner
+    ]

@@ -109,6 +109,8 @@ _CODE = """
 # What a parse tree uses. pg_depend cannot tell a read from a write or from a regclass constant, and
 # omits system catalogs. For each relation, a tree has the fields that the executor checks:
 #     :relid 16390 ... :requiredPerms 2 :checkAsUser 0 :selectedCols (b 8 9)
+# That is SELECT (2) on the first two columns of relation 16390. A call is, for example:
+#     :funcid 16402
 # Spaces in names are escaped, so a name cannot imitate them. An updatable view's first relation is
 # its base relation. Before PostgreSQL 16, a view's tree also names the view itself.
 _USED = r"""
@@ -167,7 +169,8 @@ def listed_bodies(connection: PostgresConnection, limit: int) -> str:
 def reached(connection: PostgresConnection) -> str:
     """Return recursive CTEs that end in `reached`; they read `notable` from `routines.CALLS`."""
     parts = {"code": _CODE, "used": _USED, "is_granted": _IS_GRANTED}
-    return _format(_REACHED, connection, **{k: _format(v, connection) for k, v in parts.items()})
+    formatted = {name: _format(part, connection) for name, part in parts.items()}
+    return _format(_REACHED, connection, **formatted)
 
 
 def _format(query: str, connection: PostgresConnection, **parts: str) -> str:
