@@ -62,8 +62,8 @@ class Rows:
     def all_rows(self) -> list[Row]:
         """Read all rows; none if the table does not exist yet."""
         exists = "SELECT true FROM pg_tables WHERE schemaname = %s AND tablename = %s"
-        found = self._connection.rows(exists, [self._table.schema, self._table.name])
-        return self._rows("true ORDER BY namespace, name", ()) if found else []
+        has_table = self._connection.rows(exists, [self._table.schema, self._table.name])
+        return self._rows("true ORDER BY namespace, name", ()) if has_table else []
 
     @translating("cannot record the tenant in the ownership registry")
     def insert_row(self, row: Row) -> None:
@@ -238,8 +238,9 @@ class LoginRows(Rows):
     @translating("cannot read the ownership registry")
     def in_database(self, database: str) -> list[Row]:
         """Read the rows of all logins in a database."""
-        found = self._table.has_logins()
-        return self._rows("database_name = %s ORDER BY role_name", [database]) if found else []
+        if not self._table.has_logins():
+            return []
+        return self._rows("database_name = %s ORDER BY role_name", [database])
 
     @translating("cannot read the logins in the ownership registry")
     def restored_logins(self, database: str, namespace: str) -> tuple[str, ...]:

@@ -57,13 +57,16 @@ class Registry:
         query = "SELECT min_code, extract(epoch FROM now() - swept_at)::float8 FROM {schema}.meta"
         min_code, sweep_age = self._table.read(query)[0]
         outdated = self._outdated()
+        writable = self._writable(_PROBE)
+        if writable and self._table.has_logins():
+            writable = self._writable(_PROBE_LOGINS)
+        needs_manual_migration = outdated and not self._owned()
         return RegistryInfo(
             min_code,
             sweep_age,
-            writable=self._writable(_PROBE)
-            and (not self._table.has_logins() or self._writable(_PROBE_LOGINS)),
+            writable=writable,
             outdated=outdated,
-            migration="" if not outdated or self._owned() else self._migration_by_hand(),
+            migration=self._migration_by_hand() if needs_manual_migration else "",
         )
 
     @translating("cannot create the ownership registry")

@@ -34,11 +34,11 @@ _SLOTS = f"""
 """  # noqa: S608  constants
 
 
-def from_json(kind: Callable[..., T], found: Mapping[str, Any]) -> T:
+def from_json(kind: Callable[..., T], columns: Mapping[str, Any]) -> T:
     """Build a dataclass from a JSON object, converting lists to sets."""
     fields = {
         name: frozenset(value) if isinstance(value, list) else value
-        for name, value in found.items()
+        for name, value in columns.items()
     }
     return kind(**fields)
 
@@ -81,7 +81,7 @@ class Table:
     def read_as(self, kind: Callable[..., T], query: sql.Composable, values: Values) -> list[T]:
         """Run a query whose columns are named after the fields of `kind`."""
         rows = self.connection.rows(_AS_JSON.format(query), values)
-        return [from_json(kind, found) for (found,) in rows]
+        return [from_json(kind, columns) for (columns,) in rows]
 
     def change(self, statement: str, values: Values = ()) -> int:
         """Run a statement and return the number of rows that it changed."""
@@ -117,11 +117,14 @@ class Table:
         `uid`, `database_name`, `instance_uid` and `state` of the account's row. A role is the
         recorded one only if both its OID and its name match.
         """
-        found = self.connection.rows(_LOGIN_TABLE, [self.schema])
+        login_table = self.connection.rows(_LOGIN_TABLE, [self.schema])
+        has_rotation_column = login_table == [(True,)]
+        queries = (_ORIGINALS, _SLOTS) if has_rotation_column else (_ORIGINALS,)
+        tables = ("tenant", "login") if login_table else ("tenant",)
         parts = (
             sql.SQL(query).format(rows=sql.Identifier(self.schema, table))
-            for query in ((_ORIGINALS, _SLOTS) if found == [(True,)] else (_ORIGINALS,))
-            for table in (("tenant", "login") if found else ("tenant",))
+            for query in queries
+            for table in tables
         )
         return sql.SQL("({})").format(sql.SQL(" UNION ALL ").join(parts))
 
