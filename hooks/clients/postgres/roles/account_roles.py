@@ -20,11 +20,13 @@ class Member:
     Attributes:
         is_recorded: the registry has its OID.
         is_disabled: the controller has set NOLOGIN, as 0.2.0 did for original roles too.
-        is_member, sets_role: it is a member of the original role; its sessions start as that role.
+        is_member: it is a member of the original role.
+        sets_role: its sessions start as the original role.
         starts_as: the role that sessions of the original role start as, if that is another one.
-        settings: by whether they apply only to the account's database, and by name. None if there
-            are too many to read, or one is not UTF-8.
-        owns_objects, has_grants: what depends on a slot in the account's database.
+        settings: the role's settings, keyed by `(is_for_database, name)`, such as
+            `{(True, "jit"): ("off",)}`. None if there are too many to read, or one is not UTF-8.
+        owns_objects: it is a slot that owns objects in the account's database.
+        has_grants: it is a slot that an ACL or a policy of the account's database names.
         is_used_elsewhere: something inside another database depends on a slot.
         has_sessions: clients are connected as it; background workers do not count.
     """
@@ -87,10 +89,9 @@ class AccountRoles(dict[str, Member]):
 
     def previous(self, *in_use: str | None) -> dict[str, Member]:
         """Return the roles that are neither retired nor in use, except for locked slots."""
-        return {
-            name: each
-            for name, each in self.recorded.items()
-            if name not in in_use
-            and not each.is_retired
-            and (each.role.can_login or name == self._original)
-        }
+        roles = {}
+        for name, each in self.recorded.items():
+            is_locked_slot = name != self._original and not each.role.can_login
+            if not (name in in_use or each.is_retired or is_locked_slot):
+                roles[name] = each
+        return roles

@@ -94,11 +94,12 @@ _FOREIGN_LOGINS = """
 
 def role_query(schema: str, *, since16: bool) -> sql.Composed:
     """Return the SELECT for `Roles.load`, up to its condition."""
-    direct, act = (
-        ("m.inherit_option AND m.set_option", "SET")
-        if since16
-        else ("a.rolinherit AND m.admin_option", "MEMBER WITH ADMIN OPTION")
-    )
+    if since16:
+        direct = "m.inherit_option AND m.set_option"
+        act = "SET"
+    else:
+        direct = "a.rolinherit AND m.admin_option"
+        act = "MEMBER WITH ADMIN OPTION"
     retired_at = sql.Literal(RETIRED_AT)
     return composed(
         _ROLES, schema, direct=sql.SQL(direct), act=sql.Literal(act), retired_at=retired_at
@@ -117,16 +118,16 @@ class Roles:
     def role(self, name: str) -> Role | None:
         """Read a role."""
         roles = role_query(self._table.schema, since16=self._table.since(V16))
-        found = self._connection.rows(
+        rows = self._connection.rows(
             sql.SQL("SELECT to_json(t) FROM ({} r.rolname = %s) t").format(roles), [name]
         )
-        return self.load(found[0][0]) if found else None
+        return self.load(rows[0][0]) if rows else None
 
-    def load(self, found: dict[str, Any]) -> Role:
+    def load(self, columns: dict[str, Any]) -> Role:
         """Build a Role from a row of `role_query`; memberships are read only if it has any."""
-        if found.pop("is_member"):
-            found["memberships"] = Memberships(self._table).disallowed(found["oid"])
-        return from_json(Role, found)
+        if columns.pop("is_member"):
+            columns["memberships"] = Memberships(self._table).disallowed(columns["oid"])
+        return from_json(Role, columns)
 
     @translating("cannot create the role", PASSWORDS)
     def create_role(self, uid: str, credentials: Credentials) -> Role:
@@ -191,7 +192,8 @@ class Roles:
     @translating("cannot set the role's password", PASSWORDS)
     def set_password(self, credentials: Credentials) -> None:
         """Set the role's password, as a SCRAM verifier."""
-        name, verifier = credentials.username, scram.verifier(credentials)
+        name = credentials.username
+        verifier = scram.verifier(credentials)
         alter = "ALTER ROLE %I PASSWORD %L"
         self.change(name, lambda: self.with_verifier(alter, name, verifier))
 
@@ -244,10 +246,10 @@ class Roles:
         for slot, slot_oid in self.slots_of(name).items():
             self._forbid(slot)
             self._drop(slot, slot_oid)
-        found = self._role_oid(name)
-        if found is None:
+        current_oid = self._role_oid(name)
+        if current_oid is None:
             return
-        if found != oid:
+        if current_oid != oid:
             raise Taken(SYSTEM, "a role of this name exists that is not the recorded one")
         self._drop(name, oid)
 
@@ -279,10 +281,11 @@ class Roles:
         if owned := [database for (database,) in connection.rows(_OWNED, [oid])]:
             why = owned_objects.databases_advice(connection, name, owned)
         else:
-            found = [database for (database,) in connection.rows(_DEPENDENT_NAMES, [oid])]
-            first = found[0] if found else connection.session_info.database
+            databases = [database for (database,) in connection.rows(_DEPENDENT_NAMES, [oid])]
+            first = databases[0] if databases else connection.session_info.database
+            where = messages.few(map(repr, databases)) or "the server"
             why = (
-                f"it has objects or privileges in {messages.few(map(repr, found)) or 'the server'}:"
+                f"it has objects or privileges in {where}:"
                 f" {owned_objects.removal_advice(connection, name, first)}"
             )
         return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")
@@ -292,12 +295,16 @@ class Roles:
         try:
             self._table.retry(name, change)
         except psycopg.errors.InsufficientPrivilege as error:
-            role, since16 = self.role(name), self._table.since(V16)
+            role = self.role(name)
+            since16 = self._table.since(V16)
             protected = {"SUPERUSER"} if since16 else {"SUPERUSER", "REPLICATION"}
-            if found := sorted(protected & role.attributes) if role else []:
+            if role and protected & role.attributes:
+                attributes = sorted(protected & role.attributes)
+                listed = " and ".join(attributes)
+                negated = " ".join(f"NO{each}" for each in attributes)
                 advice = (
-                    f"only a superuser can alter a role with {' and '.join(found)} on this server:"
-                    f" have a superuser run ALTER ROLE {quote(name)} NO{' NO'.join(found)}"
+                    f"only a superuser can alter a role with {listed} on this server:"
+                    f" have a superuser run ALTER ROLE {quote(name)} {negated}"
                 )
             elif role and since16 and not self._connection.rows(_HAS_ADMIN_OPTION, [name]):
                 advice = (

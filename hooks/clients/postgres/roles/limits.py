@@ -61,7 +61,8 @@ _CLOSE_IDLE = """
     WHERE pg_get_userbyid(usesysid) = session_user AND state = 'idle' AND query = %s
         AND state_change < clock_timestamp() - interval '1 second'
 """
-_RESERVE_SHARE, _MAX_RESERVE = 0.2, 50
+_RESERVE_SHARE = 0.2
+_MAX_RESERVE = 50
 
 
 @dataclass(frozen=True, slots=True)

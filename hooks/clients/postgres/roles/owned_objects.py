@@ -43,7 +43,9 @@ def databases_advice(connection: PostgresConnection, role: str, databases: Seque
     owner, create = _new_owner(connection, role)
     keep = "; ".join([*create, *(f"ALTER DATABASE {each} OWNER TO {owner}" for each in shown)])
     drop = ", then ".join(f"DROP DATABASE {each}" for each in shown)
-    noun, stay = ("databases", "they are") if databases[1:] else ("database", "that is")
+    is_plural = len(databases) > 1
+    noun = "databases" if is_plural else "database"
+    stay = "they are" if is_plural else "that is"
     return (
         f"it owns {noun} {messages.few(map(repr, databases))}: if {stay} to stay, have a superuser"
         f" run {keep}; if not, run {drop}"
@@ -60,7 +62,11 @@ def removal_advice(
         return advice.in_database(database, "; ".join(statements))
     if needs_more_steps:
         return f"drop its objects in {database!r}; or, to keep them, follow {advice.KEEP_OBJECTS}"
-    owner, create = (quote(member_of), []) if member_of else _new_owner(connection, role)
+    create: list[str] = []
+    if member_of:
+        owner = quote(member_of)
+    else:
+        owner, create = _new_owner(connection, role)
     # In one transaction, because after a failed transfer, DROP OWNED would drop the objects.
     statements = ["BEGIN", *create, f"REASSIGN OWNED BY {quote(role)} TO {owner}", *statements]
     keep = advice.in_database(database, "; ".join([*statements, "COMMIT"]))
@@ -73,7 +79,8 @@ def removal_advice(
 def _new_owner(connection: PostgresConnection, role: str) -> tuple[str, list[str]]:
     """Return the quoted name of the role that keeps another's objects, and what creates it."""
     name, exists = _row(connection, _NEW_OWNER, role)
-    return quote(name), [] if exists else [f"CREATE ROLE {quote(name)} NOLOGIN"]
+    create = [] if exists else [f"CREATE ROLE {quote(name)} NOLOGIN"]
+    return quote(name), create
 
 
 def _row(connection: PostgresConnection, query: str, *names: str) -> tuple[Any, ...]:

@@ -81,11 +81,13 @@ class RoleSettings:
         ((entries, can_record),) = self._connection.rows(_CURRENT, values)
         current = dict(parse_setting(entry.decode(errors="replace")) for entry in entries)
         fixes = {pair: self._refusal(*pair) for pair in sorted(pairs.difference(current.items()))}
-        return FoundSettings(current, {pair: fix for pair, fix in fixes.items() if fix}, can_record)
+        refused = {pair: fix for pair, fix in fixes.items() if fix}
+        return FoundSettings(current, refused, can_record)
 
     def _refusal(self, name: str, value: SettingValue) -> str:
         """Return the fix if the server does not accept a value, and otherwise nothing."""
-        if not self._table.since(since := TIMEOUTS_SINCE.get(name, 0)):
+        since = TIMEOUTS_SINCE.get(name, 0)
+        if not self._table.since(since):
             return f"remove {name}, which needs PostgreSQL {since // 10000} or later"
         try:
             if name == "search_path":  # any name will do, if the server's encoding has it
@@ -111,7 +113,7 @@ class RoleSettings:
         """Change the settings of a role and its slots, and their record, in one transaction.
 
         Args:
-            row: the account.
+            row: the account's registry row.
             slots: the names of its verified slots, which do not inherit settings.
             changes: the new values; None resets a parameter.
             record: all settings that are the controller's afterwards; None to leave the record.

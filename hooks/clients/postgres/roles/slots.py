@@ -7,7 +7,7 @@ Each change of a role is committed together with the registry's record of it.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import cache, partial
 
@@ -22,7 +22,14 @@ from hooks.clients.postgres.roles.account_roles import AccountRoles, Member
 from hooks.clients.postgres.roles.lifecycle import Roles, role_query
 from hooks.clients.postgres.roles.memberships import V16
 from hooks.clients.postgres.roles.sessions import CLIENTS
-from hooks.clients.postgres.values import RETIRED_AT, Credentials, Rotation, Row, slot_names
+from hooks.clients.postgres.values import (
+    RETIRED_AT,
+    Credentials,
+    Rotation,
+    Row,
+    SettingValue,
+    slot_names,
+)
 from hooks.core.errors import Denied
 from hooks.core.text import quote
 
@@ -76,22 +83,42 @@ _UNEXPECTED_MEMBERS = """
 
 # SET quotes each element of these lists, so they must be passed one by one.
 _LISTS = {"search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries"}
+# One element, quoted or bare. `"$user", public, "a""b"` has three: $user, public and a"b.
 _ELEMENT = re.compile(r'"((?:[^"]|"")*)"|([^,\s]+)')
 
 
 @cache
 def _members_query(schema: str, *, since16: bool) -> bytes:
-    roles, sessions = role_query(schema, since16=since16), sql.SQL(CLIENTS.format(oid="t.oid"))
+    roles = role_query(schema, since16=since16)
+    sessions = sql.SQL(CLIENTS.format(oid="t.oid"))
     return sql.SQL(_MEMBERS).format(roles=roles, sessions=sessions).as_bytes(None)
 
 
 def parse_setting(entry: str) -> tuple[str, tuple[str, ...]]:
-    """Return the name and the arguments of SET for an entry of pg_db_role_setting."""
+    """Return the name and the arguments of SET for an entry of pg_db_role_setting.
+
+    For example, `search_path=app, public` gives `("search_path", ("app", "public"))`.
+    """
     name, _, value = entry.partition("=")
     if name not in _LISTS:
         return name, (value,)
     items = [bare.lower() or quoted.replace('""', '"') for quoted, bare in _ELEMENT.findall(value)]
     return name, tuple(items or [""])
+
+
+def _decode_settings(
+    entries: Iterable[tuple[bool, str]],
+) -> tuple[dict[tuple[bool, str], SettingValue], bool]:
+    """Return the hex entries of `_MEMBERS` as in `Member.settings`, and whether all are UTF-8."""
+    settings = {}
+    is_utf8 = True
+    for is_for_database, encoded in entries:
+        text = bytes.fromhex(encoded).decode(errors="replace")
+        if "\ufffd" in text:
+            is_utf8 = False
+        name, value = parse_setting(text)
+        settings[is_for_database, name] = value
+    return settings, is_utf8
 
 
 class Slots:
@@ -118,21 +145,22 @@ class Slots:
         return members
 
     def _member(self, row: Row, name: str, columns: TupleRow) -> Member:
-        found, groups, entries, starts_as, dependencies, is_connected = columns
-        role = self._roles.load(found | {"is_member": bool(set(groups) - {row.role})})
-        texts = [(local, bytes.fromhex(s).decode(errors="replace")) for local, s in entries or ()]
-        is_readable = entries is not None and all("\ufffd" not in text for _, text in texts)
-        parsed = ((local, *parse_setting(text)) for local, text in texts)
-        settings = {(local, key): value for local, key, value in parsed}
-        default_roles = settings.pop((False, "role"), None), settings.pop((True, "role"), None)
+        role_columns, groups, entries, starts_as, dependencies, is_connected = columns
+        has_other_groups = bool(set(groups) - {row.role})
+        role = self._roles.load(role_columns | {"is_member": has_other_groups})
+        settings, is_utf8 = _decode_settings(entries or ())
+        is_readable = entries is not None and is_utf8
+        default_role = settings.pop((False, "role"), None)
+        role_in_database = settings.pop((True, "role"), None)
+        recorded_oids = {**row.rotation.slots, row.role: row.role_oid}
         others = frozenset(each for each in role.memberships if each.through != row.role)
         has_nologin = not (role.can_login or role.has_retired_password)
         return Member(
             role=replace(role, memberships=others),
-            is_recorded={**row.rotation.slots, row.role: row.role_oid}.get(name) == role.oid,
+            is_recorded=recorded_oids.get(name) == role.oid,
             is_disabled=has_nologin and name in row.rotation.retired,
             is_member=row.role in groups,
-            sets_role=default_roles == ((row.role,), None),
+            sets_role=default_role == (row.role,) and role_in_database is None,
             starts_as=None if starts_as == row.role else starts_as,
             settings=settings if is_readable else None,
             owns_objects="objects" in (dependencies or ()),
@@ -145,7 +173,8 @@ class Slots:
         """Return whether a rotating account of either kind needs this role name."""
         if not name.endswith(slot_names("")):
             return False
-        for table in ("tenant", "login") if self._table.has_logins() else ("tenant",):
+        tables = ("tenant", "login") if self._table.has_logins() else ("tenant",)
+        for table in tables:
             query = self._table.compose(_ROTATING, rows=sql.Identifier(self._table.schema, table))
             if any(name in slot_names(role) for (role,) in self._connection.rows(query, [name])):
                 return True
@@ -187,13 +216,14 @@ class Slots:
     @translating("cannot copy the role's settings")
     def copy_settings(self, row: Row, members: AccountRoles) -> None:
         """Copy the original role's settings to the slots, then report those that were refused."""
-        wanted, refused = members.original.settings or {}, []
+        wanted = members.original.settings or {}
+        refused = []
         for name, slot in members.slots.items():
-            for local, key in sorted(
-                {key for key, _ in wanted.items() ^ (slot.settings or {}).items()}
-            ):
-                where = f" IN DATABASE {quote(row.database)}" if local else ""
-                value = wanted.get((local, key))
+            current = slot.settings or {}
+            differing = {key for key, _ in wanted.items() ^ current.items()}
+            for is_for_database, key in sorted(differing):
+                where = f" IN DATABASE {quote(row.database)}" if is_for_database else ""
+                value = wanted.get((is_for_database, key))
                 change = f"SET {quote(key)} = " if value else f"RESET {quote(key)}"
                 statement = f"ALTER ROLE {quote(name)}{where} {change}"
                 try:
@@ -209,12 +239,14 @@ class Slots:
     @translating("cannot enable the role", PASSWORDS)
     def enable(self, row: Row, credentials: Credentials) -> None:
         """Set the password, and undo a retirement. An administrator's lock or expiry stays."""
-        name, verifier = credentials.username, scram.verifier(credentials)
+        name = credentials.username
+        verifier = scram.verifier(credentials)
 
         def alter() -> None:
             was = self._update(row, lambda was: replace(was, retired=was.retired - {name}))
             self._roles.with_verifier("ALTER ROLE %I PASSWORD %L", name, verifier)
-            if self._expiry(name)[0]:
+            has_retirement_expiry, _ = self._expiry(name)
+            if has_retirement_expiry:
                 self._set_expiry(name, was.valid_until or "infinity")
             elif name in was.retired:
                 self._run("ALTER ROLE {} LOGIN", name)
@@ -227,7 +259,8 @@ class Slots:
 
         With `force`, sessions that block the change are terminated; otherwise it fails.
         """
-        oid, sessions = member.role.oid, self._roles.sessions
+        oid = member.role.oid
+        sessions = self._roles.sessions
         retire = self._retire_original if name == row.role else self._retire_slot
         alter = partial(retire, row, name, member)
         if not member.role.administered:  # required to terminate its sessions
@@ -262,8 +295,8 @@ class Slots:
 
     def unrecorded(self, row: Row) -> dict[str, int]:
         """Return the OIDs of members that have a slot's name and no record, as after a restore."""
-        found = self.members(row).items()
-        return {name: one.role.oid for name, one in found if one.is_restored_slot}
+        members = self.members(row).items()
+        return {name: one.role.oid for name, one in members if one.is_restored_slot}
 
     def _expiry(self, name: str) -> tuple[bool, str]:
         """Return whether a role's VALID UNTIL is that of a retirement, and its value."""
@@ -287,12 +320,10 @@ class Slots:
 
     def _update(self, row: Row, change: Callable[[Rotation], Rotation]) -> Rotation:
         """Change the recorded state, and return the previous one."""
-        found = self._table.read(
-            "SELECT rotation FROM {table} WHERE uid = %s FOR UPDATE", [row.uid]
-        )
-        if not found:
+        rows = self._table.read("SELECT rotation FROM {table} WHERE uid = %s FOR UPDATE", [row.uid])
+        if not rows:
             raise row_changed()
-        was = Rotation.load(found[0][0])
+        was = Rotation.load(rows[0][0])
         statement = "UPDATE {table} SET rotation = %s::jsonb WHERE uid = %s"
         self._table.write(statement, [change(was).dump(), row.uid])
         return was
