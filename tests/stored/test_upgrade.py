@@ -167,7 +167,7 @@ def test_recorded_role_setting_is_kept_and_can_be_reset(sandbox: Sandbox) -> Non
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "sandbox",
-    ["379ca2a", "da77a4e", "7d054369", "30f816c0", "9e25e0d7", "4ff770d0", "cc36447f"],
+    ["379ca2a", "da77a4e", "7d054369", "30f816c0", "9e25e0d7", "4ff770d0", "cc36447f", "70405a56"],
     indirect=True,
 )
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
