@@ -13,11 +13,11 @@ from hooks_demo.servers.postgres import Credentials
 from metalocal.schema.validation import ObjectSchema
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.privileges import DENIED, attempt, empty_entry, entry, set_access
-from tests.support.accounts.releases import hooks_of, login_release
+from tests.support.accounts.releases import hooks_in, hooks_of, login_release
 from tests.support.accounts.role_settings import stored, warning
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.builders import login, merged
-from tests.support.docs.pages import sql_blocks
+from tests.support.docs.pages import ROOT, sql_blocks
 
 
 @pytest.fixture
@@ -237,3 +237,28 @@ def test_0_7_0_accepts_a_status_with_the_address_of_the_server(env, account, tmp
     assert "server" in parent["status"]
     assert manifests.condition(response, "Ready")["status"] == "True"
     assert env.snapshot() == before
+
+
+def test_0_9_0_leaves_a_rotated_tenant_unchanged(env, account, tmp_path):
+    sync = release(env, "70405a56", tmp_path)
+    current = account.rotate_twice()
+    # With the release's settings: unlike those of `env`, they add ca.crt to the Secret.
+    (child,) = hooks_in(env, ROOT)("sync", "tenant", env.tenant(), env.child())["children"]
+
+    reason, child_spec = sync()
+
+    assert reason == "Ready"
+    assert child_spec == child["spec"]
+    assert account.works(current)
+
+
+def test_0_9_0_leaves_a_custom_login_unchanged(env, tmp_path):
+    sync = login_release(env, "70405a56", tmp_path)
+    env.create_ready_login(**CUSTOM)
+    rows = env.login_rows()
+
+    reason, _ = sync()
+
+    assert reason == "Ready"
+    assert env.login_rows() == rows
+    assert abilities(env) == ("yes", DENIED)
