@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -36,7 +35,6 @@ class Diagnostics:
             context = create_tls_context(cadata=bundle)
         except (OSError, ValueError):
             return False
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as Go, trust an intermediate CA
         server = Server(SYSTEM, address, lambda: context, check="the CA")
         try:
             server.send(Call("GET", "/v1/sys/health", {}), self.deadline.timeout(SYSTEM))

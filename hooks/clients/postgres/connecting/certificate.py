@@ -25,6 +25,10 @@ from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 _SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 
 _UNTRUSTED = "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE"
+_NO_ROOT = (
+    "POSTGRES_CA_FILE has an intermediate CA of the server's certificate, but not its root CA: add"
+    " the root and any other intermediates to that file"
+)
 
 NO_CONNECTION = (
     "no connection: check hostaddr and port in spec.endpoint, and whether a firewall or"
@@ -34,6 +38,8 @@ NO_CONNECTION = (
 # OpenSSL's verification results X509_V_ERR_CERT_NOT_YET_VALID and _HAS_EXPIRED.
 # They do not tell which certificate of the chain is meant.
 _NOT_YET_VALID, _HAS_EXPIRED = 9, 10
+# X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT: the chain ends at a trusted CA that is not self-signed.
+_NO_ISSUER_OF_CA = 2
 
 _TOO_EARLY = "the server's certificate or its CA is not valid yet: check the clocks"
 _SERVER_EXPIRED = (
@@ -127,7 +133,7 @@ def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectErro
 
 def _not_verified(code: int, context: ssl.SSLContext) -> str:
     if code != _HAS_EXPIRED:
-        return _TOO_EARLY if code == _NOT_YET_VALID else _UNTRUSTED
+        return {_NOT_YET_VALID: _TOO_EARLY, _NO_ISSUER_OF_CA: _NO_ROOT}.get(code, _UNTRUSTED)
     ends = [ssl.cert_time_to_seconds(str(each["notAfter"])) for each in context.get_ca_certs()]
     now = time.time()  # the clock that OpenSSL has used
     if all(end > now for end in ends):
