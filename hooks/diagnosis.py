@@ -18,15 +18,21 @@ from hooks.shared.manifests import Manifest
 
 NOT_CALLED = "NotCalled"
 """The reason for an object that has never been synced."""
+_ALL_PASSED = "all checks passed"
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A gate or a condition, and its state."""
+    """A gate or a condition, and its state.
+
+    Attributes:
+        unchecked: why a step that counts as passed could not be checked; empty if it was.
+    """
 
     name: str
     requirement: str
     state: Literal["passed", "holds", "later"]
+    unchecked: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +143,7 @@ def of_decision(
     """Return the diagnosis for a decision."""
     if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
         decision = replace(decision, verdict=replace(decision.verdict, grace=0))
-    ready = report.ready_condition(decision, ready_of(found), met="all checks passed", now=now)
+    ready = report.ready_condition(decision, ready_of(found), met=_ALL_PASSED, now=now)
     warning = decision.verdict.note if isinstance(decision.verdict, Met) else ""
     details = {"warning": warning} if warning else {}
     why = Diagnosis(ready, gate_steps(gates, decision), remedy=decision.remedy, details=details)
@@ -166,6 +172,17 @@ def with_pending_action(why: Diagnosis, doing: str, found: Manifest) -> Diagnosi
         return replace(why, ready=replace(why.ready, message=message), needs_sync=True)
     note = f"{message[0].upper()}{message[1:]}"
     return replace(why, notes=(*why.notes, note), needs_sync=True)
+
+
+def with_unchecked(why: Diagnosis, gate: str, cause: str) -> Diagnosis:
+    """Note that a gate lacked its facts. One that did not pass stays as it is."""
+    note = f"Not checked, because {cause}"
+    noted = tuple(
+        replace(step, unchecked=note) if (step.name, step.state) == (gate, "passed") else step
+        for step in why.steps
+    )
+    message = why.ready.message.replace(_ALL_PASSED, "no check failed")
+    return replace(why, steps=noted, ready=replace(why.ready, message=message))
 
 
 def gate_steps(gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step, ...]:

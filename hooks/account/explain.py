@@ -5,13 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks import diagnosis
-from hooks.account.facts import F
+from hooks.account.credential.gates import unreadable
+from hooks.account.facts import AccountFacts, F
 from hooks.account.rotation import status as rotation_status
+from hooks.account.status import with_product_name
 from hooks.account.sync import AccountSync, evaluate
 from hooks.clients import Services
 from hooks.core import messages
 from hooks.core.decision import Act
-from hooks.core.errors import Remedy
+from hooks.core.errors import EffectError, Remedy
 from hooks.diagnosis import Diagnosis, kubectl
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -19,7 +21,7 @@ from hooks.shared.manifests import Manifest
 
 def diagnose(sync: AccountSync[F], facts: F, found: Manifest, services: Services) -> Diagnosis:
     """Diagnose an object from what its sync would decide."""
-    decision = evaluate(sync.gates, facts).reworded(services.credentials.named)
+    decision = with_product_name(evaluate(sync.gates, facts), services.credentials)
     result = diagnosis.of_decision(sync.gates, decision, found, services.now)
     planned = sync.decide(facts).reworded(services.credentials.named).verdict
     if isinstance(planned, Act) and planned != decision.verdict:  # urgent, or a rotation
@@ -29,6 +31,10 @@ def diagnose(sync: AccountSync[F], facts: F, found: Manifest, services: Services
         unmet = (each.message for each in conditions if each.status == "False")
         differences = (each for each in unmet if each not in result.ready.message)
         result = replace(result, notes=(*differences, *result.notes))
+    account = facts.observation
+    if isinstance(account, AccountFacts) and isinstance(account.credential, EffectError):
+        cause = services.credentials.named(unreadable(account.credential))
+        result = diagnosis.with_unchecked(result, "CredentialStored", cause)
     if facts.row_if_read is None:
         return result
     details = rotation_status.summary(facts.row_if_read.rotation, found, services.now)

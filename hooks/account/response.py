@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import zlib
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from hooks.account import status
@@ -82,7 +82,8 @@ class Responder:
         self, result: ReconcileResult[F, Provision], last: Verdict[Provision], own: KindStatus
     ) -> Response:
         """Report a result as the Ready condition; `last` differs from it during a rotation."""
-        facts, decision = result.facts, result.decision
+        facts = result.facts
+        decision = status.with_product_name(result.decision, self.services.credentials)
         rotation_fields, of_rotation = self._rotation(result, last)
         children, of_secret = self._secret(result, own)
         others = own.conditions | of_rotation | of_secret
@@ -117,6 +118,9 @@ class Responder:
             return {}, {**rotation_status.unobserved(parent)}
         account = result.facts.account
         condition = rotation_status.condition(account, verdict)
+        if condition is not None:
+            message = self.services.credentials.named(condition.message)
+            condition = replace(condition, message=message)
         return rotation_status.fields(account, parent), {ROTATED: condition}
 
     def _secret(

@@ -14,10 +14,10 @@ from hooks.account.facts import Observed
 from hooks.account.reasons import IMMUTABLE_FIELD, INVALID_SPEC
 from hooks.account.server import Previous
 from hooks.account.spec import AccountSpec, Config
-from hooks.clients import Row
+from hooks.clients import CredentialStore, Row
 from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING
-from hooks.core.decision import Decision, Met, Stuck, Wait
+from hooks.core.decision import A, Decision, Met, Stuck, Wait
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -48,6 +48,13 @@ def present(
 def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[object]:
     """Keep the failure of a previous generation from being repeated."""
     return decision if report.has_failed(parent) else replace(decision, reasons=frozenset())
+
+
+def with_product_name(decision: Decision[A], store: CredentialStore) -> Decision[A]:
+    """Return the decision with a message or warning that names Vault, if the server is one."""
+    if isinstance(decision.verdict, Met):
+        return replace(decision, verdict=Met(store.named(decision.verdict.note)))
+    return decision.reworded(store.named)
 
 
 def names(source: Row | AccountSpec, config: Config) -> Manifest:

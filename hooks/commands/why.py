@@ -97,6 +97,8 @@ def text(kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namesp
                 *result,
                 "",
             ]
+        elif step.unchecked:
+            lines += [f"?? {step.name}", *_wrapped("   ", step.unchecked)]
         else:
             lines.append(f"{'ok' if step.state == 'passed' else '  '} {step.name}")
     if not why.steps:
@@ -319,6 +321,7 @@ def _document(
     kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namespace: str
 ) -> Manifest:
     """Return the diagnosis for `-o json`."""
+    unchecked = [f"{step.name}: {step.unchecked}" for step in why.steps if step.unchecked]
     return {
         "kind": kind.name,
         "namespace": manifests.namespace(found),
@@ -331,7 +334,7 @@ def _document(
             for step in why.steps
         ],
         "next": list(_commands(kind, found, why, controller_namespace)),
-        "notes": list(why.notes),
+        "notes": [*unchecked, *why.notes],
         **why.details,
     }
 

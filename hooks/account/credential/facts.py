@@ -30,10 +30,12 @@ class CredentialFacts:
     Attributes:
         refill: the Secret's credentials, if they log in and OpenBao has none or older ones; only
             read if OpenBao could be.
+        was_rejected: the role rejected the version that was read first, so this is a second read.
     """
 
     found: Finding
     refill: Credentials | EffectError | Absent | Unread = UNREAD
+    was_rejected: bool = False
 
     def is_revoked(self, facts: ServerFacts) -> bool:
         """Return whether a restore has brought back a version that rotate-now is to replace."""

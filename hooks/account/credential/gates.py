@@ -15,7 +15,7 @@ from hooks.account.secret.gates import is_serving
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Secret, StoredCredential
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
-from hooks.core.errors import EffectError, Misconfigured, Taken
+from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Taken
 from hooks.core.reads import ABSENT
 
 PASSWORD_LENGTH = 32
@@ -45,8 +45,17 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
 def _unread(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
     if isinstance(facts.credential_finding, Outdated):
         return _outdated(facts)
-    serving = not isinstance(error, Misconfigured) and is_serving(facts)
-    return Met() if serving else Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
+    if isinstance(error, Misconfigured) or not is_serving(facts):
+        return Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
+    # An outage may end by itself, so it is a warning only if a new password is known to wait.
+    if isinstance(error, Denied | Refused) or facts.vault.was_rejected:
+        return Met(f"the password cannot be changed, because {unreadable(error)}")
+    return Met()
+
+
+def unreadable(error: EffectError) -> str:
+    """Describe a failed read of the credential."""
+    return f"the credential cannot be read: {error}"
 
 
 def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provision]:

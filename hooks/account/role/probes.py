@@ -52,7 +52,8 @@ def read_probes(
         # The stored password is set on the role next, so it must be confirmed as the current one.
         newest = read_or_error(lambda: store.read(facts.spec.kv_path, confirmed=True))
         if newest != found:
-            vault = replace(vault, found=read_age(facts, newest, secrets, session))
+            reread = read_age(facts, newest, secrets, session)
+            vault = replace(vault, found=reread, was_rejected=True)
             used = in_use(facts, vault.finding(facts), secrets)
             direct = _log_in(facts, used, members, session)
     if used is None or not isinstance(direct, SessionInfo | LimitReached):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
+from hooks.account.credential.gates import unreadable
 from hooks.account.facts import AccountFacts, Provision
 from hooks.account.options.model import AccountOptions
 from hooks.account.rotation import gates as rotation
@@ -21,6 +22,7 @@ from hooks.core.conditions import (
     format_time,
 )
 from hooks.core.decision import Act, Met, Verdict, Wait
+from hooks.core.errors import EffectError
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -46,13 +48,19 @@ def condition(facts: AccountFacts, verdict: Verdict[Provision]) -> Condition | N
         return _revoked(facts) if facts.spec.options.rotate_now else None
     if isinstance(verdict, Met):
         if pending:  # the account is Ready on the strength of its Secret
-            return Condition(ROTATED, "False", OVERDUE, "the credential cannot be read")
+            return Condition(ROTATED, "False", OVERDUE, _revocation_obstacle(facts))
         every = durations.describe(schedule(facts) or 0)
         return Condition(ROTATED, "True", "OnSchedule", f"the credential is rotated every {every}")
     if isinstance(verdict, Act) or verdict.reason == RECONCILING:
         return Condition(ROTATED, "Unknown", RECONCILING, verdict.message)
     reason = OVERDUE if pending or rotation.is_late(facts) else rotation.BLOCKED
     return Condition(ROTATED, "False", reason, verdict.message)
+
+
+def _revocation_obstacle(facts: AccountFacts) -> str:
+    if isinstance(facts.credential, EffectError):
+        return unreadable(facts.credential)
+    return "the credential cannot be verified"
 
 
 def _revoked(facts: AccountFacts) -> Condition:

@@ -336,7 +336,8 @@ class CredentialStore:
     def _denied(self) -> Denied:
         return Denied(
             SYSTEM,
-            f"permission denied on {self._mount}: check the controller's policy",
+            f"permission denied on {self._mount}: check that the controller's token has not"
+            " expired, and check its policy",
             code=str(_FORBIDDEN),
         )
 

@@ -115,7 +115,7 @@ def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[R
     # Reading a token from a file is no login, so only a response shows that it is valid.
     if settings.openbao_auth == "token" and not may_read and is_kv2 is None:
         fix = "put a token with the controller's policy into OPENBAO_TOKEN_FILE"
-        yield failed(results.VAULT_LOGIN, "the token is invalid, or has no access", fix)
+        yield failed(results.VAULT_LOGIN, "the token has expired, is invalid or has no access", fix)
         return
     yield passed(results.VAULT_LOGIN, f"logged in with {settings.openbao_auth} auth")
     base = f"{settings.openbao_mount}/{settings.openbao_base_path}"

@@ -21,7 +21,12 @@ from tests.support.openbao import RULES, accept_any_token, jwt
 from tests.support.server.process import until
 
 SYSTEM = "OpenBao"
-DENIED = Denied(SYSTEM, f"permission denied on {MOUNT}: check the controller's policy", code="403")
+DENIED = Denied(
+    SYSTEM,
+    f"permission denied on {MOUNT}: check that the controller's token has not expired, and check"
+    " its policy",
+    code="403",
+)
 INVALID = Refused(
     SYSTEM,
     "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"

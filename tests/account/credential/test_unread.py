@@ -1,0 +1,129 @@
+"""What a Ready account reports while its credential cannot be read."""
+
+from dataclasses import replace
+
+import pytest
+
+from hooks.account.credential.gates import credential_stored
+from hooks.clients.openbao import AppRole, OpenBao, TokenFile
+from hooks.commands import why
+from hooks.commands.onboard import controller_policy
+from hooks.core.errors import Denied, Refused, Unavailable
+from hooks.shared import manifests
+from hooks_demo.servers.openbao import MOUNT
+from metalocal.http_server import Response
+from tests.support.accounts.controller import BASE, LOGINS
+from tests.support.builders import facts
+from tests.support.openbao import fault_proxy
+from tests.support.tables import rows
+
+EXPIRED = "check that the controller's token has not expired, and check its policy"
+SEALED = "OpenBao: the server is sealed: unseal it (503)"
+
+
+def using(server, auth, address=""):
+    """Return a wrapper that gives a request another client for the vault."""
+    address = address or server.address
+    client = OpenBao(address=address, mount=MOUNT, auth=auth, ca_file=server.ca_file)
+    return lambda services: replace(services, credentials=client.bind(services.deadline))
+
+
+def message(response, condition):
+    return manifests.condition({"status": response.status}, condition).get("message", "")
+
+
+@pytest.fixture
+def ended_token(env, tmp_path):
+    """A token that was revoked, which is what the server does when one expires."""
+    token = env.openbao.token(controller_policy(MOUNT, BASE))
+    env.openbao.client(env.openbao.root_token).auth.token.revoke(token)
+    path = tmp_path / "ended"
+    path.write_text(token)
+    return TokenFile(path)
+
+
+@rows(
+    ("error", "warns"),
+    {
+        "token or policy": (Denied("OpenBao", "permission denied"), True),
+        "login or certificate": (Refused("OpenBao", "login rejected"), True),
+        "outage": (Unavailable("OpenBao", "no connection"), False),
+    },
+)
+def test_only_a_refusal_is_a_warning(error, warns):
+    verdict = credential_stored(facts(credential=error).account)
+    assert (str(error) in verdict.note) is warns
+
+
+def test_ready_objects_warn_until_the_token_is_replaced(env, ended_token):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    wrap = using(env.openbao, ended_token)
+    of_tenant = env.sync(wrap=wrap)
+    of_login = env.sync("reader", kind=LOGINS, wrap=wrap)
+    assert env.reason() == "Ready"
+    assert EXPIRED in message(of_tenant, "Warning")
+    assert EXPIRED in message(of_login, "Warning")
+
+    ended_token.path.write_text(env.openbao.token(controller_policy(MOUNT, BASE)))
+    repaired = env.sync(wrap=wrap)
+    assert message(repaired, "Warning") == ""
+
+
+def test_new_tenant_names_the_token(env, ended_token):
+    env.make_tenant()
+    response = env.sync(wrap=using(env.openbao, ended_token))
+    assert EXPIRED in message(response, "Ready")
+
+
+def test_refusal_after_an_approle_login_warns_and_names_vault(env, vault, tmp_path):
+    env.create_ready_tenant()
+    env.annotate(rotate_now="leak")
+    login = vault.approle(env.name, policies=["default"])
+    auth = AppRole(tmp_path / "role-id", tmp_path / "secret-id")
+    auth.role_id_file.write_text(login.role_id)
+    auth.secret_id_file.write_text(login.secret_id)
+    wrap = using(vault, auth)
+    response = env.sync(wrap=wrap)
+    diagnosis = env.tenants.explain(env.tenant(), wrap(env.services()))
+    assert "Vault: permission denied" in message(response, "Warning")
+    assert "Vault: permission denied" in message(response, "CredentialRotated")
+    assert diagnosis.details["warning"] == message(response, "Warning")
+
+
+def test_why_notes_what_it_could_not_read(env):
+    tenant = env.create_ready_tenant()
+    env.openbao.seal()
+    diagnosis = env.tenants.explain(tenant, env.services())
+    env.openbao.unseal()
+    text = " ".join(why.text(why.TENANT, tenant, diagnosis, "database-hooks").split())
+    note = f"Not checked, because the credential cannot be read: {SEALED}"
+    assert f"?? CredentialStored {note}" in text
+    document = why._document(why.TENANT, tenant, diagnosis, "database-hooks")  # noqa: SLF001  what -o json prints
+    assert document["notes"] == [f"CredentialStored: {note}"]
+    assert {each["state"] for each in document["gates"]} == {"passed"}
+    assert document["message"] == "no check failed"
+
+
+def test_delayed_revocation_names_the_error(env):
+    env.create_ready_tenant()
+    env.annotate(rotate_now="leak")
+    env.openbao.seal()
+    response = env.sync()
+    env.openbao.unseal()
+    assert message(response, "CredentialRotated") == f"the credential cannot be read: {SEALED}"
+
+
+def test_new_password_that_the_active_node_cannot_confirm_is_a_warning(env):
+    env.create_ready_tenant()
+    env.put(username=env.name, password="a-new-one")
+    with fault_proxy(env.openbao) as proxy:
+        forward = proxy.respond
+        redirect = Response.of({}, 307)
+        proxy.respond = lambda sent: redirect if "version=" in sent.target else forward(sent)
+        response = env.sync(wrap=using(env.openbao, TokenFile(env.directory / "token"), proxy.url))
+    assert "point OPENBAO_ADDRESS at the active node" in message(response, "Warning")
+
+    env.sync()
+    env.settle()
+    assert env.secret()["password"] == "a-new-one"
