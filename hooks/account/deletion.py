@@ -43,10 +43,10 @@ class DeletionFacts:
     """What is left of an account.
 
     Attributes:
-        kv_path: from the row, or derived from the object's name if there is none.
-        instance_name: from the credential's metadata, or else from the object.
-        server: read if the Instance exists.
-        external_secret: read if there is a row, which has its name.
+        kv_path: the credential's path in the row; without a row, it follows from the object's name.
+        instance_name: the Instance that the credential's metadata names, or else the object.
+        server: the account's row, role and database; only read if the Instance exists.
+        external_secret: the account's child; only read if there is a row, which has its name.
         members: the recorded roles that still exist, if the account has slots.
     """
 
@@ -88,11 +88,9 @@ def observe(
     facts: DeletionFacts, session: AccountSession, child_name: Callable[[Row], str]
 ) -> DeletionFacts:
     """Observe what is left; `child_name` returns the name of a row's ExternalSecret."""
-    store, api, name = (
-        session.services.credentials,
-        session.services.kubernetes,
-        facts.instance_name,
-    )
+    store = session.services.credentials
+    api = session.services.kubernetes
+    name = facts.instance_name
     credential = read_or_absent(lambda: store.read(facts.kv_path))
     if facts.identity.owns(credential):
         name = credential.owner.get("instance") or name
@@ -105,10 +103,10 @@ def observe(
     if row is None:
         return facts
     if row.rotation.slots:
-        found = read_or_error(lambda: session.accounts().slots.members(row))
-        if isinstance(found, EffectError):
-            return replace(facts, server=found)
-        facts = replace(facts, members=tuple(each.role for each in found.recorded.values()))
+        members = read_or_error(lambda: session.accounts().slots.members(row))
+        if isinstance(members, EffectError):
+            return replace(facts, server=members)
+        facts = replace(facts, members=tuple(each.role for each in members.recorded.values()))
     if row.kv_path != facts.kv_path:
         credential = read_or_absent(lambda: store.read(row.kv_path))
     read = read_or_absent(lambda: api.get(EXTERNAL_SECRETS, child_name(row), row.namespace))
@@ -118,7 +116,8 @@ def observe(
 
 def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
     """Check that what is left could be read, or that nothing was ever created."""
-    server, subject = facts.server, f"PostgreSQLInstance {facts.instance_name or '(none named)'}"
+    server = facts.server
+    subject = f"PostgreSQLInstance {facts.instance_name or '(none named)'}"
     if isinstance(facts.instance, EffectError):
         return Wait.on(facts.instance, reason=DEPENDENCY_UNAVAILABLE)
     if not isinstance(server, Snapshot) and _was_never_provisioned(facts):
@@ -158,11 +157,13 @@ def _unregistered(facts: DeletionFacts) -> Stuck:
 
 def recorded(facts: DeletionFacts, *, instance_replaced: Fix, message: str) -> Verdict[Removal]:
     """Record the deletion in the status, with this message, and then in the row."""
-    row, instance = facts.row, facts.instance
+    row = facts.row
+    instance = facts.instance
     if row is None:
         return Met()
     if isinstance(instance, Instance) and row.instance_uid != instance.uid:
-        return (facts.manual_fix if row.state == "deleting" else instance_replaced).conflict(
+        fix = facts.manual_fix if row.state == "deleting" else instance_replaced
+        return fix.conflict(
             f"the {facts.identity.kind.asset} belongs to a previous PostgreSQLInstance"
             f" {instance.name} (another UID), and was not dropped:"
         )
@@ -217,7 +218,8 @@ def oid_mismatch(facts: DeletionFacts, subject: str) -> Stuck:
 
 def role_disabled(facts: DeletionFacts) -> Verdict[Removal]:
     """The role cannot open new sessions."""
-    row, role = facts.row, facts.role
+    row = facts.row
+    role = facts.role
     if row is None or role is None:
         return Met()
     if role.oid != row.role_oid:

@@ -19,13 +19,13 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 
-def diagnose(sync: AccountSync[F], facts: F, found: Manifest, services: Services) -> Diagnosis:
+def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Services) -> Diagnosis:
     """Diagnose an object from what its sync would decide."""
     decision = with_product_name(evaluate(sync.gates, facts), services.credentials)
-    result = diagnosis.of_decision(sync.gates, decision, found, services.now)
+    result = diagnosis.of_decision(sync.gates, decision, manifest, services.now)
     planned = sync.decide(facts).reworded(services.credentials.named).verdict
     if isinstance(planned, Act) and planned != decision.verdict:  # urgent, or a rotation
-        result = diagnosis.with_pending_action(result, planned.message, found)
+        result = diagnosis.with_pending_action(result, planned.message, manifest)
     if isinstance(planned, Act):
         conditions = filter(None, sync.status(facts).conditions.values())
         unmet = (each.message for each in conditions if each.status == "False")
@@ -37,12 +37,12 @@ def diagnose(sync: AccountSync[F], facts: F, found: Manifest, services: Services
         result = diagnosis.with_unchecked(result, "CredentialStored", cause)
     if facts.row_if_read is None:
         return result
-    details = rotation_status.summary(facts.row_if_read.rotation, found, services.now)
+    details = rotation_status.summary(facts.row_if_read.rotation, manifest, services.now)
     return replace(result, details={**result.details, **details})
 
 
 def commands(
-    found: Manifest,
+    manifest: Manifest,
     remedy: Remedy,
     *,
     short: str,
@@ -52,14 +52,15 @@ def commands(
     """Return the commands for a remedy.
 
     Args:
-        found: the object.
-        remedy: from the diagnosis.
+        manifest: the Tenant or PostgreSQLLogin.
+        remedy: the next step that the diagnosis suggests.
         short: the short name of its kind.
         child: the name of its ExternalSecret.
         tenant: the name of the Tenant that is adopted for it.
     """
-    here, target = kubectl(found), f"{short} {manifests.name(found)}"
-    namespace = manifests.namespace(found)
+    here = kubectl(manifest)
+    target = f"{short} {manifests.name(manifest)}"
+    namespace = manifests.namespace(manifest)
     onboard = f"{messages.PLUGIN} onboard {namespace}"
     describe_child = f"{here} describe externalsecret {child}"
     return {

@@ -53,8 +53,8 @@ class AccountFacts(ServerFacts):
     @property
     def credential(self) -> StoredCredential | EffectError | None:
         """The credential. An outdated one is as unusable as one that could not be read."""
-        found = self.credential_finding
-        return Unavailable("OpenBao", str(found)) if isinstance(found, Outdated) else found
+        finding = self.credential_finding
+        return Unavailable("OpenBao", str(finding)) if isinstance(finding, Outdated) else finding
 
     @property
     def verified_credential(self) -> StoredCredential | None:
@@ -82,8 +82,10 @@ class AccountFacts(ServerFacts):
     @property
     def has_unverified_version(self) -> bool:
         """Whether the credential is not the published one, and is not known to work."""
-        found = self.credential
-        is_other = isinstance(found, StoredCredential) and found.differs_from(self.published_stamp)
+        credential = self.credential
+        is_other = isinstance(credential, StoredCredential) and credential.differs_from(
+            self.published_stamp
+        )
         return is_other and not self.is_accepted
 
     @property

@@ -19,7 +19,8 @@ PROGRESS_SECONDS = 300
 
 def instance_ready(name: str, facts: Observed) -> Verdict[Provision]:
     """Check the Instance and its server. One that is being deleted still serves its accounts."""
-    instance, subject = facts.instance, f"PostgreSQLInstance {name}"
+    instance = facts.instance
+    subject = f"PostgreSQLInstance {name}"
     if isinstance(instance, EffectError):
         return Wait.on(instance, reason=DEPENDENCY_UNAVAILABLE)
     assert instance is not UNREAD  # noqa: S101  guaranteed by the order of the gates

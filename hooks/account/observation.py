@@ -57,7 +57,8 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     try:
         history = read_history(facts, vault, facts.members, probes, session.services)
     except EffectError as error:  # the password may be a revoked one, so its read has failed too
-        vault, probes = replace(vault, found=error), replace(probes, direct=UNREAD)
+        vault = replace(vault, found=error)
+        probes = replace(probes, direct=UNREAD)
         history = facts.history
     return replace(facts, vault=vault, probes=probes, history=history)
 

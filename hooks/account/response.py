@@ -38,7 +38,7 @@ _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
 
 Conditions = dict[str, Condition | None]
-"""By type. None removes a condition, and a type that is left out stays as it is."""
+"""Conditions by type. None removes a condition, and a type that is left out stays as it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +46,9 @@ class KindStatus:
     """What a kind adds to the response of a sync.
 
     Attributes:
-        fields: of the status.
+        fields: the kind's own fields of the status.
         owns_database: the ownership of the account's database is verified.
-        conditions: other than Ready.
+        conditions: the kind's conditions other than Ready.
         recheck: the most seconds until the next sync of a Ready object.
     """
 
@@ -101,7 +101,8 @@ class Responder:
     def _status(
         self, fields: Manifest, decision: Decision[Provision], others: Conditions
     ) -> Manifest:
-        parent, now = self.request.parent, self.services.now
+        parent = self.request.parent
+        now = self.services.now
         reported = status.present(fields, decision, parent, self.phases, now)
         others = others | report.evaluate_warning(decision, reported)
         if report.is_ready(reported) and PROJECTED in others:  # Ready covers the Secret
@@ -113,7 +114,8 @@ class Responder:
         self, result: ReconcileResult[F, Provision], verdict: Verdict[Provision]
     ) -> tuple[Manifest, Conditions]:
         """Return the status fields and the condition of rotation."""
-        parent, row = self.request.parent, result.facts.row_if_read
+        parent = self.request.parent
+        row = result.facts.row_if_read
         if row is None or not row.was_enabled or result.busy:
             return {}, {**rotation_status.unobserved(parent)}
         account = result.facts.account
@@ -143,7 +145,8 @@ class Responder:
             child = projection.desired(facts.account)
             kept = (child,) if child else self._keep(facts.account).children
             return Projection(kept, projection.restoring(facts.account))
-        row, parent = facts.row_if_read, self.request.parent
+        row = facts.row_if_read
+        parent = self.request.parent
         is_owned = row is not None and row.was_enabled and own.owns_database
         maintained = is_owned and projection.maintain(facts.account, parent, self.services.now)
         return maintained or self._keep(facts.observation)
@@ -152,7 +155,8 @@ class Responder:
         children = contract.unchanged_children(self.request)
         previous = Previous.of(self.request.parent)
         if isinstance(observation, AccountFacts):
-            credential, is_accepted = observation.credential_finding, observation.is_accepted
+            credential = observation.credential_finding
+            is_accepted = observation.is_accepted
             return projection.keep(children, credential, previous, is_accepted=is_accepted)
         # The account was not read, so no new password can be set. A Secret can still be refreshed.
         read = partial(self.services.credentials.read, self.kv_path)

@@ -54,7 +54,7 @@ class Instance:
         usable: Ready for its current generation, and not being deleted.
         edited: Ready for a previous generation, and not reconciled since.
         failed: its Ready condition is False for its current generation.
-        server_start_time: from its status; empty if that has none.
+        server_start_time: when its server started, according to its status; empty if unknown.
     """
 
     uid: str
@@ -152,14 +152,12 @@ class ServerFacts:
     @property
     def has_verified_role(self) -> bool:
         """Whether the role is the recorded one, in a managed row of this Instance."""
-        row, role = self.server.row, self.server.role
+        row = self.server.row
+        role = self.server.role
         if row is None or role is None:
             return False
-        return (row.state, row.instance_uid, row.role_oid) == (
-            "managed",
-            self.instance.uid,
-            role.oid,
-        )
+        is_managed_here = row.state == "managed" and row.instance_uid == self.instance.uid
+        return is_managed_here and row.role_oid == role.oid
 
     @property
     def recorded_stamp(self) -> str:
@@ -203,12 +201,14 @@ def read_server(
 
 def read_is_live(facts: ServerFacts, session: AccountSession) -> Found[bool] | EffectError | Unread:
     """Read whether the object exists and is not being deleted, unless it has a managed row."""
-    row, who, api = facts.server.row, facts.spec.identity, session.services.kubernetes
+    row = facts.server.row
+    who = facts.spec.identity
+    api = session.services.kubernetes
     if row is not None and row.state != "unmanaged":
         return UNREAD
-    found = read_or_error(lambda: api.get(who.kind.resource, who.name, who.namespace))
-    if isinstance(found, EffectError):
-        return found
-    return Found(
-        found is not None and manifests.uid(found) == who.uid and not manifests.deleting(found)
-    )
+    manifest = read_or_error(lambda: api.get(who.kind.resource, who.name, who.namespace))
+    if isinstance(manifest, EffectError):
+        return manifest
+    if manifest is None or manifests.uid(manifest) != who.uid:
+        return Found(value=False)
+    return Found(not manifests.deleting(manifest))

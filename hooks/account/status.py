@@ -32,7 +32,8 @@ def present(
     now: datetime,
 ) -> Manifest:
     """Return the status of a live object, with the fields of its kind."""
-    previous, verdict = Previous.of(parent), decision.verdict
+    previous = Previous.of(parent)
+    verdict = decision.verdict
     phase = report.reached_phase(decision, previous.phase, phases)
     rejected = isinstance(verdict, Stuck) and verdict.reason in (INVALID_SPEC, IMMUTABLE_FIELD)
     if rejected and previous.phase in phases:  # a rejected edit undoes nothing

@@ -47,21 +47,23 @@ class CredentialFacts:
 
     def verified(self, facts: ServerFacts, members: AccountRoles) -> StoredCredential | None:
         """Return the credential, if it and the role that it names are verified as the account's."""
-        found = self.finding(facts)
-        if not (facts.has_verified_role and facts.spec.identity.owns(found) and found.credentials):
+        credential = self.finding(facts)
+        if not facts.has_verified_role:
             return None
-        name = found.credentials.username
+        if not (facts.spec.identity.owns(credential) and credential.credentials):
+            return None
+        name = credential.credentials.username
         is_recorded = facts.spec.kv_path == facts.row.kv_path and name in facts.row.usernames
         is_foreign = name in members and not members[name].is_recorded
-        return found if is_recorded and not is_foreign else None
+        return credential if is_recorded and not is_foreign else None
 
 
-def in_use(facts: ServerFacts, found: Finding, secrets: SecretFacts) -> Credentials | None:
+def in_use(facts: ServerFacts, finding: Finding, secrets: SecretFacts) -> Credentials | None:
     """Return the credentials from OpenBao, or from the Secret while that is down or outdated."""
     held = None
-    if isinstance(found, StoredCredential):
-        held = found.credentials
-    elif found is not None and isinstance(secrets.target, Secret):
+    if isinstance(finding, StoredCredential):
+        held = finding.credentials
+    elif finding is not None and isinstance(secrets.target, Secret):
         held = secret_credentials(secrets.target)
     return facts.row.credentials(held) if held and facts.server.row else None
 
@@ -70,27 +72,30 @@ def read_credential(
     facts: ServerFacts, newest: Finding, secrets: SecretFacts, session: AccountSession
 ) -> CredentialFacts:
     """Read whether the newest version is outdated, and whether the Secret could replace it."""
-    found = read_age(facts, newest, secrets, session)
-    return CredentialFacts(found, _read_refill(facts, found, secrets, session))
+    finding = read_age(facts, newest, secrets, session)
+    return CredentialFacts(finding, _read_refill(facts, finding, secrets, session))
 
 
 def read_age(
-    facts: ServerFacts, found: Finding, secrets: SecretFacts, session: AccountSession
+    facts: ServerFacts, finding: Finding, secrets: SecretFacts, session: AccountSession
 ) -> Finding:
     """Return a version as Outdated if it is older than the one that the role accepted."""
-    spec, store = facts.spec, session.services.credentials
+    spec = facts.spec
+    store = session.services.credentials
     # Teams can edit the ExternalSecret, so it counts only while the registry has no record.
     stamp = facts.recorded_stamp or secrets.stamp
     is_approved = secrets.own_child is not None and not secrets.stamp
-    if is_approved or not (spec.identity.owns(found) and found.precedes(stamp)):
-        return found
-    return read_or_error(lambda: refill.check_version(found, stamp, spec.kv_path, store))
+    if is_approved or not (spec.identity.owns(finding) and finding.precedes(stamp)):
+        return finding
+    return read_or_error(lambda: refill.check_version(finding, stamp, spec.kv_path, store))
 
 
 def _read_refill(
     facts: ServerFacts, finding: Finding, secrets: SecretFacts, session: AccountSession
 ) -> Credentials | EffectError | Absent | Unread:
-    row, secret, child = facts.row_of_name, secrets.target, secrets.external
+    row = facts.row_of_name
+    secret = secrets.target
+    child = secrets.external
     if isinstance(finding, EffectError):
         return UNREAD
     if not (row and row.was_enabled and facts.server.database and secret):
@@ -101,7 +106,8 @@ def _read_refill(
         return child
     # A restored ExternalSecret has no controller, but its stamp still dates the Secret.
     stamp = manifests.annotations(child or {}).get(FORCE_SYNC, "")
-    held, server = secret_credentials(secret), (session.services.postgres, facts.instance.endpoint)
+    held = secret_credentials(secret)
+    server = session.services.postgres, facts.instance.endpoint
     return read_or_absent(
         lambda: refill.candidate(row, refill.stored(finding), held, stamp, server)
     )

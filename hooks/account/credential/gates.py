@@ -25,7 +25,8 @@ PASSWORD_ALPHABET = string.ascii_letters + string.digits
 
 def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
     """OpenBao holds the credential, and its metadata names this object."""
-    credential, row = facts.credential, facts.row
+    credential = facts.credential
+    row = facts.row
     if isinstance(credential, EffectError):
         return _unread(facts, credential)
     if credential is None:
@@ -101,12 +102,13 @@ def acceptance(facts: AccountFacts) -> Iterator[Act[Provision]]:
 
     An account's first version needs no record, because no restore can bring back an earlier one.
     """
-    found, row = facts.verified_credential, facts.row
-    if found is None or not facts.is_accepted or facts.is_revoked or not row.is_migrated:
+    credential = facts.verified_credential
+    row = facts.row
+    if credential is None or not facts.is_accepted or facts.is_revoked or not row.is_migrated:
         return
-    is_first = found.version == 1 and not facts.recorded_stamp
-    if found.stamp != facts.recorded_stamp and not is_first:
-        action = RecordAcceptance(found.stamp)
+    is_first = credential.version == 1 and not facts.recorded_stamp
+    if credential.stamp != facts.recorded_stamp and not is_first:
+        action = RecordAcceptance(credential.stamp)
         yield Act(action, PROVISIONING_FAILED, "recording the version of the credential")
 
 
@@ -137,7 +139,8 @@ def is_unused(facts: AccountFacts, credential: StoredCredential) -> bool:
 
     The registry of the same Instance has no row for that object, so no server knows the password.
     """
-    owner, identity = credential.owner, facts.spec.identity
+    owner = credential.owner
+    identity = facts.spec.identity
     return (
         owner.get("tenant-uid") not in {None, identity.uid}
         and owner.get("tenant-namespace") == identity.namespace
@@ -202,7 +205,8 @@ def generate(username: str) -> Credentials:
 
 def stored_credentials(facts: AccountFacts) -> Credentials:
     """Return the credentials from OpenBao, the only source of passwords that are set on a role."""
-    found = current_credentials(facts) if isinstance(facts.credential, StoredCredential) else None
-    if found is None:
+    is_stored = isinstance(facts.credential, StoredCredential)
+    credentials = current_credentials(facts) if is_stored else None
+    if credentials is None:
         raise Taken("OpenBao", "the credential no longer exists")
-    return found
+    return credentials

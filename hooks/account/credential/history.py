@@ -50,14 +50,16 @@ def read_history(
     services: Services,
 ) -> History:
     """Read earlier versions, if a password may be set or republished next. Raises EffectError."""
-    found = vault.verified(facts, members)
-    if found is None or not members:
+    current = vault.verified(facts, members)
+    if current is None or not members:
         return History()
-    row, is_settled = facts.row, found.stamp == facts.recorded_stamp and probes.is_authenticated
-    is_revoked = not is_settled and _is_revoked(found, row, services.credentials)
-    if schedule(facts) is None and row.role in members.previous(username(facts, found.credentials)):
+    row = facts.row
+    is_settled = current.stamp == facts.recorded_stamp and probes.is_authenticated
+    is_revoked = not is_settled and _is_revoked(current, row, services.credentials)
+    used_role = username(facts, current.credentials)
+    if schedule(facts) is None and row.role in members.previous(used_role):
         endpoint = replace(facts.instance.endpoint, database=row.database)
-        return History(is_revoked, _original_password(found, row, endpoint, services))
+        return History(is_revoked, _original_password(current, row, endpoint, services))
     return History(is_revoked)
 
 
@@ -90,14 +92,14 @@ def _original_password(
 
 
 def _verified(
-    found: Credentials, row: Row, endpoint: Endpoint, services: Services
+    credentials: Credentials, row: Row, endpoint: Endpoint, services: Services
 ) -> Credentials | NotReusable:
     try:
-        services.postgres.log_in(endpoint, row.credentials(found))
+        services.postgres.log_in(endpoint, row.credentials(credentials))
     except LimitReached:
         pass  # the password was accepted
     except Refused as error:
         if error.code == NOT_AUTHORIZED:  # NOLOGIN or pg_hba.conf, whatever the password
             raise
         return NotReusable("its previous password does not log in")
-    return found
+    return credentials

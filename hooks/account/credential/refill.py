@@ -14,38 +14,38 @@ from hooks.core.errors import Denied, Refused, Unavailable, read_or_error
 class Outdated:
     """The active OpenBao node has an older version than the one that the role accepted."""
 
-    found: StoredCredential
+    restored: StoredCredential
 
     def __str__(self) -> str:
-        return f"version {self.found.version} of the credential is older than the last one"
+        return f"version {self.restored.version} of the credential is older than the last one"
 
 
 def check_version(
-    found: StoredCredential, accepted: str, path: str, store: CredentialStore
+    newest: StoredCredential, accepted: str, path: str, store: CredentialStore
 ) -> StoredCredential | Outdated:
     """Examine a version that was created before the accepted one: a clock can explain that too.
 
     Raises:
         EffectError: the read may have been stale.
     """
-    if found.version > version_of(accepted) and store.has_version(path, accepted):
-        return found
-    if read_or_error(lambda: store.read(path, confirmed=True)) == found:
-        return Outdated(found)
-    raise Unavailable("OpenBao", f"{Outdated(found)}: a standby may be lagging")
+    if newest.version > version_of(accepted) and store.has_version(path, accepted):
+        return newest
+    if read_or_error(lambda: store.read(path, confirmed=True)) == newest:
+        return Outdated(newest)
+    raise Unavailable("OpenBao", f"{Outdated(newest)}: a standby may be lagging")
 
 
 def stored(credential: object) -> StoredCredential | None:
     """Return what a read found in OpenBao, even if it is outdated."""
     if isinstance(credential, Outdated):
-        return credential.found
+        return credential.restored
     return credential if isinstance(credential, StoredCredential) else None
 
 
 def usable(credential: object, row: Row) -> Credentials | None:
     """Return the username and password in OpenBao, if they are for one of the account's roles."""
-    found = stored(credential)
-    credentials = found and found.credentials
+    version = stored(credential)
+    credentials = version and version.credentials
     return credentials if credentials and credentials.username in row.usernames else None
 
 
@@ -62,13 +62,14 @@ def candidate(
         row: the account's row, or that of its predecessor.
         credential: what OpenBao holds.
         held: what the Secret holds.
-        stamp: on the ExternalSecret, if any; it counts while the row records no accepted version.
+        stamp: the ExternalSecret's stamp, which counts while the row records no accepted version.
         server: the client, and the Instance's endpoint.
 
     Raises:
         EffectError: the server neither accepted nor rejected a password.
     """
-    current, stamp = usable(credential, row), row.rotation.accepted or stamp
+    current = usable(credential, row)
+    stamp = row.rotation.accepted or stamp
     if held is None or held == current or held.username not in (row.role, *row.rotation.slots):
         return None
     if credential and current:

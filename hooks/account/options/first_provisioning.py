@@ -19,7 +19,8 @@ _UNFINISHED_PHASES = ("Planned", "CredentialCreated", "RoleCreated")
 
 def hold(facts: Observed) -> Stuck | Wait | None:
     """Report the mistakes in the annotations of a new account, and what its server refuses."""
-    account, options = facts.on_server, facts.on_server.spec.options
+    account = facts.on_server
+    options = facts.on_server.spec.options
     if isinstance(account, AccountFacts) and not is_new(account):
         return None
     if isinstance(facts.settings, EffectError):
@@ -41,11 +42,12 @@ def is_new(facts: AccountFacts) -> bool:
     A recovery can lose the status, the Secret, the registry row, the role or the credential, so
     any one of them is enough.
     """
-    server, previous, stored = facts.server, facts.previous, facts.credential
-    has_secret = isinstance(facts.secrets.target, Secret) or isinstance(
-        facts.secrets.external, dict
-    )
-    if previous.was_published or has_secret:
+    server = facts.server
+    previous = facts.previous
+    stored = facts.credential
+    has_secret = isinstance(facts.secrets.target, Secret)
+    has_child = isinstance(facts.secrets.external, dict)
+    if previous.was_published or has_secret or has_child:
         return False
     if (row := server.row) is not None:
         # A recreated role is not enabled yet either, but a login's row still has its database.
@@ -53,7 +55,7 @@ def is_new(facts: AccountFacts) -> bool:
         # Older releases did not record the step `lost`; its row has no such phase at first.
         return not was_provisioned and previous.phase in _UNFINISHED_PHASES
     # If OpenBao could not be read, the registration waits for it.
-    has_no_password = stored is None or (
-        isinstance(stored, StoredCredential) and not stored.version
-    )
-    return has_no_password and not (previous.provisioned or server.conflicts or server.role)
+    is_only_reserved = isinstance(stored, StoredCredential) and not stored.version
+    has_no_password = stored is None or is_only_reserved
+    has_traces = previous.provisioned or server.conflicts or server.role
+    return has_no_password and not has_traces

@@ -20,7 +20,8 @@ from hooks.core import deployment_tools, durations, messages
 from hooks.core.options import PREFIX, Options, option
 from hooks.shared.manifests import Manifest
 
-_SHORTEST_INTERVAL, _LONGEST_INTERVAL = 5, 3650 * 86400
+_SHORTEST_INTERVAL = 5
+_LONGEST_INTERVAL = 3650 * 86400
 
 
 def _interval(text: str) -> int:

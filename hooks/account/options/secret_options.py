@@ -21,9 +21,12 @@ _RESERVED = re.compile(
     r"([^/]*\.)?(ddupan\.top|external-secrets\.io|metacontroller(\.k8s)?\.io)/"
     rf"|kubernetes\.io/|kubectl\.kubernetes\.io/|{re.escape(MANAGED_BY)}\Z"
 )
+"""The start of a key that a controller owns, such as `reconcile.external-secrets.io/`."""
 _NAME = re.compile(r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
+"""A label's value, or a key without its prefix, such as `part-of`."""
 _NAME_RULE = "at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends"
 _DATA_KEY = re.compile(r"(?!\.\.|\.\Z)[-A-Za-z0-9_.]{1,253}")
+"""A key of a Secret, such as `DB_URL` or `.pgpass`, but not `.` or `..data`."""
 _SYNTAX = "write one 'name: value' per line, in YAML, and quote values with special characters"
 
 
@@ -59,7 +62,8 @@ def parse_labels(text: str) -> Entries:
 
 def parse_keys(text: str) -> Entries:
     """Parse the extra keys of a Secret."""
-    values, placeholders = _mapping(text), 0
+    values = _mapping(text)
+    placeholders = 0
     for number, (key, value) in enumerate(values.items(), 1):
         if not _DATA_KEY.fullmatch(key):
             rule = "at most 253 letters, digits, '-', '_' and '.', not starting with '..'"
@@ -76,7 +80,8 @@ def parse_keys(text: str) -> Entries:
 
 
 def _mapping(text: str) -> dict[str, str]:
-    scalars, values = _scalars(text), {}
+    scalars = _scalars(text)
+    values = {}
     for number, (key, value) in enumerate(zip(scalars[::2], scalars[1::2], strict=True), 1):
         if key in values:
             raise ValueError(f"remove entry {number}, which repeats a name")
@@ -88,16 +93,19 @@ def _mapping(text: str) -> dict[str, str]:
 
 def _scalars(text: str) -> list[str]:
     """Return the keys and values of one flat mapping, as written: `true` and `010` stay text."""
-    scalars, is_open, has_ended = [], False, False
+    scalars = []
+    is_open = False
+    has_ended = False
     try:
         for event in yaml.parse(text + "\n", yaml.BaseLoader):
             if isinstance(event, yaml.MappingStartEvent) and not (is_open or has_ended):
                 is_open = True
             elif isinstance(event, yaml.MappingEndEvent):
-                is_open, has_ended = False, True
-            elif (
-                isinstance(event, yaml.ScalarEvent) and is_open and not (event.tag or event.anchor)
-            ):
+                is_open = False
+                has_ended = True
+            elif isinstance(event, yaml.ScalarEvent) and is_open:
+                if event.tag or event.anchor:
+                    break
                 scalars.append(event.value)
             elif isinstance(event, yaml.NodeEvent):
                 break

@@ -61,10 +61,11 @@ _BARE_PASSWORD = "$(password)"  # noqa: S105  a placeholder
 
 _ESCAPE = "$$("
 _TOKEN = re.compile(r"(\$\$\(|\$\([^()]*\)?)")
-"""The escape, or what is meant as a placeholder, even if its closing parenthesis is missing."""
+"""The escape `$$(`, or what is meant as a placeholder: `$(host)`, or even the unclosed `$(host`."""
 
 _NAMES = "|".join((*_DETAILS, "password", "user", "role", "dbname", "hostname"))
 _FOREIGN = re.compile(rf"(\$\{{|\{{\{{-?) *\.?({_NAMES})(?![\w.])", re.IGNORECASE)
+"""Matches the start of `${host}` and `{{- .User }}`, but not of `${hosts}` or `${user.home}`."""
 
 
 def has_foreign_placeholder(text: str) -> bool:
@@ -86,10 +87,10 @@ def placeholders_in(text: str) -> list[str]:
     Raises:
         ValueError: one is invalid; the message has the fix.
     """
-    found = [token for token in _TOKEN.findall(text) if token != _ESCAPE]
-    if text == _BARE_PASSWORD or set(found).issubset(_PLACEHOLDERS):
-        return found
-    if _BARE_PASSWORD in found:
+    placeholders = [token for token in _TOKEN.findall(text) if token != _ESCAPE]
+    if text == _BARE_PASSWORD or set(placeholders).issubset(_PLACEHOLDERS):
+        return placeholders
+    if _BARE_PASSWORD in placeholders:
         formats = ", ".join(_ESCAPED_PASSWORDS)
         raise ValueError(f"specify how to escape the password, with one of {formats}")
     raise ValueError(

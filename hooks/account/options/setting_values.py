@@ -26,7 +26,9 @@ _BOOLEANS = {"true": "on", "yes": "on", "1": "on", "false": "off", "no": "off", 
 _DATE_STYLES = ("ISO", "SQL", "Postgres", "German", "DMY", "MDY", "YMD")
 
 _QUOTED = r'"(?:[^"]|"")*"'
+"""A quoted identifier, such as `"Sales Data"`, in which a quote is doubled."""
 _SCHEMA = rf"""{_QUOTED}|[^\s,"']+"""
+"""One name in a search path: `app`, `$user` or a quoted identifier."""
 _SYNTAX = "write one 'name: value' per line, in YAML, and quote values with special characters"
 _SCHEMAS = 'schema names separated by commas, such as app, "Sales Data", public'
 
@@ -44,11 +46,12 @@ def _one_of(*words: str) -> Callable[[str], str]:
 
 def _amount(text: str, units: Mapping[str, int], least: int) -> str | None:
     """Return a number and its unit as PostgreSQL spells it; None if it is out of range."""
-    found = re.fullmatch(rf"({_NUMBER}) *([a-z]*)", text.lower())
+    match = re.fullmatch(rf"({_NUMBER}) *([a-z]*)", text.lower())
     spellings = {"": next(iter(units))} | {unit.lower(): unit for unit in units}
-    if found is None or found[2] not in spellings:
+    if match is None or match[2] not in spellings:
         return None
-    number, unit = Decimal(found[1]), spellings[found[2]]  # PostgreSQL reads 010 as octal
+    number = Decimal(match[1])  # PostgreSQL reads 010 as octal
+    unit = spellings[match[2]]
     return f"{number}{unit}" if least <= number * units[unit] <= _MAX_INTEGER else None
 
 
@@ -148,8 +151,10 @@ def _entries(text: str) -> list[tuple[yaml.Node, yaml.Node]]:
 
 def _text(node: yaml.Node) -> str:
     """Return the text of a scalar. Null and any other node are empty, which is never valid."""
-    is_null = isinstance(node, yaml.ScalarNode) and not node.style and node.value in ("~", "null")
-    return node.value.strip() if isinstance(node, yaml.ScalarNode) and not is_null else ""
+    if not isinstance(node, yaml.ScalarNode):
+        return ""
+    is_null = not node.style and node.value in ("~", "null")
+    return "" if is_null else node.value.strip()
 
 
 def _parameter(key: str, number: int, *, has_value: bool) -> str:

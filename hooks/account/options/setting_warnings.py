@@ -11,6 +11,7 @@ _MAX_HOURS = 167
 """PostgreSQL refuses a larger offset."""
 # An unsigned number counts only after GMT or UTC: names such as EST5EDT mean what they give.
 _POSIX_OFFSET = re.compile(r"[^-+0-9]+(?:(?=[-+])|(?<=GMT|UTC))([-+]?[0-9]+)", re.IGNORECASE)
+"""Captures the hours: `+2` in `UTC+2`, `-8` in `Etc/GMT-8`, and `3` in `GMT3`."""
 _OTHER_FORMATS = frozenset({"SQL", "Postgres", "German"})
 
 # Zones without daylight saving time. Etc/GMT-8 and its like have the inverted sign themselves.
@@ -46,8 +47,8 @@ _ZONES = {
 def setting_warnings(settings: Settings) -> Iterator[str]:
     """Yield a message with the fix for each such setting."""
     for zone in settings.get("TimeZone", ()):
-        found = _POSIX_OFFSET.match(zone)
-        if found and 0 < abs(hours := int(found[1])) <= _MAX_HOURS:
+        match = _POSIX_OFFSET.match(zone)
+        if match and 0 < abs(hours := int(match[1])) <= _MAX_HOURS:
             names = (f"{_ZONES[each]} for {each:+03}" for each in (hours, -hours) if each in _ZONES)
             yield (
                 f"TimeZone {zone} gives sessions the offset {-hours:+03}, because PostgreSQL counts"

@@ -48,7 +48,8 @@ def register(
         conflict: the kind's verdict on other rows that claim its names.
         unmanaged: the kind's verdict on catalog objects that have its names.
     """
-    identity, lost = facts.spec.identity, facts.spec.recovery.data_lost
+    identity = facts.spec.identity
+    lost = facts.spec.recovery.data_lost
     if facts.previous.provisioned:
         # Inconclusive keeps the phase. Otherwise the next sync would treat the object as new.
         if conflict is not None:
@@ -73,7 +74,8 @@ def register(
 def insert(facts: AccountFacts) -> Verdict[Provision]:
     """Insert the row, unless a name in Kubernetes is taken or the object was deleted."""
     if has_left_over_secret(facts):
-        spec, kind = facts.spec, facts.spec.identity.kind
+        spec = facts.spec
+        kind = facts.spec.identity.kind
         return spec.recovery.data_lost.conflict(
             f"Secret {spec.secret_name} is from a previous {kind.noun} of this name, whose"
             f" {kind.asset} is not on the server: restore the server from a backup; or"
@@ -84,7 +86,8 @@ def insert(facts: AccountFacts) -> Verdict[Provision]:
 
 
 def _credential_conflict(facts: AccountFacts) -> Stuck | Wait | None:
-    credential, spec = facts.credential, facts.spec
+    credential = facts.credential
+    spec = facts.spec
     if isinstance(credential, EffectError):
         return Wait.on(credential, reason=DEPENDENCY_UNAVAILABLE)
     if credential is None or is_unused(facts, credential):
@@ -101,7 +104,9 @@ def verify(
     facts: AccountFacts, *, conflict: Stuck | None, changes: Sequence[str]
 ) -> Verdict[Provision]:
     """Evaluate an account's own row; `changes` are the kind's edits of immutable fields."""
-    row, spec, kind = facts.row, facts.spec, facts.spec.identity.kind
+    row = facts.row
+    spec = facts.spec
+    kind = facts.spec.identity.kind
     if row.instance_uid != facts.instance.uid:
         return spec.recovery.instance_replaced.conflict(
             f"the {kind.asset} belongs to a previous PostgreSQLInstance {row.instance_name}"
@@ -125,7 +130,8 @@ def verify(
 
 def changed_names(facts: AccountFacts, *, database_field: str) -> list[str]:
     """Describe each name in the spec that differs from the row."""
-    row, spec = facts.row, facts.spec
+    row = facts.row
+    spec = facts.spec
     return [
         f"{path} was {before!r} when the {spec.identity.kind.asset} was provisioned and cannot"
         " change: set it back"

@@ -38,7 +38,9 @@ def name_allowed(facts: ServerFacts) -> Verdict[Provision]:
 
 def role_ready(facts: AccountFacts) -> Verdict[Provision]:
     """The role is the recorded one, can log in, and has the password that OpenBao holds."""
-    row, role, spec = facts.row, facts.server.role, facts.spec
+    row = facts.row
+    role = facts.server.role
+    spec = facts.spec
     if role is None:
         return _missing(facts)
     if role.oid != row.role_oid:
@@ -56,7 +58,8 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
 
 
 def _missing(facts: AccountFacts) -> Verdict[Provision]:
-    name, renamed = facts.row.role, facts.server.renamed_role
+    name = facts.row.role
+    renamed = facts.server.renamed_role
     if facts.row.role_oid is None:
         return Act(CreateRole(facts.row.uid, name), PROVISIONING_FAILED, f"creating role {name!r}")
     if renamed is not None:
@@ -74,11 +77,14 @@ def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
     elif role.memberships:
         cause, fix = describe_memberships(role.memberships, name)
     elif not role.can_login and facts.row.was_enabled and name == facts.username:
-        cause, fix = "is set to NOLOGIN", _run(f"{alter} LOGIN")
+        cause = "is set to NOLOGIN"
+        fix = _run(f"{alter} LOGIN")
     elif role.expired:
-        cause, fix = "has expired (VALID UNTIL)", _run(f"{alter} VALID UNTIL 'infinity'")
+        cause = "has expired (VALID UNTIL)"
+        fix = _run(f"{alter} VALID UNTIL 'infinity'")
     elif role.connection_limit == 0:
-        cause, fix = "has CONNECTION LIMIT 0", _run(_unlock(facts))
+        cause = "has CONNECTION LIMIT 0"
+        fix = _run(_unlock(facts))
     else:
         return None
     return Stuck(PROVISIONING_FAILED, f"role {name!r} {cause}: {fix}")
@@ -86,7 +92,8 @@ def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
 
 def _allowed_attributes(facts: AccountFacts) -> frozenset[str]:
     """Return what the role and its slots may have. An invalid annotation makes no role unready."""
-    options, was_ready = facts.instance.options, facts.previous.ready.get("status") == "True"
+    options = facts.instance.options
+    was_ready = facts.previous.ready.get("status") == "True"
     if "allowed_role_attributes" in options.invalid and was_ready:
         return ALLOWABLE
     return options.allowed_attributes(facts.row.role)

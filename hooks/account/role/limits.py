@@ -22,7 +22,8 @@ def limit_of(facts: AccountFacts) -> int | None:
 
 def corrections(facts: AccountFacts) -> Iterator[Act[Provision]]:
     """Yield a pending change of the limit. It is urgent, because a tenant can fail other gates."""
-    limit, role = limit_of(facts), facts.server.role
+    limit = limit_of(facts)
+    role = facts.server.role
     if limit is None or role is None or not facts.has_verified_role or facts.instance.deleting:
         return
     if role.connection_limit not in (0, limit):

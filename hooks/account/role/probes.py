@@ -45,13 +45,14 @@ def read_probes(
     session: AccountSession,
 ) -> tuple[Probes, CredentialFacts]:
     """Log in. Return the results with the credential, which is read again if it is rejected."""
-    found, store = vault.finding(facts), session.services.credentials
-    used = in_use(facts, found, secrets)
+    finding = vault.finding(facts)
+    store = session.services.credentials
+    used = in_use(facts, finding, secrets)
     direct = _log_in(facts, used, members, session)
-    if isinstance(direct, Refused) and isinstance(found, StoredCredential):
+    if isinstance(direct, Refused) and isinstance(finding, StoredCredential):
         # The stored password is set on the role next, so it must be confirmed as the current one.
         newest = read_or_error(lambda: store.read(facts.spec.kv_path, confirmed=True))
-        if newest != found:
+        if newest != finding:
             reread = read_age(facts, newest, secrets, session)
             vault = replace(vault, found=reread, was_rejected=True)
             used = in_use(facts, vault.finding(facts), secrets)
@@ -65,7 +66,9 @@ def read_probes(
 def _log_in(
     facts: ServerFacts, used: Credentials | None, members: AccountRoles, session: AccountSession
 ) -> Probe:
-    row, role, database = facts.server.row, facts.server.role, facts.server.database
+    row = facts.server.row
+    role = facts.server.role
+    database = facts.server.database
     if row is None or role is None or database is None or database.oid != row.connects_to:
         return UNREAD
     if (name := username(facts, used)) != row.role:

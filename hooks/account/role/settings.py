@@ -33,55 +33,59 @@ def observe(facts: F, session: AccountSession) -> F:
     account = facts.observation
     if not isinstance(account, ServerFacts):
         return facts
-    row, declared = account.server.row, account.spec.options.role_settings or {}
-    recorded, names = row.role_settings if row else {}, row or account.spec
+    row = account.server.row
+    declared = account.spec.options.role_settings or {}
+    recorded = row.role_settings if row else {}
+    names = row or account.spec
     if not (declared or recorded):
         return facts
-    found = read_or_error(
+    on_server = read_or_error(
         lambda: session.accounts().settings.read(names.role, names.database, declared, recorded)
     )
-    return replace(facts, settings=found)
+    return replace(facts, settings=on_server)
 
 
-def refusals(facts: ServerFacts, found: FoundSettings) -> list[str]:
+def refusals(facts: ServerFacts, on_server: FoundSettings) -> list[str]:
     """Return a message for each declared setting that the server does not accept."""
     declared = facts.spec.options.role_settings or {}
-    fixes = (found.refused[pair] for pair in declared.items() if pair in found.refused)
+    fixes = (on_server.refused[pair] for pair in declared.items() if pair in on_server.refused)
     return [f"{_ANNOTATION} is invalid: {fix}" for fix in fixes]
 
 
 def settings_applied(facts: Observed) -> Verdict[Provision]:
     """The role has the settings that are declared, and none that are no longer declared."""
-    account, found = facts.account, facts.settings
-    if isinstance(found, EffectError):
-        return Wait.on(found, reason=PROVISIONING_FAILED)
-    options, recorded = account.spec.options, account.row.role_settings
-    problems = refusals(account, found)
+    account = facts.account
+    on_server = facts.settings
+    if isinstance(on_server, EffectError):
+        return Wait.on(on_server, reason=PROVISIONING_FAILED)
+    options = account.spec.options
+    recorded = account.row.role_settings
+    problems = refusals(account, on_server)
     is_invalid = problems or "role_settings" in options.invalid
     wanted = recorded if is_invalid else options.role_settings or {}
-    changes = _changes(wanted, recorded, found)
-    record = wanted if wanted != recorded and found.can_record else None
+    changes = _changes(wanted, recorded, on_server)
+    record = wanted if wanted != recorded and on_server.can_record else None
     if changes or record is not None:
         message = f"applying the settings of role {account.row.role!r}"
         return Act(ApplySettings(changes, record), PROVISIONING_FAILED, message)
     problems += (f"{_ANNOTATION}: {each}" for each in setting_warnings(wanted))
-    return Met("; ".join(problems if found.can_record else [*problems, _NOT_RECORDED]))
+    return Met("; ".join(problems if on_server.can_record else [*problems, _NOT_RECORDED]))
 
 
 def _changes(
-    wanted: Settings, recorded: Settings, found: FoundSettings
+    wanted: Settings, recorded: Settings, on_server: FoundSettings
 ) -> dict[str, SettingValue | None]:
     """Return the values to set, and None for each parameter to reset."""
     changes: dict[str, SettingValue | None] = {
         name: None
         for name, value in recorded.items()
-        if name not in wanted and found.current.get(name) == value
+        if name not in wanted and on_server.current.get(name) == value
     }
     # A recorded value is refused after a restore to a server that lacks it.
     return changes | {
         name: value
         for name, value in wanted.items()
-        if found.current.get(name) != value and (name, value) not in found.refused
+        if on_server.current.get(name) != value and (name, value) not in on_server.refused
     }
 
 

@@ -27,10 +27,10 @@ def stored(facts: AccountFacts) -> StoredCredential:
 
 def confirmed(facts: AccountFacts, session: AccountSession) -> Credentials:
     """Return the published credentials, once the active OpenBao node confirms their version."""
-    found = session.services.credentials.read(facts.row.kv_path, confirmed=True)
-    if found is None or found.credentials is None or found != facts.credential:
+    newest = session.services.credentials.read(facts.row.kv_path, confirmed=True)
+    if newest is None or newest.credentials is None or newest != facts.credential:
         raise Taken("OpenBao", "the credential changed during this sync")
-    return found.credentials
+    return newest.credentials
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,9 @@ class RecordInterval:
     interval: int | None
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        slots, since, was = session.accounts().slots, self.since, facts.row.rotation
+        slots = session.accounts().slots
+        since = self.since
+        was = facts.row.rotation
         is_new_credential = was.since is not None and was.stamp != self.stamp
         if is_new_credential and (now := slots.server_time()) > since + _CLOCK_TOLERANCE:
             since = now
@@ -119,7 +121,8 @@ class StageCredential:
     role: str | None
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        current, staged = confirmed(facts, session), generate(self.role) if self.role else None
+        current = confirmed(facts, session)
+        staged = generate(self.role) if self.role else None
         version = stored(facts).version
         session.services.credentials.store(facts.row.kv_path, current, after=version, staged=staged)
 
@@ -131,7 +134,8 @@ class PublishCredential:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        row, staged = facts.row, stored(facts).staged
+        row = facts.row
+        staged = stored(facts).staged
         assert staged is not None  # noqa: S101  checked by the gate
         confirmed(facts, session)
         session.accounts().slots.enable(row, row.credentials(staged))
@@ -161,7 +165,8 @@ class RepublishCredential:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        row, original = facts.row, facts.history.original_password
+        row = facts.row
+        original = facts.history.original_password
         assert isinstance(original, Credentials)  # noqa: S101  checked by the gate
         confirmed(facts, session)
         _try_client_endpoint(facts, session, row.credentials(original))

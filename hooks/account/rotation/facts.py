@@ -12,7 +12,8 @@ from hooks.clients import (
 
 def has_new_token(facts: ServerFacts) -> bool:
     """Return whether rotate-now has a value that was not handled yet."""
-    token, row = facts.spec.options.rotate_now, facts.server.row
+    token = facts.spec.options.rotate_now
+    row = facts.server.row
     return token is not None and row is not None and token not in row.rotation.tokens
 
 

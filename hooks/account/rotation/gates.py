@@ -66,7 +66,8 @@ def repairs(facts: AccountFacts) -> Iterator[Act[Provision]]:
     """Yield the urgent repairs of the roles that applications log in with."""
     if not (facts.members and facts.verified_credential and facts.row.was_enabled):
         return
-    name, original = facts.username, facts.members.original.role
+    name = facts.username
+    original = facts.members.original.role
     # An outdated record would retire the role as soon as the credential names another.
     is_listed = name in facts.row.rotation.retired
     if name not in facts.members:  # the server was restored from before the slot existed
@@ -75,7 +76,7 @@ def repairs(facts: AccountFacts) -> Iterator[Act[Provision]]:
         yield _act(EnableRole(name), f"enabling role {name!r}, which the credential names")
     for name, slot in facts.members.slots.items():
         # A limit of 0 is an administrator's lock.
-        limit = slot.role.connection_limit and original.connection_limit
+        limit = 0 if slot.role.connection_limit == 0 else original.connection_limit
         linked = slot.is_member and slot.sets_role and slot.role.administered
         if not linked or limit != slot.role.connection_limit:
             yield _act(LinkSlot(name, limit), f"updating role {name!r}")
@@ -107,13 +108,18 @@ def interval_recorded(facts: AccountFacts) -> Verdict[Provision]:
         return Wait.on(facts.credential)
     if facts.instance.deleting:
         return Wait(BLOCKED, f"PostgreSQLInstance {facts.instance.name} is being deleted")
-    version, state = stored(facts), facts.row.rotation
-    since, stamp, interval = state.since, state.stamp, schedule(facts) or state.interval
+    version = stored(facts)
+    state = facts.row.rotation
+    since = state.since
+    stamp = state.stamp
+    interval = schedule(facts) or state.interval
     if since is None:
         created = manifests.timestamp(version.created)
-        since, stamp = min(facts.now, created.timestamp() if created else facts.now), version.stamp
+        since = min(facts.now, created.timestamp() if created else facts.now)
+        stamp = version.stamp
     elif version.staged is None and version.stamp != stamp:
-        since, stamp = facts.now, version.stamp
+        since = facts.now
+        stamp = version.stamp
     if (since, stamp, interval) == (state.since, state.stamp, state.interval):
         return Met()
     return _act(RecordInterval(since, stamp, interval), "recording the start of the interval")
@@ -149,7 +155,8 @@ def _settings(facts: AccountFacts) -> Verdict[Provision]:
         if member.settings is None:
             problem = f"the settings of role {name!r} exceed {MAX_SETTINGS} bytes or are not UTF-8"
             return Stuck(BLOCKED, f"{problem}: reset some of them")
-    role, wanted = facts.row.role, facts.members.original.settings
+    role = facts.row.role
+    wanted = facts.members.original.settings
     if any(slot.settings != wanted for slot in facts.members.slots.values()):
         return _act(CopySettings(role), f"copying the settings of {role!r} to its slots")
     return Met()
@@ -157,7 +164,9 @@ def _settings(facts: AccountFacts) -> Verdict[Provision]:
 
 def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
     """The previous password is retired after one interval, once no client uses it."""
-    for name, member in _previous(facts).items() if is_due(facts) else ():
+    if not is_due(facts):
+        return Met()
+    for name, member in _previous(facts).items():
         if name == facts.row.role and schedule(facts) is None:
             continue  # it is about to be published again, and its clients can stay connected
         if member.has_sessions:
@@ -172,7 +181,8 @@ def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
 
 def slots_empty(facts: AccountFacts) -> Verdict[Provision]:
     """Nothing belongs or is granted to a slot, so clients lose nothing when they switch."""
-    role, database = facts.row.role, facts.row.database
+    role = facts.row.role
+    database = facts.row.database
     if schedule(facts) is None and facts.username != role:
         return Met()  # the original role returns first
     for name, slot in facts.members.slots.items():
@@ -223,8 +233,10 @@ def original_republished(facts: AccountFacts) -> Verdict[Provision]:
 
 def published(facts: AccountFacts) -> Verdict[Provision]:
     """The credential is replaced when that is due."""
-    name, staged = _next_username(facts), stored(facts).staged
-    if name != (staged and staged.username):
+    name = _next_username(facts)
+    staged = stored(facts).staged
+    staged_name = staged.username if staged else None
+    if name != staged_name:
         return _act(StageCredential(name), "staging the next credential")
     if name is None:
         return Met()

@@ -64,10 +64,14 @@ class RevokeCredentials:
     role: str
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> None:
-        row, version, slots = facts.row, stored(facts), session.accounts().slots
-        current, token = confirmed(facts, session), facts.spec.options.rotate_now or ""
+        row = facts.row
+        version = stored(facts)
+        slots = session.accounts().slots
+        current = confirmed(facts, session)
+        token = facts.spec.options.rotate_now or ""
         if version.token != token or facts.is_revoked:  # otherwise an attempt was interrupted
-            current, store = generate(current.username), session.services.credentials
+            current = generate(current.username)
+            store = session.services.credentials
             version = store.store(row.kv_path, current, after=version.version, token=token)
         for name, member in facts.members.recorded.items():
             slots.retire(row, name, member)

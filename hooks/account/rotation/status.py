@@ -111,13 +111,14 @@ def recheck(facts: AccountFacts, verdict: Verdict[Provision]) -> float:
 
 def summary(state: Rotation, parent: Manifest, now: datetime) -> dict[str, str]:
     """Return the credential's age, the next rotation and what delays it, as far as they apply."""
-    found, reported = {}, manifests.condition(parent, ROTATED)
+    details = {}
+    reported = manifests.condition(parent, ROTATED)
     if state.since is not None:
-        found["credentialAge"] = durations.describe(now.timestamp() - state.since, units=2)
+        details["credentialAge"] = durations.describe(now.timestamp() - state.since, units=2)
         if state.interval is not None:
-            found["nextRotation"] = format_time(
+            details["nextRotation"] = format_time(
                 datetime.fromtimestamp(state.since + state.interval, UTC)
             )
     if reported and reported.get("status") != "True":
-        found["delayedBy"] = str(reported.get("message"))
-    return found
+        details["delayedBy"] = str(reported.get("message"))
+    return details

@@ -52,13 +52,14 @@ def for_secret(facts: AccountFacts) -> Endpoint:
 
 def check(facts: AccountFacts) -> Verdict[Provision]:
     """Evaluate the address in the Secret, given that its credentials log in to the server."""
-    instance, probe, endpoint = facts.instance, facts.probes.client, for_secret(facts)
+    instance = facts.instance
+    probe = facts.probes.client
+    endpoint = for_secret(facts)
     is_in_use = endpoint == instance.client_endpoint
     # At the role's connection limit, a pooler rejects or queues logins that are otherwise valid.
     is_busy = isinstance(probe, LimitReached) or isinstance(facts.probes.direct, LimitReached)
-    if not instance.requests_client_endpoint or (
-        is_in_use and (is_busy or isinstance(probe, SessionInfo))
-    ):
+    is_working = is_busy or isinstance(probe, SessionInfo)
+    if not instance.requests_client_endpoint or (is_in_use and is_working):
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     if isinstance(probe, Postponed):
@@ -71,7 +72,8 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     elif isinstance(probe, EffectError) and not isinstance(probe, OutOfTime):
         problem = f"{subject}: {probe.detail}"
     else:
-        reason, problem = RECONCILING, f"{subject} has not been tested yet"
+        reason = RECONCILING
+        problem = f"{subject} has not been tested yet"
     if not is_in_use:
         problem += "; the Secret keeps its previous address"
     if endpoint == instance.endpoint:
@@ -100,11 +102,9 @@ def _awaits_first_login(facts: AccountFacts) -> bool:
     previous = facts.previous
     is_unrecorded = facts.secrets.external is None or not previous.provisioned
     is_new = is_unrecorded and not previous.was_published
-    return (
-        (is_new or previous.awaits_client_login)
-        and not isinstance(facts.probes.client, SessionInfo | LimitReached)
-        and for_secret(facts) == facts.instance.client_endpoint
-    )
+    was_untested = is_new or previous.awaits_client_login
+    is_accepted = isinstance(facts.probes.client, SessionInfo | LimitReached)
+    return was_untested and not is_accepted and for_secret(facts) == facts.instance.client_endpoint
 
 
 def rotation_wait(facts: AccountFacts, reason: str) -> Wait | None:
@@ -126,7 +126,8 @@ def condition(observation: object, previous: Previous) -> Condition | None:
     """Return the condition for a login without a result; its age decides on the warning."""
     if not isinstance(observation, AccountFacts):
         return _NOT_VERIFIED if previous.awaits_client_login else None
-    row, probe = observation.server.row, observation.probes.client
+    row = observation.server.row
+    probe = observation.probes.client
     if row is not None and row.was_enabled and _awaits_first_login(observation):
         return _NOT_VERIFIED
     if isinstance(probe, Postponed):

@@ -45,7 +45,8 @@ def render(
     `endpoints` are those for applications and of the server itself, which differ with a pooler.
     External Secrets refreshes the Secret only on a change, such as that of the credential's stamp.
     """
-    identity, config = spec.identity, spec.config
+    identity = spec.identity
+    config = spec.config
     observed = before if isinstance(before, dict) else {}
     # A name can be longer than a label value.
     labels = {MANAGED_BY: "database-hooks", identity.kind.label: identity.name[:63].rstrip("-.")}
@@ -54,7 +55,9 @@ def render(
         for each in endpoints
     )
     ca = config.authorities()
-    data |= {"password": PASSWORD["raw"]} | ({"ca.crt": ca} if ca else {})
+    data["password"] = PASSWORD["raw"]
+    if ca:
+        data["ca.crt"] = ca
     custom = {
         part: _last_valid(f"secret_{part}", spec, observed)
         for part in ("labels", "annotations", "keys")
@@ -158,7 +161,8 @@ def pinned(child: Manifest, stamp: str, newest: StoredCredential) -> Manifest:
     If OpenBao lacks that version, refreshes fail and leave the Secret as it is. After a restore
     its number can belong to another password, so one that does not exist takes its place.
     """
-    child, number = unpinned(child, stamp), version_of(stamp)
+    child = unpinned(child, stamp)
+    number = version_of(stamp)
     is_reused = newest.version == number or (newest.version > number and newest.precedes(stamp))
     for reference in _references(child):
         reference["version"] = str(_MISSING_VERSION if is_reused else number)
@@ -193,7 +197,8 @@ def _values(
 ) -> dict[str, str]:
     """Return the connection details, given the password for a URL and for a password file."""
     at = f"{endpoint.host}:{endpoint.port}"
-    where, query = f"{at}/{spec.database}?", f"sslmode={endpoint.ssl_mode}"
+    where = f"{at}/{spec.database}?"
+    query = f"sslmode={endpoint.ssl_mode}"
     return {
         "username": username,
         "host": endpoint.host,

@@ -23,6 +23,7 @@ FORCE_SYNC = "force-sync"
 """Annotation of an ExternalSecret: the stamp of the credential that it was last rendered for."""
 
 _ADDRESS = re.compile(r"([-\w.:]{1,253}) ([0-9]{1,5})", re.ASCII)
+"""A host and a port, such as `db.example.com 5432`."""
 _MAX_PORT = 65535
 
 
@@ -31,7 +32,7 @@ class SecretFacts:
     """The objects that have the names of an account's ExternalSecret and of its target.
 
     Attributes:
-        owner_uid: of the account's object.
+        owner_uid: the UID of the account's Tenant or PostgreSQLLogin.
         store: the store for the ExternalSecret, read once the role can log in.
         is_stale: the Secret has no ExternalSecret, and the server rejects its password. Only read
             if its address matters.
@@ -46,7 +47,8 @@ class SecretFacts:
     @property
     def own_child(self) -> Manifest | None:
         """The ExternalSecret, if the account's object controls it."""
-        child, uid = self.external, self.owner_uid
+        child = self.external
+        uid = self.owner_uid
         return child if isinstance(child, dict) and manifests.controller_uid(child) == uid else None
 
     @property
@@ -57,15 +59,15 @@ class SecretFacts:
     @property
     def address(self) -> tuple[str, int] | None:
         """The address in the ExternalSecret, or else that in a Secret that still logs in."""
-        found: Manifest = {}
+        values: Manifest = {}
         if isinstance(self.external, dict):
-            found = self.external
+            values = self.external
             for key in ("spec", "target", "template", "data"):
-                found = found.get(key) or {}
+                values = values.get(key) or {}
         elif isinstance(self.target, Secret) and not self.is_stale:
             data = self.target.data
-            found = {key: data.get(key, b"").decode(errors="replace") for key in ("host", "port")}
-        match = _ADDRESS.fullmatch(f"{found.get('host', '')} {found.get('port', '')}")
+            values = {key: data.get(key, b"").decode(errors="replace") for key in ("host", "port")}
+        match = _ADDRESS.fullmatch(f"{values.get('host', '')} {values.get('port', '')}")
         return (match[1], int(match[2])) if match and 0 < int(match[2]) <= _MAX_PORT else None
 
     def is_address_lost(self, previous: Previous) -> bool:
@@ -76,12 +78,15 @@ class SecretFacts:
 
 def read_secrets(facts: ServerFacts, session: AccountSession) -> SecretFacts:
     """Read the ExternalSecret, which Metacontroller's cache can lack, and then the Secret."""
-    spec, row = facts.spec, facts.server.row
-    api, namespace = session.services.kubernetes, spec.identity.namespace
+    spec = facts.spec
+    row = facts.server.row
+    api = session.services.kubernetes
+    namespace = spec.identity.namespace
     child = read_or_error(lambda: api.get(EXTERNAL_SECRETS, spec.external_secret_name, namespace))
     secret = read_or_error(lambda: api.secret(namespace, spec.secret_name))
     store: Found[str] | EffectError | Unread = UNREAD
-    if isinstance(child, dict) or (child is None and row is not None and row.was_enabled):
+    was_enabled = row is not None and row.was_enabled
+    if isinstance(child, dict) or (child is None and was_enabled):
         store = read_or_error(lambda: Found(stores.choose(spec, child, session.services)))
     is_stale = child is None and isinstance(secret, Secret) and _is_stale(facts, secret, session)
     return SecretFacts(spec.identity.uid, child, secret, store, is_stale)
@@ -90,17 +95,19 @@ def read_secrets(facts: ServerFacts, session: AccountSession) -> SecretFacts:
 def _is_stale(facts: ServerFacts, secret: Secret, session: AccountSession) -> bool:
     if not (facts.instance.requests_client_endpoint and facts.has_verified_role):
         return False
-    held, row = secret_credentials(secret), facts.row
+    held = secret_credentials(secret)
+    row = facts.row
     if held is None or held.username not in (row.role, *row.rotation.slots):
         return True
-    postgres, endpoint = session.services.postgres, facts.instance.endpoint
+    postgres = session.services.postgres
+    endpoint = facts.instance.endpoint
     return read_or_error(lambda: refill.logs_in(row, held, postgres, endpoint)) is False
 
 
 def secret_credentials(secret: Secret) -> Credentials | None:
     """Return the username and password of a projected Secret, if both are valid text."""
     try:
-        found = Credentials(secret.data["username"].decode(), secret.data["password"].decode())
+        held = Credentials(secret.data["username"].decode(), secret.data["password"].decode())
     except (KeyError, UnicodeDecodeError):
         return None
-    return found if found.username and found.password else None
+    return held if held.username and held.password else None

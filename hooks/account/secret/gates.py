@@ -57,33 +57,37 @@ def _in_progress(message: str) -> Wait:
 
 def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
     """Report an unmanaged ExternalSecret or, until there is one, an unmanaged Secret."""
-    spec, external, noun = facts.spec, facts.secrets.external, facts.spec.identity.kind.noun
-    found = facts.secrets.target if external is None else external
-    if isinstance(found, EffectError):
-        return Wait.on(found, reason=DEPENDENCY_UNAVAILABLE)
-    if isinstance(found, Secret):
+    spec = facts.spec
+    external = facts.secrets.external
+    noun = facts.spec.identity.kind.noun
+    existing = facts.secrets.target if external is None else external
+    if isinstance(existing, EffectError):
+        return Wait.on(existing, reason=DEPENDENCY_UNAVAILABLE)
+    if isinstance(existing, Secret):
         row = facts.server.row
-        if row is not None and row.was_enabled and is_left_over(row, found, None):
+        if row is not None and row.was_enabled and is_left_over(row, existing, None):
             return None
-        controller = found.controller_uid
-        fix = "save its password and remove it" if secret_credentials(found) else "remove it"
+        controller = existing.controller_uid
+        fix = "save its password and remove it" if secret_credentials(existing) else "remove it"
         message = (
             f"Secret {spec.secret_name} exists and was not projected for this {noun}: {fix}, or"
             " set spec.credential.secretName"
         )
-    elif found is None or manifests.controller_uid(found) == spec.identity.uid:
+    elif existing is None or manifests.controller_uid(existing) == spec.identity.uid:
         return None
     else:
-        controller, name = manifests.controller_uid(found), spec.external_secret_name
+        controller = manifests.controller_uid(existing)
+        name = spec.external_secret_name
         fix = "remove it"
-        if is_restored(found):
+        if is_restored(existing):
             fix = (
                 f"to replace it and keep its Secret, run kubectl -n {spec.identity.namespace}"
                 f" delete externalsecret {name} --cascade=orphan"
             )
         message = f"ExternalSecret {name} exists and is not controlled by this {noun}: {fix}"
     # The garbage collector removes what a deleted object controlled.
-    return (Wait if controller else Stuck)(CONFLICT, message, remedy=Remedy.INSPECT_CHILD)
+    verdict = Wait if controller else Stuck
+    return verdict(CONFLICT, message, remedy=Remedy.INSPECT_CHILD)
 
 
 def is_restored(external: object) -> TypeGuard[Manifest]:
@@ -98,8 +102,10 @@ def is_left_over(row: Row, secret: object, external: object) -> bool:
     if not isinstance(secret, Secret) or (held := secret_credentials(secret)) is None:
         return False
     restored = manifests.uid(external) if is_restored(external) else None
-    names = held.username in row.usernames and secret.data.get("database") == row.database.encode()
-    return names and secret.controller_uid in (None, restored) and _DATA_HASH in secret.annotations
+    has_role = held.username in row.usernames
+    has_database = secret.data.get("database") == row.database.encode()
+    is_orphaned = secret.controller_uid in (None, restored)
+    return has_role and has_database and is_orphaned and _DATA_HASH in secret.annotations
 
 
 def may_be_projected(secret: Secret, external: Manifest | None) -> bool:
@@ -119,7 +125,8 @@ def has_left_over_secret(facts: AccountFacts) -> bool:
 
 def projected(facts: AccountFacts) -> Verdict[Provision]:
     """External Secrets has written the Secret from the current credential."""
-    external, secret = facts.secrets.external, facts.secrets.target
+    external = facts.secrets.external
+    secret = facts.secrets.target
     assert isinstance(external, dict)  # noqa: S101  guaranteed by the order of the gates
     if isinstance(secret, EffectError):
         return Wait.on(secret, reason=DEPENDENCY_UNAVAILABLE)
@@ -216,15 +223,13 @@ def login_works(facts: AccountFacts) -> Verdict[Provision]:
 def is_serving(facts: AccountFacts) -> bool:
     """Return whether the Secret is current and its values can log in."""
     external = facts.secrets.external
-    return (
-        isinstance(external, dict)
-        and isinstance(facts.secrets.target, Secret)
-        and manifests.controller_uid(external) == facts.spec.identity.uid
-        and not (
-            _sync_fault(facts, external) or _secret_fault(facts, external, facts.secrets.target)
-        )
-        and isinstance(facts.probes.direct, SessionInfo | LimitReached)
-    )
+    secret = facts.secrets.target
+    if not (isinstance(external, dict) and isinstance(secret, Secret)):
+        return False
+    if manifests.controller_uid(external) != facts.spec.identity.uid:
+        return False
+    fault = _sync_fault(facts, external) or _secret_fault(facts, external, secret)
+    return not fault and isinstance(facts.probes.direct, SessionInfo | LimitReached)
 
 
 _NOT_PROJECTED = frozenset({CREDENTIAL_PROJECTION_FAILED})

@@ -36,7 +36,9 @@ class Projection:
 
 def desired(facts: AccountFacts) -> Manifest | None:
     """Return the ExternalSecret of a verified account; None if it cannot be published now."""
-    credential, store, before = facts.credential, facts.secrets.store, facts.secrets.external
+    credential = facts.credential
+    store = facts.secrets.store
+    before = facts.secrets.external
     if (
         secret.name_conflict(facts)
         or not isinstance(credential, StoredCredential)
@@ -70,16 +72,16 @@ def maintain(facts: AccountFacts, parent: Manifest, now: datetime) -> Projection
     exists = facts.secrets.external is not None
     if not (facts.previous.was_published or facts.secrets.stamp):
         return None
-    if not (facts.verified_credential if exists else facts.is_accepted):
+    is_verified = facts.verified_credential is not None if exists else facts.is_accepted
+    if not is_verified:
         return None
     if changed_names(facts, database_field="") or (child := desired(facts)) is None:
         return None
     if facts.has_unverified_version:
         return Projection((child,), _PINNED)
     before = manifests.condition(parent, PROJECTED) or facts.previous.ready
-    decision = decide(
-        secret.PROJECTION_GATES, replace(facts, previous=replace(facts.previous, ready=before))
-    )
+    previous = replace(facts.previous, ready=before)
+    decision = decide(secret.PROJECTION_GATES, replace(facts, previous=previous))
     met = "the Secret has the current credential and endpoint"
     current = report.ready_condition(decision, before, met=met, now=now)
     return Projection((child,), replace(current, type=PROJECTED))
@@ -90,7 +92,7 @@ def keep(
 ) -> Projection:
     """Keep the observed children, except for the version of the credential that they project."""
     if isinstance(credential, Outdated):
-        kept = tuple(_held_back(each, credential.found) for each in children)
+        kept = tuple(_held_back(each, credential.restored) for each in children)
     elif not isinstance(credential, StoredCredential):
         kept = tuple(children)
     elif is_accepted:
