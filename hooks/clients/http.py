@@ -84,7 +84,9 @@ class Server:
         Raises:
             Misconfigured: the URL is invalid.
         """
-        self._system, self._trust, self._check = system, trust, check
+        self._system = system
+        self._trust = trust
+        self._check = check
         self._url = base_url(system, url)
         self._adapter = BoundedAdapter(self._url, trust)
 

@@ -69,7 +69,9 @@ class BoundedAdapter(HTTPAdapter):
     ) -> requests.Response:
         """Return the response in `raw`, without parsing its cookies, which takes quadratic time."""
         response = requests.Response()
-        response.request, response.status_code, response.raw = req, resp.status, resp
+        response.request = req
+        response.status_code = resp.status
+        response.raw = resp
         return response
 
 
@@ -153,13 +155,13 @@ class _HttpConnection(HTTPConnection):
         """Connect to the first reachable address; each gets a share of the remaining time."""
         try:
             # Unlike `host`, this keeps a trailing dot, which turns off the search domains.
-            found = socket.getaddrinfo(self._dns_host, self.port, type=socket.SOCK_STREAM)
+            addresses = socket.getaddrinfo(self._dns_host, self.port, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError) as error:
             raise NewConnectionError(self, "no address") from error
-        for tried, (family, kind, protocol, _, address) in enumerate(found):
+        for tried, (family, kind, protocol, _, address) in enumerate(addresses):
             sock = _Socket(family, kind, protocol)
             try:
-                sock.settimeout(_current_call.seconds_left() / (len(found) - tried))
+                sock.settimeout(_current_call.seconds_left() / (len(addresses) - tried))
                 sock.connect(address)
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             except OSError:

@@ -37,7 +37,7 @@ class InstanceSession:
                 session.admin().try_lock(uid)
 
     Attributes:
-        namespace: the controller's, which has the admin Secrets.
+        namespace: the controller's namespace, which has the admin Secrets.
         stack: ends the admin session, and so releases the advisory locks that it took.
         verified_before: the Instance's own sync has verified the admin credentials, so an idle
             connection of an earlier request may be reused. If false, the admin Secret is read for a

@@ -33,15 +33,15 @@ def live(request: Request, resource: Resource, services: Services) -> Request:
     """
     sent = request.parent
     try:
-        found = services.kubernetes.get(resource, manifests.name(sent), manifests.namespace(sent))
+        parent = services.kubernetes.get(resource, manifests.name(sent), manifests.namespace(sent))
     except EffectError as error:
         raise ParentUnreadable(str(error)) from error
-    if found is None or manifests.uid(found) != manifests.uid(sent):
+    if parent is None or manifests.uid(parent) != manifests.uid(sent):
         raise ParentDeleted("the parent is not in the cluster with this UID")
-    if manifests.deleting(found) and not request.finalizing:
+    if manifests.deleting(parent) and not request.finalizing:
         raise ParentDeleted("the parent is being deleted")
-    services.events.subject = found
-    return replace(request, parent=found)
+    services.events.subject = parent
+    return replace(request, parent=parent)
 
 
 def is_unchanged(request: Request, resource: Resource, services: Services) -> bool:

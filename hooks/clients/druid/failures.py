@@ -24,7 +24,9 @@ from hooks.clients.druid.parsing import (
 from hooks.clients.http import HttpResponse
 
 _CAUSE = re.compile(rf"(?:^Caused by: |<th>CAUSED BY:</th><td>)({JAVA_CLASS})", re.MULTILINE)
+"""Captures the class in `Caused by: java.io.IOException`, or in that row of Jetty's page."""
 _FORWARDED = re.compile(r"Server error \[(\d{3}) ")
+"""Captures the status in `Server error [400 Bad Request]`."""
 _RPC_ERROR = "org.apache.druid.rpc.HttpResponseException"
 
 _PERMANENT_CATEGORIES = frozenset({"INVALID_INPUT", "UNSUPPORTED"})
@@ -34,11 +36,13 @@ _TRANSIENT_CLASSES = re.compile(
     r"|.*(Timeout|Connect|Connection|Disconnect|Socket|UnknownHost|NoRouteToHost|Network|Channel"
     r"|NotAvailable|Interrupt|Interrupted|RejectedExecution|CapacityExceeded|SQL)Exception"
 )
+"""Failures of a dependency, such as `java.sql.SQLException` or `java.net.ConnectException`."""
 _PERMANENT_CLASSES = re.compile(
     r"(com\.fasterxml\.jackson|org\.apache\.calcite)\..*"
     r"|java\.lang\.(IllegalArgument|NumberFormat|UnsupportedOperation)Exception"
     r"|org\.apache\.druid\.java\.util\.common\.(IAE|UOE)"
 )
+"""Rejections of the input, such as `java.lang.IllegalArgumentException`."""
 
 # For these errors the structure is misleading or absent. Each pattern is one of Druid's format
 # strings, matched at the start of the message, where user input cannot appear.
@@ -55,7 +59,10 @@ _SCHEDULE = re.compile(
     r" Error getting datasource from query\[.*\}\]: \[(?P<cause>.*)",
     re.DOTALL,
 )
-"""The Overlord asks the Broker to plan a scheduled query, and wraps any failure in a 400."""
+"""The Overlord asks the Broker to plan a scheduled query, and wraps any failure in a 400.
+
+The cause is the rest of `... Error getting datasource from query[...{...}]: [java.io.IOException`.
+"""
 _FORWARDED_MESSAGE = re.compile(r'"errorMessage":"([^"]*)')
 
 
@@ -83,7 +90,8 @@ class Failure:
         body = document(response) or {}
         if isinstance(body.get("error"), dict):  # the SQL endpoint nests the error
             body = body["error"]
-        page, status = exception(response), response.status
+        page = exception(response)
+        status = response.status
         text = message(response) or page
         schedule = _SCHEDULE.match(text)
         classes, detail = _unwrap(schedule["cause"] if schedule else text)
@@ -123,8 +131,9 @@ class Failure:
 
 def _unwrap(text: str) -> tuple[list[str], str]:
     """Split Java's `outer.Class: inner.Class: message` into the classes and the message."""
-    classes, position = [], 0
-    while found := EXCEPTION.match(text, position):
-        classes.append(found[1])
-        position = found.end()
+    classes = []
+    position = 0
+    while match := EXCEPTION.match(text, position):
+        classes.append(match[1])
+        position = match.end()
     return classes, text[position:]

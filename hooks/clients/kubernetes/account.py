@@ -76,7 +76,8 @@ class Account:
             # The cause may quote the key.
             raise Misconfigured(SYSTEM, "cannot read the CA or the client certificate") from None
         if not config.verify_ssl:
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE
         return context
 
     def headers(self) -> list[tuple[str, str]]:
@@ -145,12 +146,11 @@ def _from_kubeconfig(paths: str, name: str = "", impersonation: Manifest | None 
             problem = f"has no usable context {name}"
         # The cause may quote the file, which holds credentials.
         raise Misconfigured(SYSTEM, f"the kubeconfig {problem}") from None
+    has_plugin = "exec" in context.user or "auth-provider" in context.user
     if file := context.user.get("tokenFile"):
         # The package would send the file's final newline.
         config.refresh_api_key_hook = partial(_reload_token, Path(file), "kubeconfig's tokenFile")  # type: ignore[assignment]  # declared as None
-    elif {"exec", "auth-provider"} & context.user.keys() and not (
-        config.api_key or config.cert_file
-    ):
+    elif has_plugin and not (config.api_key or config.cert_file):
         # The package has logged the cause, and would continue as the anonymous user.
         raise Misconfigured(SYSTEM, "the kubeconfig's plugin returned no credentials")
     return account

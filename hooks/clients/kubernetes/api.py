@@ -37,8 +37,15 @@ from hooks.shared.manifests import Manifest
 
 _MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 """An object is at most 1.5 MB."""
-_OK, _CREATED, _UNAUTHORIZED, _FORBIDDEN, _NOT_FOUND = 200, 201, 401, 403, 404
-_CONFLICT, _GONE, _TOO_MANY, _FIRST_SERVER_ERROR = 409, 410, 429, 500
+_OK = 200
+_CREATED = 201
+_UNAUTHORIZED = 401
+_FORBIDDEN = 403
+_NOT_FOUND = 404
+_CONFLICT = 409
+_GONE = 410
+_TOO_MANY = 429
+_FIRST_SERVER_ERROR = 500
 
 SECRETS = Resource("", "v1", "secrets")
 _ACCEPT_OBJECT = "application/json"
@@ -211,10 +218,10 @@ def _prepare_proxy(config: Configuration) -> None:
 
 def _object(content: bytes) -> Manifest:
     try:
-        found = json.loads(content)
+        parsed = json.loads(content)
     except ValueError:
         return {}
-    return found if isinstance(found, dict) else {}
+    return parsed if isinstance(parsed, dict) else {}
 
 
 class Kubernetes:
@@ -232,24 +239,24 @@ class Kubernetes:
         response = self._get(request, _ACCEPT_OBJECT, {})
         if response.status == _NOT_FOUND and _is_object_not_found(response, name):
             return None
-        found = response.body_or_raise()
+        manifest = response.body_or_raise()
         # An empty name would have requested the list.
-        if not name or manifests.name(found) != name:
+        if not name or manifests.name(manifest) != name:
             raise Misconfigured(SYSTEM, f"wrong object in the response to {request}")
-        return found
+        return manifest
 
     def secret(self, namespace: str, name: str) -> Secret | None:
         """Read one Secret by name."""
-        found = self.get(SECRETS, name, namespace)
-        if found is None:
+        secret = self.get(SECRETS, name, namespace)
+        if secret is None:
             return None
         return Secret(
             name,
-            manifests.uid(found),
-            manifests.controller_uid(found),
-            decoded(found),
-            str(manifests.metadata(found).get("resourceVersion") or ""),
-            manifests.annotations(found),
+            manifests.uid(secret),
+            manifests.controller_uid(secret),
+            decoded(secret),
+            str(manifests.metadata(secret).get("resourceVersion") or ""),
+            manifests.annotations(secret),
         )
 
     def fill_secret(self, namespace: str, name: str, missing_keys: MissingKeys) -> None:
@@ -260,16 +267,16 @@ class Kubernetes:
         """
         request = ApiRequest("update", SECRETS, namespace, name)
         while True:
-            found = self.get(SECRETS, name, namespace)
-            if found is None:
+            secret = self.get(SECRETS, name, namespace)
+            if secret is None:
                 where = f"Secret {name} not found in namespace {namespace}"
                 raise Misconfigured(SYSTEM, f"{where}: apply the manifests again")
-            added = missing_keys(decoded(found))
+            added = missing_keys(decoded(secret))
             if not added:
                 return
             encoded = {key: base64.b64encode(value).decode() for key, value in added.items()}
             # The resourceVersion makes the server reject this if the Secret has changed since.
-            desired = {**found, "data": {**(found.get("data") or {}), **encoded}}
+            desired = {**secret, "data": {**(secret.get("data") or {}), **encoded}}
             response = self._server.replace(request, desired, self._deadline.timeout(SYSTEM))
             if response.status != _CONFLICT:
                 response.body_or_raise()
@@ -289,27 +296,26 @@ class Kubernetes:
             resource: the kind.
             fields: a field selector, as paths and values; a CRD declares its selectable fields.
         """
-        request, query = ApiRequest("list", resource), {}
+        request = ApiRequest("list", resource)
+        query = {}
         if fields:
             query["fieldSelector"] = ",".join(f"{path}={value}" for path, value in fields.items())
         for _ in range(2):
-            found = self._pages(request, query)
-            if found is not None:
-                return found
+            items = self._pages(request, query)
+            if items is not None:
+                return items
         raise Unavailable(SYSTEM, f"pagination expired while trying to {request}", code=str(_GONE))
 
     def labelled(self, resource: Resource, namespace: str, selector: str) -> dict[str, Manifest]:
         """List the whole objects that match a label selector, keyed by namespace/name."""
         request = ApiRequest("list", resource, namespace)
-        items = (
-            self._get(request, _ACCEPT_OBJECT, {"labelSelector": selector}).body_or_raise()["items"]
-            or ()
-        )
+        response = self._get(request, _ACCEPT_OBJECT, {"labelSelector": selector})
+        items = response.body_or_raise()["items"] or ()
         return {f"{namespace}/{manifests.name(item)}": item for item in items}
 
     def _pages(self, request: ApiRequest, query: Mapping[str, str]) -> _Manifests | None:
         """Read all pages; None if the continue token has expired."""
-        found: _Manifests = []
+        items: _Manifests = []
         page = query
         while True:
             response = self._page(request, page)
@@ -318,10 +324,10 @@ class Kubernetes:
             listed = response.body_or_raise()
             if "items" not in listed:
                 raise Misconfigured(SYSTEM, f"no list in the response to {request}")
-            found += ({"metadata": manifests.metadata(item)} for item in listed["items"] or ())
+            items += ({"metadata": manifests.metadata(item)} for item in listed["items"] or ())
             token = manifests.metadata(listed).get("continue")
             if not token:
-                return found
+                return items
             page = {**query, "continue": token}
 
     def _page(self, request: ApiRequest, query: Mapping[str, str]) -> ApiResponse:
@@ -347,9 +353,9 @@ def _is_namespace_deleted(response: ApiResponse) -> bool:
     return is_terminating or _is_object_not_found(response, response.request.namespace)
 
 
-def decoded(found: Manifest) -> dict[str, bytes]:
+def decoded(secret: Manifest) -> dict[str, bytes]:
     """Return the data of a Secret."""
     try:
-        return {key: base64.b64decode(text) for key, text in (found.get("data") or {}).items()}
+        return {key: base64.b64decode(text) for key, text in (secret.get("data") or {}).items()}
     except (binascii.Error, TypeError):
         raise Misconfigured(SYSTEM, "Secret data is not valid base64") from None

@@ -24,7 +24,9 @@ COMPONENT = "database-hooks"
 
 _SECONDS = 20.0
 """An Event is dropped after waiting this long. That bounds the queue, and the wait at exit."""
-_MAX_NAME, _MAX_MESSAGE, _DIGEST = 253, 1024, 16
+_MAX_NAME = 253
+_MAX_MESSAGE = 1024
+_DIGEST = 16
 
 _log = structlog.get_logger(__name__)
 
@@ -56,7 +58,8 @@ class Recorder:
 
 def _manifest(subject: Manifest, event: Event, now: datetime) -> Manifest:
     """Return an Event whose name makes the API server reject a repetition."""
-    name, namespace = manifests.name(subject), manifests.namespace(subject)
+    name = manifests.name(subject)
+    namespace = manifests.namespace(subject)
     identity = f"{manifests.uid(subject)} {event.reason} {event.occurrence or secrets.token_hex()}"
     digest = hashlib.sha256(identity.encode()).hexdigest()[:_DIGEST]
     return {

@@ -1,4 +1,4 @@
-"""What is read of the Kubernetes API."""
+"""The values that the Kubernetes client takes and returns."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ EXTERNAL_SECRETS = Resource("external-secrets.io", "v1", "externalsecrets")
 
 @dataclass(frozen=True, slots=True)
 class Secret:
-    """A Kubernetes Secret: decoded data, who controls it, and the version that tells a change.
+    """A Kubernetes Secret: its decoded data, its controller and its resourceVersion.
 
     Attributes:
-        annotations: by which its owner may say who else uses it.
+        annotations: its annotations, with which its owner can allow other namespaces to use it.
     """
 
     name: str

@@ -39,7 +39,7 @@ class OpenBao:
         """Configure the client without connecting.
 
         Args:
-            address: such as "https://openbao.openbao.svc:8200".
+            address: the server's URL, such as "https://openbao.openbao.svc:8200".
             mount: where KV v2 is mounted.
             auth: the auth method.
             ca_file: the CA of the server's certificate; None for the system CAs.

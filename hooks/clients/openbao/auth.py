@@ -20,11 +20,12 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused, Unavailable
 
 _TTL_FRACTION = 2 / 3
-_OK, _BAD_REQUEST = 200, 400
+_OK = 200
+_BAD_REQUEST = 400
 _LOOKUP_SELF = OpenBaoRequest("GET", "auth/token/lookup-self")
 
 _BACKOFF_SECONDS = 5
-"""After a rejection that does not count towards a lockout."""
+"""The delay after a rejection that does not count towards a lockout."""
 _LOCKOUT_RESET_SECONDS = 15 * 60
 """By default, five failed logins lock an AppRole. The count resets after this long without one."""
 
@@ -83,7 +84,8 @@ class Tokens:
 
     def current(self, deadline: Deadline) -> str:
         """Return the current token; log in first if it is due for replacement."""
-        auth, token = self._auth, self._token
+        auth = self._auth
+        token = self._token
         if isinstance(auth, TokenFile):
             return credential(auth.path, SYSTEM, "token file")
         if self._clock() < token.until:
@@ -113,7 +115,8 @@ class Tokens:
             self._lock.release()
 
     def _log_in(self, auth: AppRole | KubernetesAuth, deadline: Deadline) -> _Token:
-        credentials, now = _credentials(auth), self._clock()
+        credentials = _credentials(auth)
+        now = self._clock()
         if credentials == self._rejection.credentials and now < self._rejection.until:
             raise _refused(auth, self._rejection.status)
         request = OpenBaoRequest("POST", f"auth/{auth.mount}/login", credentials)
@@ -122,11 +125,13 @@ class Tokens:
             until = _retry_time(auth, response.status, now)
             self._rejection = _Rejection(credentials, response.status, until)
             raise _refused(auth, response.status)
-        found = body(response).get("auth") or {}
-        token, seconds = found.get("client_token"), found.get("lease_duration")
+        issued = body(response).get("auth") or {}
+        token = issued.get("client_token")
+        seconds = issued.get("lease_duration")
         if not isinstance(token, str) or not token or not isinstance(seconds, int):
             raise Refused(SYSTEM, "login returned no token: check OPENBAO_AUTH_MOUNT and the role")
-        return _Token(token, now + seconds * _TTL_FRACTION if seconds else math.inf)
+        lifetime = seconds * _TTL_FRACTION if seconds else math.inf
+        return _Token(token, now + lifetime)
 
 
 def _retry_time(auth: AppRole | KubernetesAuth, status: int, now: float) -> float:

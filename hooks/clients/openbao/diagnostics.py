@@ -54,8 +54,8 @@ class Diagnostics:
     def capabilities(self, token: str, paths: Sequence[str]) -> dict[str, set[str]] | None:
         """Return a token's capabilities by path; None if it lacks the policy `default`."""
         request = OpenBaoRequest("POST", "sys/capabilities-self", {"paths": list(paths)})
-        found = self._send(request, token).get("data")
-        return {path: set(found.get(path) or ()) for path in paths} if found else None
+        granted = self._send(request, token).get("data")
+        return {path: set(granted.get(path) or ()) for path in paths} if granted else None
 
     def may_read(self, token: str, path: str) -> bool:
         """Return whether a token may read a path, which need not exist."""
@@ -64,8 +64,8 @@ class Diagnostics:
 
     def is_kv2(self, token: str, mount: str) -> bool | None:
         """Return whether a mount is KV v2; None if it is missing or the token has no access."""
-        found = self._send(OpenBaoRequest("GET", f"sys/internal/ui/mounts/{mount}"), token)
-        return is_kv2(found["data"]) if found.get("data") else None
+        document = self._send(OpenBaoRequest("GET", f"sys/internal/ui/mounts/{mount}"), token)
+        return is_kv2(document["data"]) if document.get("data") else None
 
     def _send(self, request: OpenBaoRequest, token: str) -> dict[str, Any]:
         """Return the body of a successful response; it is empty if the request is rejected."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Self
 
 _NOT_FORWARDING = re.compile(r"2\.(5\.\d+|6\.[01])\b")
-"""The OpenBao versions whose standbys handle a wrapped read: they return 500, or their own 404."""
+"""OpenBao 2.5.0 to 2.6.1, whose standbys handle a wrapped read: with 500, or their own 404."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +17,7 @@ class Health:
 
     Attributes:
         is_vault: it is HashiCorp Vault rather than OpenBao.
-        version: empty if the listener redacts it.
+        version: the server's version; empty if the listener redacts it.
         has_namespaces: false for Vault Community Edition, which ignores the namespace header.
         has_stale_standbys: standbys of this release respond to a wrapped read with their own data.
         is_stale_standby: this node is such a standby.
@@ -32,24 +32,25 @@ class Health:
     is_stale_standby: bool
 
     @classmethod
-    def of(cls, found: Mapping[str, object]) -> Self:
+    def of(cls, body: Mapping[str, object]) -> Self:
         """Interpret the body of the response."""
-        version, is_standby = str(found.get("version") or ""), bool(found.get("standby"))
+        version = str(body.get("version") or "")
+        is_standby = bool(body.get("standby"))
         # OpenBao sends performance_standby too until 2.5. But its first version is 2.0, and by
         # that version Vault sends enterprise, which OpenBao never does.
-        is_vault = "performance_standby" in found and (
-            "enterprise" in found or not version.startswith("2.")
-        )
-        is_enterprise = bool(found.get("enterprise")) or "+ent" in version
+        may_be_openbao = "enterprise" not in body and version.startswith("2.")
+        is_vault = "performance_standby" in body and not may_be_openbao
+        is_enterprise = bool(body.get("enterprise")) or "+ent" in version
         if is_vault:
-            has_stale, is_stale = is_enterprise, bool(found["performance_standby"])
+            has_stale = is_enterprise
+            is_stale = bool(body["performance_standby"])
         else:
             has_stale = _NOT_FORWARDING.match(version) is not None
             is_stale = has_stale and is_standby
         return cls(
             is_vault,
             version,
-            is_unsealed=bool(found.get("initialized")) and not found.get("sealed"),
+            is_unsealed=bool(body.get("initialized")) and not body.get("sealed"),
             is_standby=is_standby,
             has_namespaces=is_enterprise or not is_vault,
             has_stale_standbys=has_stale,

@@ -21,18 +21,23 @@ from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, Misconfigured, Taken, Unavailable
 
-_OK, _NO_CONTENT, _BAD_REQUEST, _FORBIDDEN, _NOT_FOUND = 200, 204, 400, 403, 404
+_OK = 200
+_NO_CONTENT = 204
+_BAD_REQUEST = 400
+_FORBIDDEN = 403
+_NOT_FOUND = 404
 
 MAX_HISTORY = 50
 """Versions of a credential that are searched for an earlier password."""
 
 _STAMP = re.compile(r"v\d{1,9} (?P<created>\S+)")
+"""A version with its creation time, such as `v2 2026-01-02T03:04:05Z`."""
 
 
 def version_of(stamp: str) -> int:
     """Return the version in a stamp, which older releases wrote without a time; 0 if none."""
-    found = re.match(r"v([0-9]{1,9})\b", stamp)
-    return int(found[1]) if found else 0
+    match = re.match(r"v([0-9]{1,9})\b", stamp)
+    return int(match[1]) if match else 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +46,7 @@ class StoredCredential:
 
     Attributes:
         version: the current version; 0 when only metadata was written.
-        owner: custom metadata.
+        owner: the custom metadata, which names the object that owns the credential.
         credentials: the values, or None when there is no readable version.
         lost: the current version was deleted or destroyed.
         created: the created_time of that version, as the server formats it; empty if there is none.
@@ -82,9 +87,9 @@ class StoredCredential:
 
 
 def _is_before(created: str, stamp: str) -> bool:
-    found = _STAMP.fullmatch(stamp)
+    match = _STAMP.fullmatch(stamp)
     # Without its Z, the shorter of two fractions is the earlier one.
-    return bool(found and created and created.rstrip("Z") < found["created"].rstrip("Z"))
+    return bool(match and created and created.rstrip("Z") < match["created"].rstrip("Z"))
 
 
 class CredentialStore:
@@ -115,7 +120,7 @@ class CredentialStore:
         """Read the current version, with one request if it exists and three to confirm absence.
 
         Args:
-            path: relative to the mount.
+            path: the credential's path, relative to the mount.
             confirmed: have the active node confirm that the version is current. A deleted version
                 is always confirmed.
         """
@@ -127,9 +132,9 @@ class CredentialStore:
         return replace(credential, owner=self._reassigned[path])
 
     def _read(self, path: str, *, confirmed: bool) -> StoredCredential | None:
-        found = self._get("data", path)
-        if found is not None:
-            credential = self._parse_version(found)
+        document = self._get("data", path)
+        if document is not None:
+            credential = self._parse_version(document)
             if confirmed or credential.lost:
                 self._confirm(path, credential.version)
             return credential
@@ -154,14 +159,15 @@ class CredentialStore:
 
         While that version is listed, the numbers give the order even if a clock was set back.
         """
-        versions, last = self._versions(path), version_of(before)
+        versions = self._versions(path)
+        last = version_of(before)
         if f"v{last} {versions.get(last)}" == before:
             numbers = [number for number in versions if number < last]
         else:
             numbers = [number for number, at in versions.items() if _is_before(at, before)]
         for number in sorted(numbers, reverse=True)[:MAX_HISTORY]:
-            found = self._get("data", path, query=f"version={number}")
-            if found is not None and not (version := self._parse_version(found)).lost:
+            document = self._get("data", path, query=f"version={number}")
+            if document is not None and not (version := self._parse_version(document)).lost:
                 yield version
 
     def _versions(self, path: str) -> dict[int, str]:
@@ -195,11 +201,11 @@ class CredentialStore:
 
     def reassign(self, path: str, owner: Mapping[str, str], *, was: str) -> None:
         """Replace the custom metadata of the Tenant whose UID is `was`."""
-        found = self._metadata(path)
-        if found is None or _owner(found).get("tenant-uid") != was:
+        metadata = self._metadata(path)
+        if metadata is None or _owner(metadata).get("tenant-uid") != was:
             raise _taken()
         envelope: dict[str, Any] = {"custom_metadata": dict(owner)}
-        version = found.get("current_metadata_version")
+        version = metadata.get("current_metadata_version")
         # A server that does not version metadata does not support check-and-set for it.
         if isinstance(version, int):
             envelope["metadata_cas"] = version
@@ -252,15 +258,15 @@ class CredentialStore:
         self._destroyed.add(path)
 
     def _metadata(self, path: str) -> dict[str, Any] | None:
-        found = self._get("metadata", path)
-        if found is None:
+        document = self._get("metadata", path)
+        if document is None:
             return None
-        if not isinstance(_data(found).get("current_version"), int):
+        if not isinstance(_data(document).get("current_version"), int):
             raise self._not_kv2()
-        return _data(found)
+        return _data(document)
 
-    def _parse_version(self, found: dict[str, Any]) -> StoredCredential:
-        data = _data(found)
+    def _parse_version(self, document: dict[str, Any]) -> StoredCredential:
+        data = _data(document)
         metadata = data.get("metadata")
         if not isinstance(metadata, dict) or not _is_version(metadata.get("version")):
             raise self._not_kv2()
@@ -290,10 +296,10 @@ class CredentialStore:
             self._transport.is_vault(self._deadline, active=True)
         if response.status == _FORBIDDEN:
             raise self._denied()
-        found = body(response)
-        if response.status == _OK or (response.status == _NOT_FOUND and "data" in found):
-            return found
-        if response.status == _NOT_FOUND and found.get("errors") == []:
+        document = body(response)
+        if response.status == _OK or (response.status == _NOT_FOUND and "data" in document):
+            return document
+        if response.status == _NOT_FOUND and document.get("errors") == []:
             return None
         raise self._not_kv2()
 
@@ -358,8 +364,8 @@ def _taken() -> Taken:
     return Taken(SYSTEM, "another client wrote the credential concurrently")
 
 
-def _data(found: Mapping[str, Any]) -> dict[str, Any]:
-    data = found.get("data")
+def _data(document: Mapping[str, Any]) -> dict[str, Any]:
+    data = document.get("data")
     return data if isinstance(data, dict) else {}
 
 
@@ -382,7 +388,8 @@ def _reserved_owner(values: object) -> dict[str, str]:
 def _credentials(values: object, prefix: str = "") -> Credentials | None:
     if not isinstance(values, dict):
         return None
-    username, password = values.get(f"{prefix}username"), values.get(f"{prefix}password")
+    username = values.get(f"{prefix}username")
+    password = values.get(f"{prefix}password")
     if isinstance(username, str) and isinstance(password, str) and username and password:
         return Credentials(username, password)
     return None

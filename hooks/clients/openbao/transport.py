@@ -31,7 +31,9 @@ OpenBao has no header to force forwarding, and Vault rejects its own unless the 
 """
 _HEALTH = "sys/health"
 _ALWAYS_OK_QUERY = "standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
-_FIRST_REDIRECT, _FIRST_CLIENT_ERROR, _FIRST_SERVER_ERROR = 300, 400, 500
+_FIRST_REDIRECT = 300
+_FIRST_CLIENT_ERROR = 400
+_FIRST_SERVER_ERROR = 500
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,9 +42,9 @@ class OpenBaoRequest:
 
     Attributes:
         method: the HTTP method.
-        path: relative to /v1.
-        body: sent as JSON.
-        query: such as "version=2".
+        path: the URL's path, relative to /v1.
+        body: the content, which is sent as JSON.
+        query: the query string, such as "version=2".
         active: force the active node to respond. The response is wrapped, so it shows only whether
             a value exists.
     """
@@ -80,7 +82,8 @@ class Transport:
         if token:
             headers["X-Vault-Token"] = token
         content = None if request.body is None else json.dumps(request.body).encode()
-        target = f"/v1/{quote(request.path)}" + (request.query and f"?{request.query}")
+        query = f"?{request.query}" if request.query else ""
+        target = f"/v1/{quote(request.path)}{query}"
         call = Call(request.method, target, headers, content)
         response = self._server.send(call, deadline.timeout(SYSTEM))
         self._has_responded = True
@@ -144,20 +147,21 @@ def body(response: HttpResponse) -> dict[str, Any]:
         Misconfigured: it has none, so the server is not OpenBao.
     """
     try:
-        found = json.loads(response.content)
+        parsed = json.loads(response.content)
     except ValueError:
-        found = None
-    if not isinstance(found, dict):
+        parsed = None
+    if not isinstance(parsed, dict):
         raise Misconfigured(
             SYSTEM,
             "invalid response: check OPENBAO_ADDRESS",
             code=str(response.status),
         )
-    return found
+    return parsed
 
 
 def _status_error(response: HttpResponse) -> EffectError:
-    status, code = response.status, str(response.status)
+    status = response.status
+    code = str(response.status)
     if status in _RETRYABLE_STATUSES or status >= _FIRST_SERVER_ERROR:
         return Unavailable(
             SYSTEM, _unavailable_detail(response), code=code, retry_after=response.retry_after

@@ -206,8 +206,8 @@ def lockout_fix(error: EffectError, database: str, *roles: str) -> str:
     """Return the fix for a failed login that an owner can cause, or nothing for any other.
 
     Args:
-        error: of the login.
-        database: the one that it was for.
+        error: the error with which the login failed.
+        database: the database that the role tried to connect to.
         roles: the account's original role, then the one that logged in.
     """
     place = f"DATABASE {quote(database)}"
@@ -255,7 +255,7 @@ def _lacks_preload(error: psycopg.Error) -> bool:
 
 
 def _of_client(error: psycopg.Error, doing: str) -> EffectError:
-    """No SQLSTATE: the connection broke, or psycopg could not send a value."""
+    """Translate an error without a SQLSTATE: a broken connection, or an unsendable value."""
     if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
         return Unavailable(SYSTEM, f"{doing}: {LOST}")
     return Misconfigured(SYSTEM, f"{doing}: a value cannot be sent to the server")

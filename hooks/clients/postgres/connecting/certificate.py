@@ -37,7 +37,8 @@ NO_CONNECTION = (
 
 # OpenSSL's verification results X509_V_ERR_CERT_NOT_YET_VALID and _HAS_EXPIRED.
 # They do not tell which certificate of the chain is meant.
-_NOT_YET_VALID, _HAS_EXPIRED = 9, 10
+_NOT_YET_VALID = 9
+_HAS_EXPIRED = 10
 # X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT: the chain ends at a trusted CA that is not self-signed.
 _NO_ISSUER_OF_CA = 2
 
@@ -114,21 +115,19 @@ def _ask_for_tls(plain: socket.socket, seconds: float) -> None:
 
 
 def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectError:
-    kind: type[EffectError]
     match error:
         case ssl.SSLCertVerificationError():
-            kind, text = Refused, _not_verified(error.verify_code, context)
+            return Refused(SYSTEM, _not_verified(error.verify_code, context))
         case TimeoutError():
-            kind, text = Unavailable, "no answer in time while connecting"
+            return Unavailable(SYSTEM, "no answer in time while connecting")
         case ssl.SSLEOFError() | ssl.SSLZeroReturnError():
-            kind, text = Unavailable, "the server ended the TLS handshake"
+            return Unavailable(SYSTEM, "the server ended the TLS handshake")
         case ssl.SSLError():
-            kind, text = Refused, "the TLS handshake failed"
+            return Refused(SYSTEM, "the TLS handshake failed")
         case OSError():
-            kind, text = Unavailable, NO_CONNECTION
+            return Unavailable(SYSTEM, NO_CONNECTION)
         case _:
-            kind, text = Misconfigured, "the host is not a name that TLS can ask for"
-    return kind(SYSTEM, text)
+            return Misconfigured(SYSTEM, "the host is not a name that TLS can ask for")
 
 
 def _not_verified(code: int, context: ssl.SSLContext) -> str:
@@ -162,7 +161,8 @@ def _address(text: str) -> str | None:
 
 def _matches(pattern: str, host: str) -> bool:
     """Match a DNS name; a wildcard covers exactly the left-most label."""
-    pattern, host = pattern.lower(), host.lower()
+    pattern = pattern.lower()
+    host = host.lower()
     if not pattern.startswith("*."):
         return pattern == host
     label, dot, rest = host.partition(".")
