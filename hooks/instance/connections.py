@@ -37,7 +37,8 @@ def awaits_standby(facts: Facts) -> bool:
 
 def largest_user(admin: Admin) -> list[str]:
     """Name the Tenant or unmanaged role with the most sessions, and the fix."""
-    usage, totals = admin.limits.usage(), Counter[str]()
+    usage = admin.limits.usage()
+    totals = Counter[str]()
     for tenant, role, sessions in usage:
         totals[tenant or role] += sessions
     for name, _ in totals.most_common(1):
@@ -56,10 +57,10 @@ def accounts(admin: Admin, uid: str, options: InstanceOptions) -> list[AccountLi
 
 
 def corrections(
-    found: Sequence[AccountLimits], options: InstanceOptions
+    managed: Sequence[AccountLimits], options: InstanceOptions
 ) -> Iterator[SetConnectionLimit]:
     """Yield an action for each account that does not have its limit."""
-    for account in found:
+    for account in managed:
         limit = options.limit_for(account.namespace, account.tenant)
         if limit is not None and account.limits != {limit}:
             yield SetConnectionLimit(account.role, limit)

@@ -25,17 +25,18 @@ _NO_SWEEP = 1e9
 """A sweep interval, in seconds, with which no sweep is ever due."""
 
 
-def diagnose(found: Manifest, services: Services, config: Config) -> Diagnosis:
+def diagnose(instance: Manifest, services: Services, config: Config) -> Diagnosis:
     """Observe and evaluate an Instance as a sync does, without changing anything."""
-    if manifests.deleting(found):
-        return KIND.by_status(found)
-    spec = parse(found)
+    if manifests.deleting(instance):
+        return KIND.by_status(instance)
+    spec = parse(instance)
     if not isinstance(spec, Spec):
         return diagnosis.invalid(INVALID_SPEC, spec)
     with ExitStack() as stack:
         session = InstanceSession(services, config.controller_namespace, stack)
-        session.manifest = found
-        observed, options = facts.gather(spec, session, _NO_SWEEP), InstanceOptions.of(found)
+        session.manifest = instance
+        observed = facts.gather(spec, session, _NO_SWEEP)
+        options = InstanceOptions.of(instance)
         decision = gates.evaluate(observed)
         roles = ""
         if isinstance(gates.ignoring_maintenance(decision).verdict, Met):
@@ -50,21 +51,23 @@ def diagnose(found: Manifest, services: Services, config: Config) -> Diagnosis:
             )
             observed = replace(observed, connection_notes=notes)
     decision = warnings.with_warnings(decision, observed, options)
-    why = diagnosis.of_decision(gates.GATES, decision, found, services.now)
+    why = diagnosis.of_decision(gates.GATES, decision, instance, services.now)
     doing = f"setting the connection limit of role {roles}"
-    return diagnosis.with_pending_action(why, doing, found) if roles else why
+    return diagnosis.with_pending_action(why, doing, instance) if roles else why
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
+def next_steps(instance: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:
     """Yield the commands to run next."""
-    name, spec, remedy = manifests.name(found), found["spec"], why.next_step()
+    name = manifests.name(instance)
+    spec = instance["spec"]
+    remedy = why.next_step()
     if remedy is Remedy.EDIT:
         yield f"kubectl edit pginstance {name}"
-    elif manifests.deleting(found):
+    elif manifests.deleting(instance):
         yield f"kubectl get pgtenant -A --field-selector spec.instanceRef={name}"
         yield f"kubectl get pglogin -A --field-selector status.instance={name}"
     elif remedy is Remedy.INSPECT_CERTIFICATE:
-        endpoint = endpoint_of(found)
+        endpoint = endpoint_of(instance)
         where = endpoint.host if endpoint.follows_host else endpoint.hostaddr
         yield f"openssl s_client -starttls postgres -connect {where}:{endpoint.port} -showcerts"
     elif remedy is Remedy.REPLACE_CREDENTIALS:

@@ -33,7 +33,7 @@ class Facts:
         hand_over: the statement that grants the admin role the Tenant roles that a previous admin
             role created. Empty if it can administer them all.
         leftover_logins: the statements that disable each login without an object.
-        replication_slots: those without a consumer in the databases of its Tenants.
+        replication_slots: the slots without a consumer in the databases of its Tenants.
         connection_notes: the largest user of a full server, and problems with limits or addresses.
     """
 
@@ -88,8 +88,8 @@ def _inherited(spec: Spec, session: InstanceSession) -> tuple[str, ...]:
 
 
 def _replication_slots(spec: Spec, session: InstanceSession) -> tuple[ReplicationSlot, ...]:
-    found = session.admin().inventory.inactive_replication_slots()
-    return tuple(slot for slot in found if slot.instance_uid == spec.uid)
+    inactive = session.admin().inventory.inactive_replication_slots()
+    return tuple(slot for slot in inactive if slot.instance_uid == spec.uid)
 
 
 def _sweep(

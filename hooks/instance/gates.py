@@ -60,7 +60,8 @@ def admin_secret_readable(facts: Facts) -> Verdict[Action]:
 
 def server_authenticated(facts: Facts) -> Verdict[Action]:
     """The server's certificate is trusted, and with verify-full covers host and hostaddr."""
-    certificate, endpoint = facts.certificate, facts.spec.endpoint
+    certificate = facts.certificate
+    endpoint = facts.spec.endpoint
     if isinstance(certificate, EffectError):
         failed = Wait.on(certificate, reason=_reason(certificate))
         return replace(failed, remedy=Remedy.INSPECT_CERTIFICATE)
@@ -69,10 +70,11 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
     missing = _uncovered(certificate, endpoint.host, endpoint.hostaddr)
     if missing:
         managed = 'on a managed server set spec.endpoint.hostaddr to "0.0.0.0"; on your own '
+        alternative = managed if certificate.covers_host else ""
         return Stuck(
             AUTHENTICATION_FAILED,
             f"the server's certificate does not cover {' and '.join(missing)}:"
-            f" {managed * certificate.covers_host}issue one with both host and hostaddr as subject"
+            f" {alternative}issue one with both host and hostaddr as subject"
             " alternative names, or correct spec.endpoint",
             Remedy.INSPECT_CERTIFICATE,
         )

@@ -65,9 +65,8 @@ class InstanceHooks:
             return Response(acknowledge_sync_request(reported, parent), recheck=MAX_BACKOFF_MANUAL)
         result = self._reconcile(spec, parent, services)
         was_ready = manifests.condition(parent, "Ready").get("status") == "True"
-        if (
-            was_ready and result.decision.inconclusive
-        ):  # one failed read must not affect all Tenants
+        # One failed read must not affect all Tenants.
+        if was_ready and result.decision.inconclusive:
             result = self._reconcile(spec, parent, services)
         previous = manifests.status(parent)
         if result.busy and is_current(parent):
@@ -91,16 +90,17 @@ class InstanceHooks:
         self, observed: Facts, options: InstanceOptions, services: Services
     ) -> tuple[str, ...]:
         """Enforce the limits in the reserved session, and return the problems to report."""
-        spec, credentials, notes = observed.spec, observed.credentials, []
+        spec = observed.spec
+        credentials = observed.credentials
+        notes = []
         assert isinstance(credentials, Credentials)  # noqa: S101  the server was contacted
         target = spec.endpoint, credentials
         start_time = observed.server.start_time if isinstance(observed.server, ServerInfo) else ""
         try:
             with self._reserved.use(spec.name, target, start_time, services) as admin:
                 is_full = connections.is_full(observed)
-                if connections.awaits_standby(observed) or (
-                    is_full and admin.server().awaits_standby
-                ):
+                awaits_standby = connections.awaits_standby(observed)
+                if awaits_standby or (is_full and admin.server().awaits_standby):
                     admin.release_waiting_sessions()
                     return (NO_STANDBY,) if is_full else ()
                 if is_full:
@@ -138,9 +138,9 @@ class InstanceHooks:
                 )
             )
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, manifest: Manifest, services: Services) -> Diagnosis:
         """Diagnose an Instance without changing anything."""
-        return explain.diagnose(found, services, self._config)
+        return explain.diagnose(manifest, services, self._config)
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Wait until no Tenant or login uses the Instance. Nothing on the server changes."""
@@ -198,5 +198,5 @@ def _blocking_logins(name: str, services: Services) -> str:
     )
 
 
-def _name(found: Manifest) -> str:
-    return f"{manifests.namespace(found)}/{manifests.name(found)}"
+def _name(manifest: Manifest) -> str:
+    return f"{manifests.namespace(manifest)}/{manifests.name(manifest)}"

@@ -22,8 +22,8 @@ def find(instance_uid: str, session: InstanceSession) -> dict[str, str]:
         listed = session.services.kubernetes.list(LOGINS)
         missing -= {(manifests.namespace(each), manifests.name(each)) for each in listed}
     # Read again, because a deletion may have completed in between.
-    found = inventory.enabled_logins(instance_uid) if missing else {}
-    return {"/".join(key): _disable(roles) for key, roles in found.items() if key in missing}
+    enabled = inventory.enabled_logins(instance_uid) if missing else {}
+    return {"/".join(key): _disable(roles) for key, roles in enabled.items() if key in missing}
 
 
 def _disable(roles: Iterable[str]) -> str:

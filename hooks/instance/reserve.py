@@ -49,7 +49,8 @@ class ReservedSessions:
             if kept and kept.target == target and start_time in {"", kept.start_time}:
                 with suppress(Unavailable):
                     kept.admin.resume(services.deadline)
-                    admin, start_time = kept.admin, kept.start_time
+                    admin = kept.admin
+                    start_time = kept.start_time
             if admin is None:
                 stack.close()
                 admin = stack.enter_context(services.postgres.administer(*target))

@@ -43,10 +43,10 @@ def unknown_exceptions(
 
     def is_missing(key: str) -> bool:
         namespace, _, name = key.partition("/")
-        found = read_or_error(lambda: services.kubernetes.get(TENANTS, name, namespace))
-        if isinstance(found, EffectError):
+        tenant = read_or_error(lambda: services.kubernetes.get(TENANTS, name, namespace))
+        if isinstance(tenant, EffectError):
             return False
-        return found is None or manifests.spec_text(found, "instanceRef") != instance
+        return tenant is None or manifests.spec_text(tenant, "instanceRef") != instance
 
     registered = {f"{each.namespace}/{each.tenant}" for each in accounts}
     others = (key for key in options.connection_limit_exceptions or () if key not in registered)
@@ -60,9 +60,11 @@ def reachable_standby(
 ) -> list[str]:
     """Report a standby among the addresses of the host that Secrets name."""
     assert isinstance(facts.credentials, Credentials)  # noqa: S101  the server was contacted
-    if options.client_endpoint or not services.postgres.has_standby_address(
-        facts.spec.endpoint, facts.credentials, primary=admin.adoption.server_address()
-    ):
+    if options.client_endpoint:
+        return []
+    endpoint = facts.spec.endpoint
+    primary = admin.adoption.server_address()
+    if not services.postgres.has_standby_address(endpoint, facts.credentials, primary=primary):
         return []
     problem = "spec.endpoint.host also resolves to a standby, where applications cannot write"
     fix = "use a name of the primary alone, or have them set target_session_attrs=read-write"
