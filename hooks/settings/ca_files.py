@@ -12,6 +12,7 @@ from hooks.core.contract import MAX_CA_KIB
 _CERTIFICATE = re.compile(
     r"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----.+?-----END \1-----", re.DOTALL
 )
+"""One PEM block, such as `-----BEGIN CERTIFICATE-----` up to `-----END CERTIFICATE-----`."""
 
 _log = structlog.get_logger(__name__)
 
@@ -29,10 +30,10 @@ def certificates_for_secrets(path: Path) -> str:
         OSError: the file cannot be read.
         ValueError: the certificates exceed the size limit.
     """
-    found = certificates(path)
-    if len(found) > MAX_CA_KIB * 1024:
+    bundle = certificates(path)
+    if len(bundle) > MAX_CA_KIB * 1024:
         raise ValueError(f"has more than {MAX_CA_KIB} KiB of certificates: include only your CA")
-    return found
+    return bundle
 
 
 class CaCertificates:
@@ -50,12 +51,13 @@ class CaCertificates:
         """Return the current certificates."""
         problem = ""
         try:
-            found = certificates_for_secrets(self._path)
-            problem = "" if found else "has no certificate"
+            bundle = certificates_for_secrets(self._path)
+            problem = "" if bundle else "has no certificate"
         except (OSError, ValueError) as error:
-            found, problem = "", str(error)
+            bundle = ""
+            problem = str(error)
         if problem and problem != self._last_problem:
             _log.warning("ca_file_unusable", path=str(self._path), problem=problem)
         self._last_problem = problem
-        self._last_valid = found or self._last_valid
+        self._last_valid = bundle or self._last_valid
         return self._last_valid

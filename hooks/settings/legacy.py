@@ -23,7 +23,7 @@ _SETTING_PREFIX = re.compile("(OPENBAO|DRUID|INIT_SQL|SERVE|HOOK_TOKEN|SECRET_ST
 _SERVICE_VARIABLE = re.compile(
     r".*_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_.*)?)"
 )
-"""The variables that Kubernetes sets for each Service in the namespace, such as `openbao`."""
+"""The variables that Kubernetes sets for each Service, such as `OPENBAO_PORT_8200_TCP_ADDR`."""
 
 
 def translate_resources(given: Mapping[str, str]) -> dict[str, str]:

@@ -203,7 +203,9 @@ class Settings(BaseModel):
 
 def _format_problem(name: str, message: str) -> str:
     text = message.removeprefix("Value error, ")
-    return f"{name}: {'is required' if text == 'Field required' else text[:1].lower() + text[1:]}"
+    if text == "Field required":
+        return f"{name}: is required"
+    return f"{name}: {text[:1].lower()}{text[1:]}"
 
 
 def _default(name: str) -> str:
@@ -227,8 +229,8 @@ def _combination_problems(given: Mapping[str, str]) -> Iterator[str]:
     tenants = given.get("SERVE_POSTGRESQL") != "false"
     if tenants or "OPENBAO_AUTH" in given:
         yield from _auth_problems(given)
-    for name in REQUIRED_FOR_TENANTS if tenants else ():
-        if name not in given:
+    for name in REQUIRED_FOR_TENANTS:
+        if tenants and name not in given:
             yield f"{name}: is required unless SERVE_POSTGRESQL is false"
 
 
@@ -257,7 +259,7 @@ class Setting:
     """A variable as the documentation lists it; `default` is empty if it has none.
 
     Attributes:
-        required: "yes", or the condition under which it is, or empty.
+        required: "yes", the condition under which it is required, or empty if it is optional.
     """
 
     name: str

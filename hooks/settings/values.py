@@ -13,6 +13,7 @@ from hooks.core.durations import GO_AMOUNT
 from hooks.settings.ca_files import certificates_for_secrets
 
 _DNS_LABEL = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
+"""One part of a DNS name, such as `team-a`."""
 
 
 def split_commas(text: object) -> object:
