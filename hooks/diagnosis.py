@@ -20,6 +20,9 @@ NOT_CALLED = "NotCalled"
 """The reason for an object that has never been synced."""
 _ALL_PASSED = "all checks passed"
 
+StepState = Literal["passed", "holds", "later"]
+"""The first unmet step holds up the later ones. Scripts may match these words in `-o json`."""
+
 
 @dataclass(frozen=True, slots=True)
 class Step:
@@ -31,7 +34,7 @@ class Step:
 
     name: str
     requirement: str
-    state: Literal["passed", "holds", "later"]
+    state: StepState
     unchecked: str = ""
 
 
@@ -77,21 +80,21 @@ class Diagnosis:
         return next((step.name for step in self.steps if step.state == "holds"), "")
 
 
-def ready_of(found: Manifest) -> Manifest:
+def ready_of(manifest: Manifest) -> Manifest:
     """Return the Ready condition of the last sync."""
-    return manifests.condition(found, READY)
+    return manifests.condition(manifest, READY)
 
 
-def _by_status(found: Manifest) -> Diagnosis:
-    ready = ready_of(found)
+def _by_status(manifest: Manifest) -> Diagnosis:
+    ready = ready_of(manifest)
     if not ready.get("reason"):
         return never_synced()
-    return Diagnosis(ready_from_status(ready), details=reported_warning(found))
+    return Diagnosis(ready_from_status(ready), details=reported_warning(manifest))
 
 
-def reported_warning(found: Manifest) -> dict[str, str]:
+def reported_warning(manifest: Manifest) -> dict[str, str]:
     """Return the Warning condition of an object, as the details of a diagnosis."""
-    warning = manifests.condition(found, report.WARNING).get("message")
+    warning = manifests.condition(manifest, report.WARNING).get("message")
     return {"warning": str(warning)} if warning else {}
 
 
@@ -138,23 +141,23 @@ def invalid(reason: str, problems: Sequence[str]) -> Diagnosis:
 
 
 def of_decision(
-    gates: Sequence[Gate[F, A]], decision: Decision[A], found: Manifest, now: datetime
+    gates: Sequence[Gate[F, A]], decision: Decision[A], manifest: Manifest, now: datetime
 ) -> Diagnosis:
     """Return the diagnosis for a decision."""
     if isinstance(decision.verdict, Wait):  # a grace period would only hide the cause
         decision = replace(decision, verdict=replace(decision.verdict, grace=0))
-    ready = report.ready_condition(decision, ready_of(found), met=_ALL_PASSED, now=now)
+    ready = report.ready_condition(decision, ready_of(manifest), met=_ALL_PASSED, now=now)
     warning = decision.verdict.note if isinstance(decision.verdict, Met) else ""
     details = {"warning": warning} if warning else {}
     why = Diagnosis(ready, gate_steps(gates, decision), remedy=decision.remedy, details=details)
-    return with_next_attempt(why, decision, found)
+    return with_next_attempt(why, decision, manifest)
 
 
-def with_next_attempt(why: Diagnosis, decision: Decision[A], found: Manifest) -> Diagnosis:
+def with_next_attempt(why: Diagnosis, decision: Decision[A], manifest: Manifest) -> Diagnosis:
     """Add what the next sync does, where the status does not show that."""
     match decision.verdict:
         case Act(message=doing) if why.ready.status != "False":
-            return with_pending_action(why, doing, found)
+            return with_pending_action(why, doing, manifest)
         case Act(message=doing) | Wait(reason="Reconciling", inconclusive=False, message=doing):
             shown = why.ready.reason == RECONCILING or doing in why.ready.message
             return why if shown else replace(why, notes=(f"The next sync tries again: {doing}",))
@@ -162,9 +165,9 @@ def with_next_attempt(why: Diagnosis, decision: Decision[A], found: Manifest) ->
             return why
 
 
-def with_pending_action(why: Diagnosis, doing: str, found: Manifest) -> Diagnosis:
+def with_pending_action(why: Diagnosis, doing: str, manifest: Manifest) -> Diagnosis:
     """Report that an action has not begun, unless a condition of the last sync mentions it."""
-    conditions = manifests.status(found).get("conditions") or ()
+    conditions = manifests.status(manifest).get("conditions") or ()
     if any(doing in str(each.get("message")) for each in conditions):
         return why
     message = f"a sync is needed, which starts with: {doing}"
@@ -195,14 +198,19 @@ def gate_steps(gates: Sequence[Gate[F, A]], decision: Decision[A]) -> tuple[Step
 def steps(named: Sequence[tuple[str, str]], held: int) -> tuple[Step, ...]:
     """Return steps, of which the one at index `held` is the first unmet."""
     return tuple(
-        Step(name, requirement, "passed" if at < held else "holds" if at == held else "later")
-        for at, (name, requirement) in enumerate(named)
+        Step(name, requirement, _state(at, held)) for at, (name, requirement) in enumerate(named)
     )
 
 
-def kubectl(found: Manifest) -> str:
+def _state(index: int, held: int) -> StepState:
+    if index < held:
+        return "passed"
+    return "holds" if index == held else "later"
+
+
+def kubectl(manifest: Manifest) -> str:
     """Return the start of a kubectl command for the namespace of an object."""
-    return f"kubectl -n {manifests.namespace(found)}"
+    return f"kubectl -n {manifests.namespace(manifest)}"
 
 
 def replace_credentials(namespace: str, name: str, user: str, password: str) -> Iterator[str]:

@@ -80,11 +80,34 @@ NOT_ALLOWED = (
 )
 
 
-def text(kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namespace: str) -> str:
+def text(kind: ExplainedKind, manifest: Manifest, why: Diagnosis, controller_namespace: str) -> str:
     """Format a diagnosis for a terminal of 80 columns."""
-    ready, before = why.ready, kind.ready(found)
+    ready = why.ready
+    before = kind.ready(manifest)
     is_reported = before.get("status") == ready.status
-    lines = [*_wrapped("", _heading(kind, found, ready, before if is_reported else {})), ""]
+    heading = _heading(kind, manifest, ready, before if is_reported else {})
+    lines = [*_wrapped("", heading), ""]
+    lines += _checks(why)
+    if commands := _commands(kind, manifest, why, controller_namespace):
+        if lines[-1]:
+            lines.append("")
+        lines.append("Next:")
+        lines += [f"  {_excerpt(each)}" for each in commands]
+    lines += _details(why)
+    observed = manifests.status(manifest).get("observedGeneration")
+    is_outdated = kind is not CLUSTER and observed != manifests.generation(manifest)
+    has_result = ready.reason != NOT_CALLED and why.is_observed
+    if has_result and (not is_reported or is_outdated):
+        lines += ["", *_wrapped("", STATUS_OUTDATED)]
+    if why.footer:
+        lines += ["", why.footer]
+    return "\n".join(lines) + "\n"
+
+
+def _checks(why: Diagnosis) -> list[str]:
+    """Return the lines of the checks, with the result below the first unmet one."""
+    ready = why.ready
+    lines = []
     result = _wrapped("   ", f"{ready.reason}: {ready.message}")
     for note in why.notes:
         result += _wrapped("   ", note)
@@ -105,16 +128,7 @@ def text(kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namesp
         lines += result
     elif not why.unmet_gate and (ready.reason != READY or why.notes):
         lines += ["", *result]
-    if commands := _commands(kind, found, why, controller_namespace):
-        lines += [*([""] if lines[-1] else []), "Next:"]
-        lines += [f"  {_excerpt(each)}" for each in commands]
-    lines += _details(why)
-    observed = manifests.status(found).get("observedGeneration")
-    is_outdated = kind is not CLUSTER and observed != manifests.generation(found)
-    if (not is_reported or is_outdated) and ready.reason != NOT_CALLED and why.is_observed:
-        lines += ["", *_wrapped("", STATUS_OUTDATED)]
-    lines += ["", why.footer] if why.footer else []
-    return "\n".join(lines) + "\n"
+    return lines
 
 
 def _details(why: Diagnosis) -> list[str]:
@@ -126,49 +140,51 @@ def _details(why: Diagnosis) -> list[str]:
 
 
 def _commands(
-    kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namespace: str
+    kind: ExplainedKind, manifest: Manifest, why: Diagnosis, controller_namespace: str
 ) -> tuple[str, ...]:
     """Return the commands to run next, and the page to read."""
-    trigger = _trigger_sync(kind, found, why)
+    trigger = _trigger_sync(kind, manifest, why)
     if why.ready.status == "True":
         return trigger
     # Nothing is in progress yet, so the usual advice to watch would not help.
     is_waiting = why.needs_sync and why.ready.status == "Unknown"
-    steps = () if is_waiting else kind.next_steps(found, why, controller_namespace)
+    steps = () if is_waiting else kind.next_steps(manifest, why, controller_namespace)
     return (*why.commands, *steps, *trigger, _page(kind, why))
 
 
-def _trigger_sync(kind: ExplainedKind, found: Manifest, why: Diagnosis) -> tuple[str, ...]:
+def _trigger_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> tuple[str, ...]:
     """Return the command that triggers a sync, if that sync would do something."""
     if PAUSED in why.details or not (why.notes or why.needs_sync):
         return ()
     if kinds.BY_NAME[kind.name] in kinds.POSTGRESQL:
-        return (_plugin_command("sync", kind, found),)
-    target = f"{kind.short} {shlex.quote(manifests.name(found))}"
-    return (f"{kubectl(found)} annotate {target} {SYNC_REQUEST}=$(date +%s) --overwrite",)
+        return (_plugin_command("sync", kind, manifest),)
+    target = f"{kind.short} {shlex.quote(manifests.name(manifest))}"
+    return (f"{kubectl(manifest)} annotate {target} {SYNC_REQUEST}=$(date +%s) --overwrite",)
 
 
-def _plugin_command(command: str, kind: ExplainedKind, found: Manifest) -> str:
-    namespace = ["-n", manifests.namespace(found)] if kind.namespaced else []
-    words = [command, f"{kind.short}/{manifests.name(found)}", *namespace]
+def _plugin_command(command: str, kind: ExplainedKind, manifest: Manifest) -> str:
+    namespace = ["-n", manifests.namespace(manifest)] if kind.namespaced else []
+    words = [command, f"{kind.short}/{manifests.name(manifest)}", *namespace]
     return f"{messages.PLUGIN} {shlex.join(words)}"
 
 
-def _heading(kind: ExplainedKind, found: Manifest, ready: Condition, before: Manifest) -> str:
-    subject, good = f"{kind.name} {_qualified_name(found)}", "Ready"
+def _heading(kind: ExplainedKind, manifest: Manifest, ready: Condition, before: Manifest) -> str:
+    subject = f"{kind.name} {_qualified_name(manifest)}"
+    good = "Ready"
     if kind is CLUSTER:
-        subject, good = f"The SQL of {subject}", "applied"
+        subject = f"The SQL of {subject}"
+        good = "applied"
     how = good if ready.status == "True" else f"not {good}"
     if ready.reason == DEFERRED_TO_OPERATOR:  # which may have applied it already
         how = "left to Crunchy's operator"
     when = before.get("lastTransitionTime")
     since = f" since {when}" if when else ""
-    deleting = ", and is being deleted" if manifests.deleting(found) else ""
+    deleting = ", and is being deleted" if manifests.deleting(manifest) else ""
     return f"{subject} is {how}{since}{deleting}."
 
 
-def _qualified_name(found: Manifest) -> str:
-    return "/".join(filter(None, (manifests.namespace(found), manifests.name(found))))
+def _qualified_name(manifest: Manifest) -> str:
+    return "/".join(filter(None, (manifests.namespace(manifest), manifests.name(manifest))))
 
 
 def _excerpt(words: str) -> str:
@@ -228,12 +244,12 @@ def main(arguments: argparse.Namespace) -> int:
     telemetry.setup("error", stream=sys.stderr)
     try:
         kind, namespace, name = _parse_target(arguments)
-        found, why, controller_namespace = _diagnose(kind, namespace, name, arguments)
+        manifest, why, controller_namespace = _diagnose(kind, namespace, name, arguments)
     except (NoSuchObject, names.Misnamed, EffectError) as error:
         return print_errors(str(error))
-    shown = text(kind, found, why, controller_namespace)
+    shown = text(kind, manifest, why, controller_namespace)
     if arguments.output == "json":
-        shown = json.dumps(_document(kind, found, why, controller_namespace), indent=2) + "\n"
+        shown = json.dumps(_document(kind, manifest, why, controller_namespace), indent=2) + "\n"
     print(shown, end="")  # noqa: T201  CLI output
     return 0 if why.ready.status == "True" else EXIT_FAILURE
 
@@ -246,7 +262,9 @@ def _parse_target(arguments: argparse.Namespace) -> tuple[ExplainedKind, str, st
     if len(named) != 1:
         raise NoSuchObject(f"name one object as TYPE/NAME, or run {messages.PLUGIN} why")
     kind = next(each for each in KINDS if each.name == named[0].kind.name)
-    return kind, (namespace or "") if kind.namespaced else "", named[0].name
+    if namespace is None or not kind.namespaced:
+        namespace = ""
+    return kind, namespace, named[0].name
 
 
 def _diagnose(
@@ -266,17 +284,17 @@ def _diagnose(
         kubernetes = server.bind(Deadline())
         if kind.namespaced:
             namespace = namespace or server.account.namespace
-        found = _read(kubernetes, kind, namespace, name)
-        why = with_store(from_outside(kind, found, kubernetes), found, kubernetes, None)
+        manifest = _read(kubernetes, kind, namespace, name)
+        why = with_store(from_outside(kind, manifest, kubernetes), manifest, kubernetes, None)
         if arguments.controller_stopped:  # the plugin has said so, and no Pod can tell more
-            return found, replace(why, footer=""), DEFAULT_NAMESPACE
-        return found, _with_stall(kind, found, why), DEFAULT_NAMESPACE
+            return manifest, replace(why, footer=""), DEFAULT_NAMESPACE
+        return manifest, _with_stall(kind, manifest, why), DEFAULT_NAMESPACE
     if kind.namespaced and not namespace:
         raise NoSuchObject(f"name the {kind.name} as NAME -n NAMESPACE")
-    found, why = _diagnose_in_pod(kind, namespace, name, settings)
+    manifest, why = _diagnose_in_pod(kind, namespace, name, settings)
     if settings.paused:
         why = replace(why, details={**why.details, PAUSED: messages.PAUSED})
-    return found, why, settings.controller_namespace
+    return manifest, why, settings.controller_namespace
 
 
 def _settings() -> Settings | None:
@@ -287,17 +305,19 @@ def _settings() -> Settings | None:
         return None
 
 
-def _with_stall(kind: ExplainedKind, found: Manifest, why: Diagnosis) -> Diagnosis:
+def _with_stall(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> Diagnosis:
     """Name a paused or stopped controller as a possible cause, since a team cannot check that."""
     if kind is CLUSTER and why.is_observed:
-        is_stalled = why.ready.reason not in (NOT_CALLED, kind.ready(found).get("reason"))
+        is_stalled = why.ready.reason not in (NOT_CALLED, kind.ready(manifest).get("reason"))
     else:
-        is_outdated = kind is not CLUSTER and freshness.is_outdated(found)
+        is_outdated = kind is not CLUSTER and freshness.is_outdated(manifest)
         is_stalled = is_outdated or why.ready.reason == NOT_CALLED
     if not is_stalled:
         return why
     state = (
-        "the status predates the object's last change; " if kind.ready(found).get("reason") else ""
+        "the status predates the object's last change; "
+        if kind.ready(manifest).get("reason")
+        else ""
     )
     return replace(why, details={**why.details, CONTROLLER: state + freshness.NOT_SYNCED})
 
@@ -307,25 +327,25 @@ def _diagnose_in_pod(
 ) -> tuple[Manifest, Diagnosis]:
     deadline = Deadline(settings.request_seconds)
     kubernetes = connect(settings.kubeconfig).bind(deadline)
-    found = _read(kubernetes, kind, namespace, name)
+    manifest = _read(kubernetes, kind, namespace, name)
     if kind.from_outside is not None:
-        return found, from_outside(kind, found, kubernetes)
+        return manifest, from_outside(kind, manifest, kubernetes)
     controllers = wiring.all_controllers(settings, telemetry.Effects(telemetry.Metrics()))
     hooks = next(each for _, each in controllers if each.kind is kind)
     services = wiring.services(settings)(deadline)
-    why = _or_status(kind, found, lambda: hooks.explain(found, services))
-    return found, with_store(why, found, kubernetes, settings)
+    why = _or_status(kind, manifest, lambda: hooks.explain(manifest, services))
+    return manifest, with_store(why, manifest, kubernetes, settings)
 
 
 def _document(
-    kind: ExplainedKind, found: Manifest, why: Diagnosis, controller_namespace: str
+    kind: ExplainedKind, manifest: Manifest, why: Diagnosis, controller_namespace: str
 ) -> Manifest:
     """Return the diagnosis for `-o json`."""
     unchecked = [f"{step.name}: {step.unchecked}" for step in why.steps if step.unchecked]
     return {
         "kind": kind.name,
-        "namespace": manifests.namespace(found),
-        "name": manifests.name(found),
+        "namespace": manifests.namespace(manifest),
+        "name": manifests.name(manifest),
         "ready": why.ready.status,
         "reason": why.ready.reason,
         "message": why.ready.message,
@@ -333,35 +353,36 @@ def _document(
             {"name": JSON_GATE_NAMES.get(step.name, step.name), "state": step.state}
             for step in why.steps
         ],
-        "next": list(_commands(kind, found, why, controller_namespace)),
+        "next": list(_commands(kind, manifest, why, controller_namespace)),
         "notes": [*unchecked, *why.notes],
         **why.details,
     }
 
 
-def from_outside(kind: ExplainedKind, found: Manifest, kubernetes: Kubernetes) -> Diagnosis:
+def from_outside(kind: ExplainedKind, manifest: Manifest, kubernetes: Kubernetes) -> Diagnosis:
     """Diagnose an object with the Kubernetes API alone, without access to the servers."""
     if kind.from_outside is not None:
-        diagnose, now = kind.from_outside, datetime.now(UTC)  # noqa: TID251  a command has no request time
-        return _or_status(kind, found, lambda: diagnose(found, kubernetes, now))
-    command = _plugin_command("why", kind, found)
+        diagnose = kind.from_outside
+        now = datetime.now(UTC)  # noqa: TID251  a command has no request time
+        return _or_status(kind, manifest, lambda: diagnose(manifest, kubernetes, now))
+    command = _plugin_command("why", kind, manifest)
     footer = f"To see the result of each check, an administrator can run:\n  {command}"
-    return replace(kind.by_status(found), footer=footer, is_observed=False)
+    return replace(kind.by_status(manifest), footer=footer, is_observed=False)
 
 
 def _or_status(
-    kind: ExplainedKind, found: Manifest, diagnose: Callable[[], Diagnosis]
+    kind: ExplainedKind, manifest: Manifest, diagnose: Callable[[], Diagnosis]
 ) -> Diagnosis:
     """Run a diagnosis; if a read is forbidden, report the status instead."""
     try:
         return diagnose()
     except Denied:
-        return replace(kind.by_status(found), footer=NOT_ALLOWED, is_observed=False)
+        return replace(kind.by_status(manifest), footer=NOT_ALLOWED, is_observed=False)
 
 
 def _read(kubernetes: Kubernetes, kind: ExplainedKind, namespace: str, name: str) -> Manifest:
-    found = kubernetes.get(kind.resource, name, namespace)
-    if found is None:
+    manifest = kubernetes.get(kind.resource, name, namespace)
+    if manifest is None:
         place = f" -n {namespace}" if namespace else ""
         raise NoSuchObject(f"there is no {kind.name} {name}: kubectl get {kind.short}{place}")
-    return found
+    return manifest

@@ -24,7 +24,7 @@ _CLUSTER_STORE = "ClusterSecretStore"
 
 
 def with_store(
-    why: Diagnosis, found: Manifest, kubernetes: Kubernetes, settings: Settings | None
+    why: Diagnosis, manifest: Manifest, kubernetes: Kubernetes, settings: Settings | None
 ) -> Diagnosis:
     """Report a missing store, and add the commands that check a ClusterSecretStore.
 
@@ -32,10 +32,13 @@ def with_store(
     """
     if why.next_step() is not Remedy.INSPECT_STORE:
         return why
-    namespace = manifests.namespace(found)
-    child = read_or_error(lambda: kubernetes.get(EXTERNAL_SECRETS, _child_name(found), namespace))
+    namespace = manifests.namespace(manifest)
+    child = read_or_error(
+        lambda: kubernetes.get(EXTERNAL_SECRETS, _child_name(manifest), namespace)
+    )
     reference = _section(child, "spec", "secretStoreRef")
-    kind, name = reference.get("kind"), str(reference.get("name") or "")
+    kind = reference.get("kind")
+    name = str(reference.get("name") or "")
     if kind not in ("SecretStore", _CLUSTER_STORE) or not name:
         return why
     is_shared = kind == _CLUSTER_STORE
@@ -51,8 +54,9 @@ def with_store(
     return replace(why, remedy=Remedy.INSPECT_CHILD, commands=commands)
 
 
-def _child_name(found: Manifest) -> str:
-    name, instance = manifests.name(found), manifests.spec_text(found, "instanceRef")
+def _child_name(manifest: Manifest) -> str:
+    name = manifests.name(manifest)
+    instance = manifests.spec_text(manifest, "instanceRef")
     return child_name(instance, name) if instance else login_child_name(name)
 
 
@@ -60,10 +64,12 @@ def _checks(store: object, settings: Settings | None) -> Iterator[str]:
     """Yield the commands for the role of a store or, if it was not read, for the default role."""
     vault = _section(store, "spec", "provider", "vault")
     if login := _section(vault, "auth", "kubernetes"):
-        mount, role = login.get("mountPath") or "kubernetes", login.get("role")
+        mount = login.get("mountPath") or "kubernetes"
+        role = login.get("role")
         namespace = vault.get("namespace")
     elif settings is not None and not isinstance(store, dict):
-        mount, role = onboard.auth_mount(settings), onboard.all_namespaces_role(settings)
+        mount = onboard.auth_mount(settings)
+        role = onboard.all_namespaces_role(settings)
         namespace = settings.openbao_namespace
     else:
         return

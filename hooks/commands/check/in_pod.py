@@ -33,9 +33,9 @@ def main(arguments: argparse.Namespace) -> int:
     settings = Settings.from_process()
     telemetry.setup("error", stream=sys.stderr)
     jwt = sys.stdin.read(_MAX_TOKEN).strip() if arguments.token_stdin else ""
-    found = _check(settings, jwt) if settings.serve_postgresql else []
+    results = _check(settings, jwt) if settings.serve_postgresql else []
     document = {"version": __version__, "paused": settings.paused, "settings": _needs(settings)}
-    sys.stdout.write(json.dumps({**document, "checks": list(map(asdict, found))}) + "\n")
+    sys.stdout.write(json.dumps({**document, "checks": list(map(asdict, results))}) + "\n")
     return 0
 
 
@@ -54,7 +54,8 @@ def _needs(settings: Settings) -> dict[str, object]:
 
 
 def _check(settings: Settings, jwt: str) -> list[Result]:
-    deadline, bind = Deadline(), wiring.services(settings)
+    deadline = Deadline()
+    bind = wiring.services(settings)
     controllers = wiring.controllers(settings, telemetry.Effects(telemetry.Metrics()))
     explain = next(each.explain for each in controllers if isinstance(each, InstanceHooks))
     server = wiring.vault(settings).diagnostics(deadline)
@@ -62,7 +63,7 @@ def _check(settings: Settings, jwt: str) -> list[Result]:
         servers = pool.submit(
             instances.check, explain, bind, deadline, settings.controller_namespace
         )
-        found = vault.check(settings, server)
-        usable = None if any(each.state == "failed" for each in found) else server
-        found += store.check(settings, bind(deadline).kubernetes, usable, jwt)
-        return found + servers.result()
+        results = vault.check(settings, server)
+        usable = None if any(each.state == "failed" for each in results) else server
+        results += store.check(settings, bind(deadline).kubernetes, usable, jwt)
+        return results + servers.result()

@@ -31,9 +31,9 @@ def check(
         try:
             if deadline.left() < 2 * CALL_SECONDS:
                 return Result(INSTANCE, "not checked", "other Instances took too long")
-            if (found := services.kubernetes.get(INSTANCES, name)) is None:
+            if (instance := services.kubernetes.get(INSTANCES, name)) is None:
                 return Result(INSTANCE, "not checked", "it was just deleted")
-            return _result(found, explain(found, services), namespace)
+            return _result(instance, explain(instance, services), namespace)
         except EffectError as error:
             return Result(INSTANCE, "not checked", str(error))
 
@@ -46,15 +46,15 @@ def check(
         return [replace(result, subject=name) for name, result in checked]
 
 
-def _result(found: Manifest, why: Diagnosis, controller_namespace: str) -> Result:
+def _result(instance: Manifest, why: Diagnosis, controller_namespace: str) -> Result:
     ready = why.ready
     if ready.status == "False":
-        steps = (*why.commands, *KIND.next_steps(found, why, controller_namespace))
+        steps = (*why.commands, *KIND.next_steps(instance, why, controller_namespace))
         fix = (*steps, f"see {KIND.page(ready.reason)}")
         return failed(INSTANCE, f"{ready.reason}: {ready.message}", *fix)
     if ready.status != "True":
         return failed(INSTANCE, f"not Ready yet: {ready.message}", _NOT_SYNCED)
-    if KIND.ready(found).get("status") != "True":
+    if KIND.ready(instance).get("status") != "True":
         return failed(INSTANCE, "the server works, but the status is not Ready yet", _NOT_SYNCED)
     if warning := why.details.get("warning"):
         return Result(INSTANCE, "warning", warning)

@@ -40,9 +40,9 @@ def check(
     """Check the configured kind of store.
 
     Args:
-        settings: the controller's.
-        kubernetes: reads the stores.
-        server: None if it is known not to work.
+        settings: the controller's settings.
+        kubernetes: the client that reads the stores.
+        server: the vault, or None if it is known not to work.
         jwt: a token of the ServiceAccount `default` in the controller's namespace, or empty.
     """
     is_shared = settings.has_cluster_store
@@ -51,7 +51,8 @@ def check(
             return list(_cluster_store(settings, kubernetes, server, jwt))
         return _secret_stores(settings, kubernetes)
     except EffectError as error:
-        return not_checked(error, STORE, *([STORE_CONNECTION, STORE_LOGIN] if is_shared else []))
+        skipped = [STORE, STORE_CONNECTION, STORE_LOGIN] if is_shared else [STORE]
+        return not_checked(error, *skipped)
 
 
 def names(settings: Settings) -> tuple[str, ...]:
@@ -67,30 +68,32 @@ def _secret_stores(settings: Settings, kubernetes: Kubernetes) -> list[Result]:
         cause = f"no namespace has a Tenant; each needs {PLUGIN} onboard NAMESPACE | sh"
         return not_checked(cause, STORE)
     with ThreadPoolExecutor(_THREADS) as pool:
-        found = list(pool.map(partial(_secret_store, settings, kubernetes), namespaces))
-    others = [each for each in found if each.state != "passed"]
-    return others or [passed(STORE, f"the SecretStores are Ready; namespaces: {len(found)}")]
+        results = list(pool.map(partial(_secret_store, settings, kubernetes), namespaces))
+    others = [each for each in results if each.state != "passed"]
+    return others or [passed(STORE, f"the SecretStores are Ready; namespaces: {len(results)}")]
 
 
 def _secret_store(settings: Settings, kubernetes: Kubernetes, namespace: str) -> Result:
     candidates = (kubernetes.get(_STORES, each, namespace) for each in names(settings))
-    found, expected = next(filter(None, candidates), None), f"SecretStore {names(settings)[0]}"
+    store = next(filter(None, candidates), None)
+    expected = f"SecretStore {names(settings)[0]}"
     fix = f"run {PLUGIN} onboard {namespace} | sh"
-    return replace(_state(settings, found, expected, fix), subject=namespace)
+    return replace(_state(settings, store, expected, fix), subject=namespace)
 
 
 def _cluster_store(
     settings: Settings, kubernetes: Kubernetes, server: Diagnostics | None, jwt: str
 ) -> Iterator[Result]:
     (name,) = names(settings)
-    found = kubernetes.get(_CLUSTER_STORES, name)
+    store = kubernetes.get(_CLUSTER_STORES, name)
     fix = "apply it again, with the Helm value clusterSecretStore.enabled=true or your overlay"
-    yield (state := _state(settings, found, f"ClusterSecretStore {name}", fix))
-    login = (_provider(found or {}).get("auth") or {}).get("kubernetes") or {}
+    state = _state(settings, store, f"ClusterSecretStore {name}", fix)
+    yield state
+    login = (_provider(store or {}).get("auth") or {}).get("kubernetes") or {}
     if state.state == "failed":
         yield from not_checked(f"{STORE} failed", STORE_CONNECTION, STORE_LOGIN)
         return
-    yield store_connection.check(settings, kubernetes, server, _provider(found or {}))
+    yield store_connection.check(settings, kubernetes, server, _provider(store or {}))
     if login.get("serviceAccountRef") != _PER_NAMESPACE:
         yield from not_checked("the store does not log in as the supplied one does", STORE_LOGIN)
     elif server is None:
@@ -104,31 +107,33 @@ def _cluster_store(
             yield from not_checked(error, STORE_LOGIN)
 
 
-def _state(settings: Settings, found: Manifest | None, expected: str, fix: str) -> Result:
-    if found is None:
+def _state(settings: Settings, store: Manifest | None, expected: str, fix: str) -> Result:
+    if store is None:
         return failed(STORE, f"{expected} does not exist", fix)
-    title, mount = f"{found['kind']} {manifests.name(found)}", _provider(found).get("path")
+    title = f"{store['kind']} {manifests.name(store)}"
+    mount = _provider(store).get("path")
     if str(mount or "").strip("/") != settings.openbao_mount:
         return failed(STORE, f"{title} does not name the mount {settings.openbao_mount}", fix)
-    ready = manifests.condition(found, "Ready")
+    ready = manifests.condition(store, "Ready")
     if not ready:
         return Result(STORE, "not checked", f"External Secrets has not validated {title}")
     if ready.get("status") != "True":
-        where = f" -n {manifests.namespace(found)}" if manifests.namespace(found) else ""
+        where = f" -n {manifests.namespace(store)}" if manifests.namespace(store) else ""
         cause = f"for the cause, run kubectl{where} describe {title.lower()}"
         return failed(STORE, f"{title} is not Ready", fix, cause)
     return passed(STORE, f"{title} is Ready")
 
 
 def _login(settings: Settings, server: Diagnostics, login: Manifest, jwt: str) -> Result:
-    mount, role = login.get("mountPath") or "kubernetes", str(login.get("role"))
-    title, fix = f"auth/{mount}/role/{role}", vault.onboard(settings)
+    mount = login.get("mountPath") or "kubernetes"
+    role = str(login.get("role"))
+    title = f"auth/{mount}/role/{role}"
+    fix = vault.onboard(settings)
     token = server.token_for(mount, role, jwt)
     if token is None:
         return failed(STORE_LOGIN, f"the login with {title} was rejected", fix)
-    if not server.may_read(
-        token, vault.probe_path(settings, "data", settings.controller_namespace)
-    ):
+    own_path = vault.probe_path(settings, "data", settings.controller_namespace)
+    if not server.may_read(token, own_path):
         return failed(STORE_LOGIN, f"{title} cannot read the passwords of a namespace", fix)
     if server.may_read(token, vault.probe_path(settings, "data", "_other")):
         return failed(STORE_LOGIN, f"{title} lets a namespace read the passwords of others", fix)

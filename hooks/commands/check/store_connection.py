@@ -28,7 +28,8 @@ def check(
     settings: Settings, kubernetes: Kubernetes, server: Diagnostics | None, provider: Manifest
 ) -> Result:
     """Check the store's Vault provider. `server` is None if it is known not to work."""
-    address, own = str(provider.get("server") or ""), settings.openbao_address
+    address = str(provider.get("server") or "")
+    own = settings.openbao_address
     if provider.get("version", "v2") != "v2":
         return failed(STORE_CONNECTION, "it does not read KV v2", "set the store's version to v2")
     if _canonical(address) != _canonical(own):
@@ -73,8 +74,8 @@ def _bundle(kubernetes: Kubernetes, provider: Manifest) -> str | None:
         secret = kubernetes.secret(namespace, source["name"])
         data = secret.data.get(source.get("key"), b"") if secret else b""
     else:
-        found = kubernetes.get(_CONFIG_MAPS, source["name"], namespace) or {}
-        data = found.get("data", {}).get(source.get("key"), "").encode()
+        config_map = kubernetes.get(_CONFIG_MAPS, source["name"], namespace) or {}
+        data = config_map.get("data", {}).get(source.get("key"), "").encode()
     # External Secrets also accepts a bundle that was encoded twice.
     return _decoded(data).decode("ascii", errors="ignore")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from shlex import quote
 
 from hooks.clients.openbao.diagnostics import Diagnostics
@@ -21,16 +21,17 @@ _EXTERNAL = "if the server is outside the cluster, see docs/start/openbao.md#ext
 
 def check(settings: Settings, server: Diagnostics) -> list[Result]:
     """Run the checks in order. Those after one that blocks them are not checked."""
-    found: list[Result] = []
+    checked: list[Result] = []
     try:
         for result in _checks(settings, server):
-            found.append(result)  # noqa: PERF402  an error must keep the earlier results
+            checked.append(result)  # noqa: PERF402  an error must keep the earlier results
     except EffectError as error:
-        name = next(each for each in results.VAULT if each not in {one.name for one in found})
-        found.append(failed(name, error.detail, "check OPENBAO_ADDRESS and the server's log"))
-    done = {each.name for each in found}
-    blocker = next((each.name for each in reversed(found) if each.state == "failed"), "")
-    return found + not_checked(f"{blocker} failed", *(n for n in results.VAULT if n not in done))
+        name = next(each for each in results.VAULT if each not in {one.name for one in checked})
+        checked.append(failed(name, error.detail, "check OPENBAO_ADDRESS and the server's log"))
+    done = {each.name for each in checked}
+    blocker = next((each.name for each in reversed(checked) if each.state == "failed"), "")
+    skipped = (name for name in results.VAULT if name not in done)
+    return checked + not_checked(f"{blocker} failed", *skipped)
 
 
 def onboard(settings: Settings) -> str:
@@ -64,7 +65,8 @@ def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
     else:
         problem = f"passwords are sent to {address} without encryption"
         yield Result(results.VAULT_CERTIFICATE, "warning", problem, ("use an https:// address",))
-    yield (result := _server(settings, health))
+    result = _server(settings, health)
+    yield result
     if result.state == "failed":
         return
     if health.is_standby:
@@ -85,8 +87,10 @@ def _untrusted(settings: Settings) -> Result:
 
 
 def _server(settings: Settings, health: Health) -> Result:
-    name, product = results.VAULT_SERVER, "Vault" if health.is_vault else "OpenBao"
-    title, program = f"{product} {health.version}".strip(), "vault" if health.is_vault else "bao"
+    name = results.VAULT_SERVER
+    product = "Vault" if health.is_vault else "OpenBao"
+    title = f"{product} {health.version}".strip()
+    program = "vault" if health.is_vault else "bao"
     if not health.is_unsealed:
         return failed(
             name, f"{title} is sealed or not initialized", f"run {program} operator unseal"
@@ -119,11 +123,7 @@ def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[R
         return
     yield passed(results.VAULT_LOGIN, f"logged in with {settings.openbao_auth} auth")
     base = f"{settings.openbao_mount}/{settings.openbao_base_path}"
-    missing = [
-        f"{', '.join(sorted(_NEEDED[paths[path]] - granted))} on {paths[path]}"
-        for path, granted in (capabilities or {}).items()
-        if "root" not in granted and _NEEDED[paths[path]] - granted
-    ]
+    missing = list(_missing_capabilities(capabilities or {}, paths))
     if missing or not may_read:
         problem = f"the controller lacks {'; '.join(missing) or 'read'} under {base}"
         yield failed(results.VAULT_POLICY, problem, onboard(settings))
@@ -137,6 +137,17 @@ def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[R
     yield _mount(settings, program, is_kv2=is_kv2)
 
 
+def _missing_capabilities(
+    capabilities: Mapping[str, set[str]], kind_by_path: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield what a token lacks on each path, such as "create, delete on metadata"."""
+    for path, granted in capabilities.items():
+        kind = kind_by_path[path]
+        missing = _NEEDED[kind] - granted
+        if missing and "root" not in granted:
+            yield f"{', '.join(sorted(missing))} on {kind}"
+
+
 def _rejected(settings: Settings, error: EffectError) -> Result:
     name = results.VAULT_LOGIN
     if settings.openbao_auth != "kubernetes":
@@ -148,7 +159,8 @@ def _rejected(settings: Settings, error: EffectError) -> Result:
 
 
 def _mount(settings: Settings, program: str, *, is_kv2: bool | None) -> Result:
-    name, mount = results.VAULT_MOUNT, settings.openbao_mount
+    name = results.VAULT_MOUNT
+    mount = settings.openbao_mount
     if is_kv2:
         return passed(name, f"{mount} is a KV v2 mount")
     if is_kv2 is None:
