@@ -57,7 +57,7 @@ def with_probe(facts: AccountFacts, session: AccountSession) -> AccountFacts:
     try:
         history = read_history(facts, vault, facts.members, probes, session.services)
     except EffectError as error:  # the password may be a revoked one, so its read has failed too
-        vault = replace(vault, found=error)
+        vault = replace(vault, newest=error)
         probes = replace(probes, direct=UNREAD)
         history = facts.history
     return replace(facts, vault=vault, probes=probes, history=history)

@@ -277,7 +277,7 @@ READY = TenantFacts(spec(), ACCOUNT.previous, instance=OBSERVED_INSTANCE, observ
 
 _OF_SUBJECTS = {
     "probe": ("probes", "direct"),
-    "credential": ("vault", "found"),
+    "credential": ("vault", "newest"),
     "refill": ("vault", "refill"),
     "external_secret": ("secrets", "external"),
     "secret": ("secrets", "target"),

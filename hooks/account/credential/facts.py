@@ -33,17 +33,17 @@ class CredentialFacts:
         was_rejected: the role rejected the version that was read first, so this is a second read.
     """
 
-    found: Finding
+    newest: Finding
     refill: Credentials | EffectError | Absent | Unread = UNREAD
     was_rejected: bool = False
 
     def is_revoked(self, facts: ServerFacts) -> bool:
         """Return whether a restore has brought back a version that rotate-now is to replace."""
-        return isinstance(self.found, Outdated) and has_new_token(facts)
+        return isinstance(self.newest, Outdated) and has_new_token(facts)
 
     def finding(self, facts: ServerFacts) -> Finding:
         """Return what was found. A revoked version is not Outdated: it needs no approval."""
-        return refill.stored(self.found) if self.is_revoked(facts) else self.found
+        return refill.stored(self.newest) if self.is_revoked(facts) else self.newest
 
     def verified(self, facts: ServerFacts, members: AccountRoles) -> StoredCredential | None:
         """Return the credential, if it and the role that it names are verified as the account's."""

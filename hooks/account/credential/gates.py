@@ -194,7 +194,7 @@ class StoreCredential:
 
 
 def _with_stored(facts: AccountFacts, stored: StoredCredential | None) -> AccountFacts:
-    return replace(facts, vault=replace(facts.vault, found=stored))
+    return replace(facts, vault=replace(facts.vault, newest=stored))
 
 
 def generate(username: str) -> Credentials:

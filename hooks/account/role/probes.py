@@ -54,7 +54,7 @@ def read_probes(
         newest = read_or_error(lambda: store.read(facts.spec.kv_path, confirmed=True))
         if newest != finding:
             reread = read_age(facts, newest, secrets, session)
-            vault = replace(vault, found=reread, was_rejected=True)
+            vault = replace(vault, newest=reread, was_rejected=True)
             used = in_use(facts, vault.finding(facts), secrets)
             direct = _log_in(facts, used, members, session)
     if used is None or not isinstance(direct, SessionInfo | LimitReached):
