@@ -45,9 +45,8 @@ def _missing(privileges: Privileges, need: Need, *, is_suggested: bool) -> Diffe
     if need.is_system or len(description) > drift.MAX_LENGTH:
         return Difference(description)
     if need.routine:
-        is_listed = privileges.access.lists_function(
-            need.schema, need.name
-        )  # `missing` has the fix
+        # For a listed function, `missing` has the fix.
+        is_listed = privileges.access.lists_function(need.schema, need.name)
         if is_listed or (is_suggested and not is_system_schema(need.schema)):
             return Difference(description)
         return _manual_grant(privileges, need.routine, description)

@@ -70,12 +70,10 @@ def _not_verified(
 
 
 def _is_missing(privileges: Privileges) -> bool:
-    is_needed = isinstance(privileges.needs, tuple) and any(
-        each.privileges for each in privileges.needs
-    )
-    return bool(
-        any(drift.missing(privileges)) or is_needed or privileges.absent or privileges.type_schemas
-    )
+    if any(drift.missing(privileges)) or privileges.absent or privileges.type_schemas:
+        return True
+    needs = privileges.needs
+    return isinstance(needs, tuple) and any(each.privileges for each in needs)
 
 
 def _match(facts: LoginFacts, privileges: Privileges) -> Condition:
