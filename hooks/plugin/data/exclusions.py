@@ -15,11 +15,15 @@ _NEVER_NAMED = (*PROPERTIES, "PUBLICATION TABLE")
 class Dependencies:
     """What depends on each entry."""
 
-    def __init__(self, entries: Iterable[Entry]) -> None:
+    def __init__(self, entries: Sequence[Entry]) -> None:
+        attachments = {each.id for each in entries if each.kind == "INDEX ATTACH"}
         self._children: dict[str, list[Entry]] = defaultdict(list)
         for entry in entries:
             for parent in entry.parents:
-                self._children[parent].append(entry)
+                # A key to a partitioned table follows each partition's index, but needs none.
+                is_only_order = entry.kind == "FK CONSTRAINT" and parent in attachments
+                if not is_only_order:
+                    self._children[parent].append(entry)
 
     def closure(self, roots: Sequence[Entry]) -> dict[str, Entry]:
         """Return, by ID, these entries and all that cannot be restored without them."""

@@ -128,3 +128,22 @@ def test_tenant_with_the_advised_annotations_has_the_sources_locale(team, env):
     env.settle()
     ended = team.restore()
     assert ended.returncode == 0, ended.stderr
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+def test_foreign_key_is_kept_unless_a_row_refers_to_the_excluded_partition(team):
+    team.prepare(
+        "CREATE TABLE events (id int PRIMARY KEY) PARTITION BY LIST (id)",
+        "CREATE TABLE used PARTITION OF events FOR VALUES IN (1)",
+        "CREATE TABLE unused PARTITION OF events FOR VALUES IN (2)",
+        "CREATE TABLE notes (id int CONSTRAINT fk REFERENCES events)",
+        "INSERT INTO events VALUES (1), (2); INSERT INTO notes VALUES (1)",
+    )
+    failed = team.restore("--exclude 'TABLE public.used'")
+    after_failure = team.contents()
+    ended = team.restore("--exclude 'TABLE public.unused'")
+    assert "violates foreign key constraint" in failed.stderr
+    assert after_failure == []
+    assert ended.returncode == 0, ended.stderr
+    assert team.rows("SELECT convalidated FROM pg_constraint WHERE conname = 'fk'") == [(True,)]
