@@ -92,6 +92,7 @@ SELECT json_build_object(
     'available', (SELECT json_object_agg(name, trusted OR NOT superuser)
         FROM pg_available_extension_versions JOIN pg_available_extensions USING (name)
         WHERE version = default_version),
+    'languages', (SELECT json_object_agg(lanname, lanpltrusted) FROM pg_language),
     'wrappers', ARRAY(SELECT fdwname FROM pg_foreign_data_wrapper
         WHERE has_foreign_data_wrapper_privilege(oid, 'USAGE')),
     'routines', ARRAY({_ROUTINES}),
@@ -137,6 +138,7 @@ class Database:
         extension_tables: the schema and name of those that are meant for users' rows and that COPY
             can fill, and whether the role may insert.
         available: whether the role may install each extension of the server.
+        languages: whether each installed language is trusted.
         wrappers: the foreign data wrappers that the role may use.
         routines: the schema and name of each added function and operator outside of extensions.
         built_in: the names of the functions and operators in pg_catalog.
@@ -160,6 +162,7 @@ class Database:
     own_extensions: dict[str, int]
     extension_tables: list[tuple[str, str, bool]]
     available: dict[str, bool]
+    languages: dict[str, bool]
     wrappers: list[str]
     routines: list[list[str]]
     built_in: list[str]

@@ -64,8 +64,9 @@ def _missing_privilege(entry: Entry, target: Database) -> Obstacle | None:
 def _of_routine(entry: Entry, target: Database) -> Obstacle | None:
     found = entry.find(rf"CREATE {_SKIP}\n +LANGUAGE ({NAME})")
     language = unquote(found[1]) if found else ""
-    # Any other language has the name of its extension, which is trusted if the language is.
-    if language in ("c", "internal") or not target.available.get(language, True):
+    # One that is not installed yet has the name of its extension, which the role must install.
+    is_installable = target.available.get(language, True)
+    if not target.languages.get(language, is_installable):
         return _for_superusers(f"a function in the language {language}")
     return _for_superusers("a LEAKPROOF function") if entry.has(" LEAKPROOF") else None
 

@@ -186,3 +186,17 @@ def test_schema_public_of_the_superuser_needs_no_flag(team, env):
     env.as_superuser(*prepared, database=team.target)
     ended = team.restore()
     assert ended.returncode == 0, ended.stderr
+
+
+@pytest.mark.exhaustive
+def test_function_in_a_trusted_language_of_an_untrusted_extension_is_restored(team, env):
+    like_plv8 = (
+        "CREATE EXTENSION moddatetime",
+        "CREATE TRUSTED LANGUAGE moddatetime HANDLER plpgsql_call_handler",
+        "ALTER EXTENSION moddatetime ADD LANGUAGE moddatetime",
+    )
+    function = "CREATE FUNCTION f() RETURNS int LANGUAGE moddatetime AS 'BEGIN RETURN 1; END'"
+    team.bring(*like_plv8, function)
+    env.as_superuser(*like_plv8, database=team.target)
+    team.restore()
+    assert team.rows("SELECT f()") == [(1,)]
