@@ -26,6 +26,10 @@ from hooks.plugin.data.ownership import Selection
 
 _GUIDE = "docs/guides/dump-restore.md"
 _NOT_ROLES = frozenset({"", PUBLIC, "pg_database_owner"})
+_CITEXT_EFFECT = (
+    "; on citext, JOIN USING, NULLIF, IS DISTINCT FROM and the functions of generated columns"
+    " become case-sensitive, so views, policies, triggers and stored values can change"
+)
 
 
 @dataclass(slots=True)
@@ -157,12 +161,17 @@ def _arrange(
 def _choose_search_path(
     plan: Plan, kept: Sequence[Entry], wanted: Sequence[extensions.Extension], target: Database
 ) -> None:
-    plan.search_path, overloads = search_path.for_restore(kept, wanted, target)
-    if overloads:
-        plan.warnings.append(
-            f"restoring with an empty search path, because {summary(overloads)} could replace a"
-            f" built-in function or operator; for the effects, see {_GUIDE}#search-path"
-        )
+    path = search_path.for_restore(kept, wanted, target)
+    overloads = search_path.overloads(path, kept, target)
+    if not overloads:
+        plan.search_path = path
+        return
+    has_citext = any(each.name == "citext" for each in wanted)
+    effect = _CITEXT_EFFECT if has_citext else ""
+    plan.warnings.append(
+        f"restoring with an empty search path, because {summary(overloads)} could replace a"
+        f" built-in function or operator{effect}; for the effects, see {_GUIDE}#search-path"
+    )
 
 
 def _count_locks(plan: Plan, selection: Selection, target: Database) -> None:

@@ -1,76 +1,161 @@
-"""The search path that the archive's statements run with, and the one that applications need."""
+"""Keep what each unqualified name means: during the restore, and for each role afterwards."""
 
 from __future__ import annotations
 
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import ROUTINES, Entry, plain, unquote
+from hooks.plugin.data.entries import RELATIONS, ROUTINES, Entry, plain, summary, unquote
 from hooks.plugin.data.extensions import Extension
 
 _USER = "$user"
 _DEFAULT = (_USER, "public")
+_OVERLOADABLE = (*ROUTINES, "OPERATOR")
+_CATALOGS = {
+    **dict.fromkeys((*RELATIONS, "SEQUENCE", "TYPE", "DOMAIN"), "pg_type"),
+    **dict.fromkeys(ROUTINES, "pg_proc"),
+    "OPERATOR": "pg_operator",
+    "COLLATION": "pg_collation",
+    "TEXT SEARCH CONFIGURATION": "pg_ts_config",
+    "TEXT SEARCH DICTIONARY": "pg_ts_dict",
+}
+"""The kinds that queries find on the path. Those with the same value can hide each other."""
+_IN_SETTING = re.compile(r'(?:"[^"]*")+|[^\s,]+')
+"""Matches each schema in `"$user", public`."""
+_IN_ARCHIVE = re.compile("(?:'[^']*')+")
+"""Matches each schema in `'$user', 'public'`."""
 
 
 def for_restore(
     kept: Sequence[Entry], extensions: Sequence[Extension], target: Database
-) -> tuple[list[str], list[str]]:
-    """Return the schemas that follow pg_catalog, or else the objects that make any path unsafe.
+) -> list[str]:
+    """Return the schemas that the archive's statements search after pg_catalog.
 
     pg_dump cannot qualify the operator of IS DISTINCT FROM, NULLIF or JOIN USING, nor the names in
-    a function's body. It does not qualify built-in names either, so an overload could capture them.
+    a function's body.
     """
-    schemas = dict.fromkeys(["public", *(each.schema for each in extensions)])
-    schemas.pop("pg_catalog", None)
-    created = ([each.schema, each.name] for each in kept if each.kind in (*ROUTINES, "OPERATOR"))
-    searched, built_in = set(map(plain, schemas)), set(target.built_in)
-    overloads = [
+    of_role = _expanded(_configured(target, target.role), target.role)
+    schemas = dict.fromkeys([*of_role, "public", *_needed(kept, extensions, target)])
+    existing = _schemas(kept, target) | {each.schema for each in extensions}
+    return [each for each in schemas if each in existing and each != "pg_catalog"]
+
+
+def overloads(path: Sequence[str], kept: Sequence[Entry], target: Database) -> list[str]:
+    """Return the objects on a path that could capture a built-in name, which is never qualified."""
+    created = ([each.schema, each.name] for each in kept if each.kind in _OVERLOADABLE)
+    searched = set(map(plain, path))
+    built_in = set(target.built_in)
+    return [
         plain(f"{schema}.{name}")
         for schema, name in (*created, *target.routines)
         if plain(schema) in searched and name.partition("(")[0] in built_in
     ]
-    return [] if overloads else list(schemas), overloads
 
 
 def losses(
     archive: Archive, extensions: Sequence[Extension], target: Database, roles: Mapping[str, str]
 ) -> Iterator[str]:
-    """Yield the schemas that a role would no longer search, given the new name of each old role."""
-    existing = {*target.schemas, *(each.name for each in archive.entries if each.kind == "SCHEMA")}
-    for new in sorted(set(roles.values())):
-        setting = target.settings_of(new).get("search_path", target.search_path)
-        now = [unquote(each) for each in re.findall(r'(?:"[^"]*")+|[^\s,]+', setting)]
-        then: list[str] = []
-        # The default path of one role must not put public ahead of another role's own schema.
-        for old in sorted((e for e in roles if roles[e] == new), key=lambda e: e not in existing):
-            path = _recorded(archive, old) or [*_DEFAULT, *_needed(archive, extensions, target)]
-            then += (old if each == _USER else each for each in path)
-        then = [each for each in dict.fromkeys(then) if each in existing]
-        searched = {"public", *(new if each == _USER else each for each in now)}
-        if missing := [each for each in then if each not in searched]:
-            value = json.dumps(list(dict.fromkeys([*then, *now])), ensure_ascii=False)
-            yield (
-                f"the schema {', '.join(missing)} on the search path of {new}:"
-                f" add search_path: {value} to the annotation role-settings"
-            )
+    """Yield what each role would resolve differently, given the new name of each old role."""
+    names = _Names(archive.entries, extensions)
+    existing = _schemas(archive.entries, target)
+    assumed = [*_DEFAULT, *_needed(archive.entries, extensions, target)]
+    # The Tenant's role evaluates the archive's expressions, even if their owner becomes a login.
+    pairs = [*roles.items(), (archive.owner, target.role)]
+    old_paths: dict[str, dict[str, list[str]]] = defaultdict(dict)
+    for old, new in pairs:
+        path = _expanded(_recorded(archive, old) or assumed, old)
+        old_paths[new][old] = [each for each in path if each in existing]
+    for new, paths in sorted(old_paths.items()):
+        yield from _compare(names, paths, new, _configured(target, new))
+
+
+class _Names:
+    """Resolves the names of the archive's objects. It does not list the members of extensions."""
+
+    def __init__(self, entries: Sequence[Entry], extensions: Sequence[Extension]) -> None:
+        self._by_schema: dict[str, list[Entry]] = defaultdict(list)
+        for entry in entries:
+            if entry.kind in _CATALOGS:
+                self._by_schema[entry.schema].append(entry)
+        used = {*self._by_schema, *(each.schema for each in extensions)}
+        self._dispensable = {"pg_catalog"} | ({"public"} - used)
+
+    def difference(self, old_paths: Mapping[str, list[str]], path: Sequence[str]) -> str:
+        """Describe what a path loses of the old ones; empty if every name keeps its meaning."""
+        searched = dict.fromkeys(each for old in old_paths.values() for each in old)
+        if missing := [e for e in searched if e not in path and e not in self._dispensable]:
+            return f"the schema {', '.join(missing)}"
+        now = self._visible(path)
+        changed = {
+            plain(name)
+            for old in old_paths.values()
+            for (catalog, name), objects in self._visible(old).items()
+            if now[catalog, name] != objects
+        }
+        return f"the meaning of {summary(sorted(changed))}" if changed else ""
+
+    def _visible(self, path: Sequence[str]) -> dict[tuple[str, str], dict[str, str]]:
+        """Return the schema of each overload, as in `{("pg_proc", "rate"): {"rate()": "eu"}}`."""
+        visible: dict[tuple[str, str], dict[str, str]] = defaultdict(dict)
+        for schema in path:
+            for entry in self._by_schema[schema]:
+                name = entry.name.partition("(")[0]
+                visible[_CATALOGS[entry.kind], name].setdefault(entry.name, schema)
+        return visible
+
+
+def _compare(
+    names: _Names, old_paths: Mapping[str, list[str]], role: str, configured: Sequence[str]
+) -> Iterator[str]:
+    """Yield what a role loses of its predecessors' paths, with a path that loses nothing."""
+    difference = names.difference(old_paths, _expanded(configured, role))
+    if not difference:
+        return
+    loss = f"{difference} on the search path of {role}"
+    # The default path of one role must not put public ahead of another role's own schema.
+    ordered = sorted(old_paths.values(), key=lambda path: path[:1] == ["public"])
+    searched = [each for path in ordered for each in path]
+    for path in (*([*first, *searched, *configured] for first in ordered), searched):
+        if not names.difference(old_paths, _expanded(path, role)):
+            value = json.dumps(list(dict.fromkeys(path)), ensure_ascii=False)
+            yield f"{loss}: add search_path: {value} to the annotation role-settings"
+            return
+    former = (f"{old} searched {', '.join(path)}" for old, path in old_paths.items())
+    yield f"{loss}: its predecessors' paths conflict, and need a review ({'; '.join(former)})"
+
+
+def _schemas(entries: Sequence[Entry], target: Database) -> set[str]:
+    return {*target.schemas, *(each.name for each in entries if each.kind == "SCHEMA")}
+
+
+def _expanded(path: Sequence[str], role: str) -> list[str]:
+    return [role if each == _USER else each for each in path]
+
+
+def _configured(target: Database, role: str) -> list[str]:
+    setting = target.settings_of(role).get("search_path", target.search_path)
+    return [unquote(each) for each in _IN_SETTING.findall(setting)]
 
 
 def _recorded(archive: Archive, role: str) -> list[str]:
     values = {of: value for of, name, value in archive.settings if name == "search_path"}
-    quoted = re.findall("(?:'[^']*')+", values.get(role) or values.get("", ""))
+    quoted = _IN_ARCHIVE.findall(values.get(role) or values.get("", ""))
     return [each[1:-1].replace("''", "'") for each in quoted]
 
 
-def _needed(archive: Archive, extensions: Sequence[Extension], target: Database) -> list[str]:
+def _needed(
+    entries: Sequence[Entry], extensions: Sequence[Extension], target: Database
+) -> list[str]:
     """Return the schemas of the extensions that move, or that tables and types use.
 
     An archive lacks the settings of the server, and those of a role for all databases. Off the
     path, the operators of a type such as citext silently give way to those of text.
     """
-    users = (each for each in archive.entries if each.kind in ("TABLE", "DOMAIN", "TYPE"))
+    users = (each for each in entries if each.kind in ("TABLE", "DOMAIN", "TYPE"))
     used = {parent for each in users for parent in each.parents}
     return [
         each.schema

@@ -90,7 +90,8 @@ def remedies(plan: Plan, sql: str, error: str) -> Iterator[str]:
             "Unless it uses an excluded object, the function in CONTEXT relies on the search path,"
             " which since PostgreSQL 17 has only pg_catalog for indexes and materialized views. In"
             f" the source, run ALTER FUNCTION ... SET search_path = {path}, with any other schema"
-            " that it uses, or qualify the names in its body. Then dump again."
+            " that it uses, or qualify the names in its body. Then dump again. For any other"
+            " object, it is enough to add that schema to search_path in the Tenant's role-settings."
         )
     if policy := re.match(rf"CREATE (POLICY {NAME} ON {NAME}\.{NAME})", statement):
         yield f"Change {policy[1]} in the source, and dump again."

@@ -62,6 +62,10 @@ def extension(name, schema="public", parents=()):
     return single("EXTENSION", name, statement, parents=parents, schema="")
 
 
+def schema(name):
+    return single("SCHEMA", name, f"CREATE SCHEMA {name}")
+
+
 def setting(text, role=""):
     scope = role and f"ROLE {role} IN "
     return single("DATABASE PROPERTIES", "d", f"ALTER {scope}DATABASE d SET {text}")
@@ -245,16 +249,47 @@ def test_revoke_that_is_in_effect_is_no_loss(revoked, held, is_lost):
         "overload": (single("FUNCTION", "format(text)"), {}, []),
         "operator": (single("OPERATOR", "=(json, json)", schema="ext"), {}, []),
         "off the path": (single("FUNCTION", "format(text)", schema="app"), {}, ["public", "ext"]),
+        "on the role's path": (
+            single("FUNCTION", "format(text)", schema="app"),
+            {"settings": [["new", "search_path=app"]]},
+            [],
+        ),
         "in the target": (TABLE, {"routines": [["public", "format(text)"]]}, []),
     },
 )
 def test_search_path_stays_empty_if_a_built_in_name_is_overloaded(entry, target, path):
-    assert of(extension("citext", "ext"), entry, **target).search_path == path
+    assert of(*CITEXT, COLUMN, APP, entry, **target).search_path == path
 
 
-CITEXT = single("SCHEMA", "ext"), extension("citext", "ext")
+CITEXT = schema("ext"), extension("citext", "ext")
 COLUMN = replace(TABLE, parents=("citext",))
-APP = replace(single("SCHEMA", "app"), owner="app")
+APP = replace(schema("app"), owner="app")
+RATE = single("FUNCTION", "rate()")
+RATES = APP, RATE, replace(RATE, id="app.rate()", schema="app")
+
+
+def searching(path):
+    return {"settings": [["new", f"search_path={path}"]]}
+
+
+@rows(
+    ("entries", "target", "path"),
+    {
+        "in order": ([APP, *CITEXT, COLUMN], searching("app"), ["app", "public", "ext"]),
+        "unused extension": (CITEXT, {}, ["public"]),
+        "extension moves": (CITEXT, {"extensions": {"citext": "public"}}, ["public", "ext"]),
+        "schema of the role": ([schema("new")], {}, ["new", "public"]),
+        "empty": ([], searching('""'), ["public"]),
+    },
+)
+def test_restore_searches_the_roles_path_and_the_needed_extensions(entries, target, path):
+    assert of(*entries, **target).search_path == path
+
+
+@rows("entries", {"with citext": [*CITEXT], "without": []})
+def test_warning_of_an_empty_path_has_the_effect_on_citext(entries):
+    (warning,) = of(*entries, single("FUNCTION", "format(text)")).warnings
+    assert ("case-sensitive" in warning) is bool(entries)
 
 
 @rows(
@@ -277,6 +312,26 @@ APP = replace(single("SCHEMA", "app"), owner="app")
             "on the search path of reader",
         ),
         "unmapped": ([APP], {}, None),
+        "other order": (
+            [*RATES, setting("search_path TO 'app', 'public'")],
+            searching("public, app"),
+            'meaning of rate on the search path of new: add search_path: ["app", "public"]',
+        ),
+        "hidden by a new schema": (RATES, searching("app, public"), '["public", "app"]'),
+        "new schema hides nothing": ([APP, RATE], searching("app, public"), None),
+        "new overload": (
+            [APP, RATE, single("FUNCTION", "rate(integer)", schema="app")],
+            searching("public, app"),
+            'search_path: ["public"]',
+        ),
+        "without public": ([APP, RATE], searching("app"), "the schema public"),
+        "without an empty public": ([APP], searching("app"), None),
+        "conflict": (RATES, {"mapped": {"app": "new"}}, "need a review"),
+        "owner becomes a login": (
+            [APP, setting("search_path TO 'app'", "old")],
+            {"mapped": {"old": "reader"}, "settings": [["reader", "search_path=app"]]},
+            "the schema app on the search path of new",
+        ),
         "setting of a mapped role": (
             [setting("jit TO 'off'", "app")],
             {"mapped": {"app": "reader"}},

@@ -66,3 +66,39 @@ def test_application_finds_its_schema_and_its_extension_after_the_advised_change
     team.set_advised_search_path(team.restore(mapped).stderr)
     team.restore(mapped)
     assert team.rows("SELECT name FROM users WHERE name = 'ab'") == [("Ab",)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.matrix
+def test_own_dump_is_restored_with_the_tenants_path_and_no_unused_extension(team, env):
+    function = "CREATE FUNCTION {}() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT {}'"
+    bodies = {"eu.rate": 20, "public.rate": 10, "eu.tax": "rate()", "eu.checked": "tax()"}
+    team.prepare(
+        "ALTER ROLE {me} IN DATABASE {me} SET search_path = eu, public",
+        "CREATE SCHEMA eu; SET search_path = eu, public",
+        *(function.format(*each) for each in bodies.items()),
+        "CREATE TABLE t (tags int[], n int GENERATED ALWAYS AS (tax()) STORED)",
+        "ALTER TABLE t ADD CHECK (checked() > 0); INSERT INTO t VALUES (ARRAY[1, NULL])",
+        "CREATE SCHEMA tools; CREATE EXTENSION intarray SCHEMA tools",
+        "CREATE VIEW tagged AS SELECT n FROM t WHERE tags && ARRAY[1]",
+    )
+    env.annotate(role_settings="search_path: [eu, public]")
+    env.settle()
+    ended = team.restore()
+    assert ended.returncode == 0, ended.stderr
+    assert team.rows("TABLE tagged") == [(20,)]
+
+
+@pytest.mark.exhaustive
+def test_function_finds_an_extension_once_the_tenant_searches_its_schema(team, env):
+    team.prepare(
+        "CREATE SCHEMA tools; SET search_path = tools",
+        FOLD,
+        "CREATE TABLE t (a text CHECK (fold(a) = 'e')); INSERT INTO t VALUES ('é')",
+    )
+    failed = team.restore()
+    env.annotate(role_settings="search_path: [public, tools]")
+    env.settle()
+    ended = team.restore()
+    assert "add that schema to search_path" in failed.stderr
+    assert ended.returncode == 0, ended.stderr
