@@ -13,6 +13,8 @@ NAME = r'(?:(?:"[^"]*")+|\w+)'
 """The pattern of an identifier."""
 PUBLIC = "public"
 """No role can have this name, and it means PUBLIC even in quotes."""
+DATABASE_OWNER = "pg_database_owner"
+"""The predefined role whose only member is the owner of the database."""
 RELATIONS = ("TABLE", "FOREIGN TABLE", "VIEW", "MATERIALIZED VIEW")
 ROUTINES = ("FUNCTION", "PROCEDURE", "AGGREGATE")
 OF_DATABASE = ("DATABASE", "DATABASE PROPERTIES")

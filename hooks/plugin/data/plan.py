@@ -20,12 +20,12 @@ from hooks.plugin.data import (
 )
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import PUBLIC, Entry, summary
+from hooks.plugin.data.entries import DATABASE_OWNER, PUBLIC, Entry, summary
 from hooks.plugin.data.exclusions import Dependencies
 from hooks.plugin.data.ownership import Selection
 
 _GUIDE = "docs/guides/dump-restore.md"
-_NOT_ROLES = frozenset({"", PUBLIC, "pg_database_owner"})
+_NOT_ROLES = frozenset({"", PUBLIC, DATABASE_OWNER})
 _CITEXT_EFFECT = (
     "; on citext, JOIN USING, NULLIF, IS DISTINCT FROM and the functions of generated columns"
     " become case-sensitive, so views, policies, triggers and stored values can change"
@@ -40,7 +40,7 @@ class Plan:
         search_path: the schemas after pg_catalog, for all but `before` and `grants`.
         problems: what prevents the restore, each with its remedy.
         losses: the omissions that change an application's behaviour or lose rows.
-        bypasses: how row security would stop applying, and the remedies.
+        bypasses: whose row security policies would change, and the remedy.
         warnings: what to tell the user even if the restore is refused.
         notes: the other omissions.
         locks: an estimate of how many it holds at its end.
@@ -78,7 +78,7 @@ def build(
         excluded: the options --exclude.
     """
     roles = {name: name for name in (PUBLIC, target.role, *logins)}
-    roles |= {archive.owner: target.role, "pg_database_owner": target.role, **mapped}
+    roles |= {archive.owner: target.role, DATABASE_OWNER: target.role, **mapped}
     named = {archive.owner, *(role for role, _, _ in archive.settings)}
     named.update(*map(privileges.named_roles, archive.entries))
     successors = {old: roles[old] for old in sorted({*named, *mapped} - _NOT_ROLES) if old in roles}
@@ -93,6 +93,7 @@ def build(
     plan.before += selection.before
     plan.notes += (f"left out: {each}" for each in _omissions(archive, selection.omitted))
     _arrange(plan, selection.kept, roles, logins, target)
+    _add_policies(plan, kept, roles, row_security.Roles(successors, archive.owner, target.role))
     _choose_search_path(plan, kept, wanted, target)
     _count_locks(plan, selection, target)
 
@@ -100,8 +101,6 @@ def build(
     plan.losses += settings.losses(archive, target, successors)
     plan.losses += search_path.losses(archive, wanted, target, successors)
     plan.losses += locales.losses(archive, target)
-    becoming = [old for old, new in successors.items() if new == target.role]
-    plan.bypasses = row_security.bypasses(kept, becoming, archive.owner)
     return plan
 
 
@@ -150,12 +149,26 @@ def _arrange(
             plan.last.append(entry)
         elif entry.id not in policies:
             plan.objects.append(entry)
-    plan.policies, unmapped = privileges.policies(policies.values(), roles)
-    plan.problems += unmapped
     translated = privileges.translate(grants, roles, logins, target)
     plan.before += translated.before
     plan.grants += translated.after
     plan.notes += translated.notes
+
+
+def _add_policies(
+    plan: Plan, kept: Sequence[Entry], new_names: Mapping[str, str], roles: row_security.Roles
+) -> None:
+    """Translate the policies, and report for whom they would change."""
+    policies = (each for each in kept if each.kind == "POLICY")
+    plan.policies, unmapped = privileges.policies(policies, new_names)
+    assessment = row_security.assess(kept, roles)
+    plan.bypasses += assessment.lines
+    for role, names in sorted(unmapped.items()):
+        if role in assessment.for_tenant:
+            fix = f"for the objects that it owns, pass {row_security.option(role, roles.tenant)}"
+        else:
+            fix = "create a login for it in this Tenant, and map it with --role OLD=NEW"
+        plan.problems.append(f"the role {role!r} is named by the policy {summary(names, 1)}: {fix}")
 
 
 def _choose_search_path(

@@ -111,26 +111,33 @@ def named_roles(entry: Entry) -> set[str]:
     if entry.kind in ("ACL", "DEFAULT ACL"):
         matches = filter(None, map(_GRANT.fullmatch, entry.statements))
         return {entry.owner, *(unquote(each[6]) for each in matches)}
-    listed = (each[3] or "" for each in map(_POLICY.fullmatch, entry.statements) if each)
-    return {entry.owner, *map(unquote, re.findall(NAME, " ".join(listed)))}
+    return {entry.owner, *policy_roles(entry)}
 
 
-def policies(entries: Iterable[Entry], roles: Mapping[str, str]) -> tuple[list[str], list[str]]:
-    """Return the statements of policies with the new roles, and a problem for each other role."""
+def policy_roles(entry: Entry) -> set[str]:
+    """Return the roles that a policy applies to; none for any other entry."""
+    matches = filter(None, map(_POLICY.fullmatch, entry.statements))
+    return {role for each in matches for role in _listed_roles(each[3])}
+
+
+def _listed_roles(listed: str | None) -> list[str]:
+    return [unquote(each) for each in re.findall(NAME, listed or PUBLIC)]
+
+
+def policies(
+    entries: Iterable[Entry], roles: Mapping[str, str]
+) -> tuple[list[str], dict[str, list[str]]]:
+    """Return the statements of policies with the new roles, and the policies of each other role."""
     statements: list[str] = []
     unmapped: dict[str, list[str]] = defaultdict(list)
     for statement in (each for entry in entries for each in entry.statements):
         head, name, listed, rest = _parse(_POLICY, statement)
-        names = [unquote(each) for each in re.findall(NAME, listed or PUBLIC)]
+        names = _listed_roles(listed)
         for role in set(names) - roles.keys():
             unmapped[role].append(plain(name))
         mapped = dict.fromkeys(quote(roles[each]) for each in names if each in roles)
         statements.append(f"{head} TO {', '.join(mapped)}{rest};")
-    return statements, [
-        f"the role {role!r} is named by the policy {summary(found, 1)}: create a login for it in"
-        " this Tenant, and map it with --role OLD=NEW"
-        for role, found in sorted(unmapped.items())
-    ]
+    return statements, unmapped
 
 
 def translate(

@@ -30,7 +30,7 @@ from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-_BYPASS = "row security stops applying to the following, as one role will own everything:"
+_BYPASS = "row security stops applying as in the source, so the following can see other rows:"
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,11 +1,12 @@
-"""A restore never switches row security off silently."""
+"""Nobody sees other rows than in the source, or the restore stops."""
 
+import re
 from dataclasses import replace
 
 import pytest
 
 from hooks.plugin.data.entries import Entry
-from hooks.plugin.data.row_security import FLAG, bypasses
+from hooks.plugin.data.row_security import FLAG, Roles, assess
 from tests.support.tables import rows
 
 NOTES = (
@@ -56,11 +57,45 @@ def test_view_that_reads_as_its_invoker_needs_no_flag(team):
     assert team.rows("TABLE api", reader) == [(True,)] * 3
 
 
+@pytest.mark.exhaustive
+def test_view_on_a_forced_table_does_not_get_the_policy_of_the_tables_owner(team):
+    team.bring(
+        *VIEW_OF_ANOTHER_ROLE,
+        "ALTER TABLE notes FORCE ROW LEVEL SECURITY",
+        "CREATE POLICY everything ON notes TO {me} USING (true)",
+    )
+    application = team.login("app", access="ReadWrite")
+    advised = re.search(r"--role \S+", team.restore().stderr)[0]
+    team.restore(advised.replace("LOGIN", application.name))
+    assert team.rows("TABLE api", application) == [(True,)] * 3
+    assert team.rows("SELECT count(*) FROM notes", application) == [(6,)]
+
+
+@pytest.mark.exhaustive
+def test_view_whose_owner_has_a_policy_keeps_its_rows_after_the_remedies(team, env):
+    team.bring(*VIEW_OF_ANOTHER_ROLE, "ALTER POLICY visible ON notes TO {aside}")
+    refused = team.restore().stderr
+    (advised,) = set(re.findall(r"--role \S+", refused))
+    team.restore(f"{advised} {FLAG}")
+    env.as_owner(refused.partition("run as the Tenant's role: ")[2])
+    assert "binds the application's reads and writes" in refused
+    assert team.rows("TABLE api") == [(True,)] * 3
+
+
 TABLE = Entry("1", "TABLE", "", statements=("CREATE TABLE s.t ()",), owner="app")
 FORCED = replace(TABLE, statements=("ALTER TABLE ONLY s.t FORCE ROW LEVEL SECURITY",))
 VIEW = Entry("2", "VIEW", "", ("1",), owner="api")
 INVOKER = replace(VIEW, statements=("CREATE VIEW s.v WITH (security_invoker='true') AS",))
 DEFINER = Entry("3", "FUNCTION", "", statements=("LANGUAGE sql SECURITY DEFINER",), owner="api")
+
+
+def policy(role):
+    return Entry(role, "POLICY", "", ("1",), (f"CREATE POLICY p ON s.t TO {role}",), part_of="1")
+
+
+def lines(entries, **mapped):
+    enabled = Entry("9", "ROW SECURITY", "", part_of="1")
+    return assess([*entries, enabled], Roles({"app": "new", **mapped}, "app", "new")).lines
 
 
 @rows(
@@ -76,6 +111,23 @@ DEFINER = Entry("3", "FUNCTION", "", statements=("LANGUAGE sql SECURITY DEFINER"
             [TABLE, INVOKER, Entry("4", "MATERIALIZED VIEW", "", ("2",), owner="api")],
             True,
         ),
+        "materialized function": (
+            [TABLE, Entry("2", "FUNCTION", ""), Entry("4", "MATERIALIZED VIEW", "", ("2",))],
+            True,
+        ),
+        "subquery of a policy": (
+            [
+                TABLE,
+                replace(FORCED, id="5"),
+                Entry("6", "ROW SECURITY", "", part_of="5"),
+                replace(policy("PUBLIC"), part_of="5", parents=("5", "1")),
+                replace(VIEW, parents=("5",)),
+            ],
+            True,
+        ),
+        "forced, with the same policies": ([FORCED, VIEW, policy("PUBLIC"), policy("x")], False),
+        "forced, with the owner's policy": ([FORCED, DEFINER, policy("app")], True),
+        "policy of pg_database_owner": ([FORCED, VIEW, policy("pg_database_owner")], True),
         "definer": ([TABLE, DEFINER], True),
         "the owner's definer": ([TABLE, replace(DEFINER, owner="app")], False),
         "only in a string": ([TABLE, replace(DEFINER, statements=("' SECURITY DEFINER'",))], False),
@@ -84,5 +136,21 @@ DEFINER = Entry("3", "FUNCTION", "", statements=("LANGUAGE sql SECURITY DEFINER"
     },
 )
 def test_bypass_needs_a_role_other_than_the_tables_owner(entries, is_bypassed):
-    enabled = Entry("9", "ROW SECURITY", "", part_of="1")
-    assert bool(bypasses([*entries, enabled], ["app"], "app")) is is_bypassed
+    assert bool(lines(entries)) is is_bypassed
+
+
+@rows(
+    ("entries", "mapped", "remedy"),
+    {
+        "view of a login": ([TABLE, VIEW, policy("api")], {"api": "web"}, ["api=new", "FORCE"]),
+        "forced already": ([FORCED, VIEW, policy("api")], {}, ["api=new", "app=LOGIN"]),
+        "owner becomes a login": ([TABLE], {"app": "web"}, ["app=new"]),
+        "shared login": ([TABLE, policy("a")], {"a": "web", "b": "web"}, ["a=LOGIN", "b=LOGIN"]),
+        "forcing shows the owner's rows": ([TABLE, VIEW, policy("app")], {}, ["review"]),
+        "forcing binds a definer": ([TABLE, VIEW, replace(DEFINER, owner="app")], {}, ["review"]),
+        "two owners": ([FORCED, VIEW, replace(DEFINER, owner="x"), policy("x")], {}, ["review"]),
+    },
+)
+def test_remedy_is_printed_only_if_it_keeps_the_rows(entries, mapped, remedy):
+    printed = "\n".join(lines(entries, **mapped))
+    assert re.findall(r"\w+=\w+|FORCE|review", printed) == remedy
