@@ -104,6 +104,9 @@ SELECT json_build_object(
         FROM pg_default_acl, aclexplode(defaclacl),
             (VALUES ('r', 'TABLES'), ('S', 'SEQUENCES'), ('n', 'SCHEMAS')) k (letter, kind)
         WHERE (defaclrole, defaclnamespace, defaclobjtype::text) = (datdba, 0, letter)),
+    'closes_functions', EXISTS (SELECT FROM pg_default_acl
+        WHERE (defaclrole, defaclnamespace, defaclobjtype) = (datdba, 0, 'f')
+            AND 0 NOT IN (SELECT grantee FROM aclexplode(nullif(defaclacl, '{{}}')))),
     'settings', ARRAY(SELECT json_build_array(coalesce(rolname, ''), setting)
         FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) setting
         WHERE setdatabase IN (0, db.oid)
@@ -145,6 +148,7 @@ class Database:
         public_privileges: those of PUBLIC on each object with an ACL, named as in GRANT.
         grantees: the roles with a privilege on the database.
         defaults: the owner's database-wide default privileges, as grantee, kind and privilege.
+        closes_functions: whether those revoke EXECUTE from PUBLIC.
         settings: a role, which is empty for all, and `name=value`; a later one takes precedence.
         parameters: those that any role may set, in lowercase.
         search_path: the server's default, or PostgreSQL's if a setting of the role hides that.
@@ -169,6 +173,7 @@ class Database:
     public_privileges: dict[str, list[str]]
     grantees: list[str]
     defaults: list[list[str]]
+    closes_functions: bool
     settings: list[list[str]]
     parameters: list[str]
     search_path: str

@@ -14,6 +14,7 @@ from hooks.plugin.data import (
     locks,
     obstacles,
     privileges,
+    routines,
     row_security,
     search_path,
     settings,
@@ -25,6 +26,7 @@ from hooks.plugin.data.exclusions import Dependencies
 from hooks.plugin.data.ownership import Selection
 
 _GUIDE = "docs/guides/dump-restore.md"
+_ACLS = ("ACL", "DEFAULT ACL")
 _NOT_ROLES = frozenset({"", PUBLIC, DATABASE_OWNER})
 _CITEXT_EFFECT = (
     "; on citext, JOIN USING, NULLIF, IS DISTINCT FROM and the functions of generated columns"
@@ -92,7 +94,8 @@ def build(
     plan.warnings += [exclusions.UNDETECTED] if plan.problems else []
     plan.before += selection.before
     plan.notes += (f"left out: {each}" for each in _omissions(archive, selection.omitted))
-    _arrange(plan, selection.kept, roles, logins, target)
+    _arrange(plan, selection.kept)
+    _add_grants(plan, archive, selection.kept, roles=roles, logins=logins, target=target)
     _add_policies(plan, kept, roles, row_security.Roles(successors, archive.owner, target.role))
     _choose_search_path(plan, kept, wanted, target)
     _count_locks(plan, selection, target)
@@ -132,27 +135,38 @@ def _without_obstacles(plan: Plan, kept: Sequence[Entry], target: Database) -> l
     return [each for each in kept if each.id not in blocked]
 
 
-def _arrange(
+def _arrange(plan: Plan, kept: Sequence[Entry]) -> None:
+    """Put each entry that pg_restore writes into its part of the transaction."""
+    policies = {each.id for each in kept if each.kind == "POLICY"}
+    for entry in kept:
+        if entry.kind in ("BLOBS", "MATERIALIZED VIEW DATA") or entry.part_of in policies:
+            plan.last.append(entry)
+        elif entry.kind not in (*_ACLS, "POLICY"):
+            plan.objects.append(entry)
+
+
+def _add_grants(
     plan: Plan,
+    archive: Archive,
     kept: Sequence[Entry],
+    *,
     roles: Mapping[str, str],
     logins: Mapping[str, str],
     target: Database,
 ) -> None:
-    """Put each entry into its part of the transaction, with the new roles."""
-    policies = {each.id: each for each in kept if each.kind == "POLICY"}
+    """Translate the privileges, and name the functions that a login can no longer call."""
+    to_logins = {old: new for old, new in roles.items() if new in logins}
     grants: list[privileges.Grant] = []
     for entry in kept:
-        if entry.kind in ("ACL", "DEFAULT ACL"):
-            grants += privileges.grants_of(entry)
-        elif entry.kind in ("BLOBS", "MATERIALIZED VIEW DATA") or entry.part_of in policies:
-            plan.last.append(entry)
-        elif entry.id not in policies:
-            plan.objects.append(entry)
+        if entry.kind in _ACLS:
+            grants += routines.with_implied(entry, archive.owner, to_logins)
     translated = privileges.translate(grants, roles, logins, target)
     plan.before += translated.before
     plan.grants += translated.after
     plan.notes += translated.notes
+    plan.notes += routines.of_other_owners(archive.entries, kept, to_logins)
+    if target.closes_functions and not translated.opens_functions:
+        plan.notes += routines.closed_by_default(kept)
 
 
 def _add_policies(

@@ -68,11 +68,16 @@ class Grant:
 
 @dataclass(slots=True)
 class Translation:
-    """The statements to run before and after the objects are created, and what to tell the user."""
+    """The statements to run before and after the objects are created, and what to tell the user.
+
+    Attributes:
+        opens_functions: whether `before` lets PUBLIC execute new functions.
+    """
 
     before: list[str] = field(default_factory=list)
     after: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    opens_functions: bool = False
 
 
 def grants_of(entry: Entry) -> Iterator[Grant]:
@@ -209,6 +214,7 @@ def _add_for_public(grant: Grant, result: Translation) -> None:
     if grant.verb == "REVOKE" and grant.is_global_default:
         # The target may have this default too, which would close what the archive leaves open.
         result.before.append(str(replace(grant, verb="GRANT")))
+        result.opens_functions |= grant.is_on_routines
     if grant.verb == "GRANT" and grant.on.startswith("SCHEMA") and grant.privileges != "USAGE":
         result.notes.append(f"left out: CREATE for PUBLIC on {grant.on}, which no login may have")
         if grant.privileges == "CREATE":

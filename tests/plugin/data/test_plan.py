@@ -34,6 +34,7 @@ TARGET = Database(
     available={"postgis": False, "citext": True, "plpython3u": False, "plv8": False},
     grantees=["reader"],
     defaults=[["reader", "TABLES", "SELECT"]],
+    closes_functions=False,
     settings=[],
     search_path='"$user", public',
     locale=LOCALE,
@@ -464,3 +465,24 @@ def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():
     advice = "".join(transaction.remedies(of(FUNCTION, *indexes), "CREATE INDEX a", error))
     assert "--exclude 'INDEX public.b'" in advice
     assert "search path" not in advice
+
+
+CLOSE = "REVOKE ALL ON FUNCTION public.f() FROM PUBLIC"
+CLOSED = Entry("5", "ACL", "", statements=(CLOSE,), owner="app", part_of="f()")
+
+
+@rows(
+    ("entries", "options", "is_named"),
+    {
+        "owner becomes ReadOnly": ([FUNCTION, CLOSED], {}, True),
+        "owner becomes ReadWrite": ([FUNCTION, CLOSED], {"access": "ReadWrite"}, False),
+        "of an extension": (
+            [single("ACL", "a", "GRANT ALL ON FUNCTION public.f() TO app")],
+            {"access": "ReadWrite"},
+            True,
+        ),
+    },
+)
+def test_function_is_named_only_if_the_mapped_role_loses_it(entries, options, is_named):
+    notes = "".join(of(*entries, mapped={"app": "reader"}, **options).notes)
+    assert ("EXECUTE for reader on FUNCTION public.f()" in notes) is is_named

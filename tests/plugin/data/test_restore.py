@@ -166,13 +166,27 @@ def test_too_many_tables_are_refused_and_take_the_documented_way(team):
 
 @pytest.mark.exhaustive
 def test_role_that_becomes_a_read_write_login_keeps_its_functions(team):
+    names = "granted", "owned", "of_database", "revoked", "closed"
     team.bring(
-        "CREATE ROLE {aside}; CREATE FUNCTION f() RETURNS int RETURN 1",
-        "REVOKE ALL ON FUNCTION f FROM PUBLIC; GRANT EXECUTE ON FUNCTION f TO {aside}",
+        *(f"CREATE FUNCTION {each}() RETURNS int RETURN 1" for each in names),
+        "REVOKE ALL ON ALL FUNCTIONS IN SCHEMA public FROM PUBLIC",
+        "GRANT EXECUTE ON FUNCTION granted TO {me}; ALTER FUNCTION owned OWNER TO {me}",
+        "GRANT EXECUTE ON FUNCTION of_database TO pg_database_owner",
+        "ALTER FUNCTION revoked OWNER TO {me}; REVOKE ALL ON FUNCTION revoked FROM {me}",
     )
     writer = team.login("writer", access="ReadWrite")
-    team.restore(f"--role aside_{team.source}={team.target}_writer")
-    assert team.rows("SELECT f()", writer) == [(1,)]
+    team.restore(f"--role {team.source}={team.target}_writer")
+    with team.env.session(writer) as session:
+        allowed = [each for each in names if try_sql(session, f"SELECT {each}()") == "yes"]
+    assert allowed == ["granted", "owned", "of_database"]
+
+
+@pytest.mark.exhaustive
+def test_function_that_the_targets_defaults_close_is_named(team, env):
+    team.prepare("CREATE FUNCTION f() RETURNS int RETURN 1")
+    env.as_owner("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+    ended = team.restore()
+    assert "left out: EXECUTE for PUBLIC on FUNCTION public.f()" in ended.stderr
 
 
 @pytest.mark.exhaustive
