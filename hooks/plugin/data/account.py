@@ -30,12 +30,14 @@ def select(kubectl: Kubectl, arguments: Namespace, accepted: Sequence[CliKind]) 
     selected = selection.parse(arguments, accepted)
     if len(selected.named) != 1:
         raise Usage("specify one object, such as pgtenant/orders")
-    (found,) = selected.read(kubectl, accepted)
-    reference, status = Reference.of(found), manifests.status(found)
+    (manifest,) = selected.read(kubectl, accepted)
+    reference = Reference.of(manifest)
+    status = manifests.status(manifest)
     if "server" in status:
-        secret, server = status["credential"]["secretRef"]["name"], status["server"]
+        secret = status["credential"]["secretRef"]["name"]
+        server = status["server"]
         return Account(reference, secret, server["host"], server["port"])
-    if manifests.condition(found, "Ready").get("status") != "True":
+    if manifests.condition(manifest, "Ready").get("status") != "True":
         raise Failure(f"{reference} is not Ready: run {command(kubectl, 'why', reference)}")
     raise Failure(
         f"{reference} has no status.server: have the CRDs and the controller upgraded, as in"

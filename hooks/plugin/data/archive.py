@@ -13,6 +13,7 @@ from hooks.plugin.kubectl import Failure
 
 MAX_DEFINITIONS_MIB = 256
 _SETTING = rf"(?s)ALTER (?:ROLE ({NAME}) IN )?DATABASE {NAME} SET ({NAME}) TO (.*)"
+"""Matches `ALTER ROLE app IN DATABASE shop SET jit TO 'off'`, also without the role."""
 _UNREADABLE = "cannot read the archive"
 _DAMAGED = (
     "the archive is damaged, or the image lacks its version of pg_dump or its compression; copy or"
@@ -37,7 +38,7 @@ class Archive:
     """The contents of an archive.
 
     Attributes:
-        encoding: of its text.
+        encoding: PostgreSQL's name for the encoding of its text.
         extension_rows: the IDs of the entries that have rows for a table of an extension.
     """
 
@@ -48,20 +49,22 @@ class Archive:
 
     def matches(self, kind: str, pattern: str) -> Iterator[re.Match[str]]:
         """Yield the statements of one kind of entry that start with a pattern."""
-        found = (each for entry in self.entries if entry.kind == kind for each in entry.statements)
-        return filter(None, (re.match(pattern, each) for each in found))
+        statements = (
+            each for entry in self.entries if entry.kind == kind for each in entry.statements
+        )
+        return filter(None, (re.match(pattern, each) for each in statements))
 
     @property
     def owner(self) -> str:
         """The owner of the source database; empty if the archive has none."""
-        found = self.matches("DATABASE", rf"ALTER DATABASE {NAME} OWNER TO ({NAME})")
-        return next((unquote(each[1]) for each in found), "")
+        matches = self.matches("DATABASE", rf"ALTER DATABASE {NAME} OWNER TO ({NAME})")
+        return next((unquote(each[1]) for each in matches), "")
 
     @property
     def settings(self) -> list[tuple[str, str, str]]:
         """The role, name and SQL value of each setting; the database's own have no role."""
-        found = (each.groups("") for each in self.matches("DATABASE PROPERTIES", _SETTING))
-        named = ((unquote(role), unquote(name), value) for role, name, value in found)
+        parsed = (each.groups("") for each in self.matches("DATABASE PROPERTIES", _SETTING))
+        named = ((unquote(role), unquote(name), value) for role, name, value in parsed)
         return [each for each in named if each[1] != "role"]  # rotation sets that for its slots
 
 
@@ -73,9 +76,11 @@ def read(workspace: Workspace) -> Archive:
     script = _definitions(workspace)
     declared = re.search(r"^SET client_encoding = '(\w+)';", script, re.M)
     encoding = declared[1] if declared else "UTF8"
-    listed, script = charset.received(listed, encoding), charset.received(script, encoding)
+    listed = charset.received(listed, encoding)
+    script = charset.received(script, encoding)
     entries = complete(parse_contents(listed), script)
-    kinds, ids = {each.kind for each in entries}, {each.id for each in entries}
+    kinds = {each.kind for each in entries}
+    ids = {each.id for each in entries}
     if "TABLE DATA" in kinds and not kinds & {"TABLE", "FOREIGN TABLE", "EXTENSION"}:
         raise Failure("the archive has rows but no tables: dump it again without --data-only")
     foreign = [e.id for e in entries if e.kind == "TABLE DATA" and e.part_of not in ids]

@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
 _FORMATS = "an archive of pg_dump -Fc or -Ft"
+_COMPRESSED = (b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh", b"PK\x03", b'\4"M')
+"""How the files of gzip, zstd, xz, bzip2, zip and lz4 begin."""
 
 
 def name(path: Path) -> str:
@@ -39,9 +41,7 @@ def opened(path: Path, psql: str) -> Iterator[IO[bytes]]:
 
 
 def _problem(start: bytes, psql: str) -> str:
-    if start.startswith(
-        (b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh", b"PK\x03", b'\4"M')
-    ):
+    if start.startswith(_COMPRESSED):
         return "is compressed: decompress it first, or into a pipe with -f -"
     if any(each in start.replace(b"\0", b"") for each in (b"PGDMP", b"\xfetoc.dat")):
         return "was converted as text, as by > in PowerShell: use pg_dump -Fc -f FILE"
@@ -57,7 +57,8 @@ class _Rewound(io.RawIOBase):
     """A stream with its start put back. A pipe cannot seek, and `peek` may return a single byte."""
 
     def __init__(self, start: bytes, rest: IO[bytes]) -> None:
-        self._start, self._rest = io.BytesIO(start), rest
+        self._start = io.BytesIO(start)
+        self._rest = rest
 
     def readable(self) -> bool:
         return True

@@ -33,17 +33,19 @@ class Call:
 
     Attributes:
         errors: the end of the error output of both kubectl and the script.
-        has_keepalive: one has arrived, so the connection has worked for a while.
+        has_keepalive: whether a keepalive has arrived, so the connection has worked for a while.
     """
 
     def __init__(
         self, argv: Sequence[str], silence: int, aborted: threading.Event, show: Write | None
     ) -> None:
         """Kill it after `silence` seconds without a byte, or once aborted. `show` gets stderr."""
-        self.errors, self.has_keepalive = b"", False
+        self.errors = b""
+        self.has_keepalive = False
         self._silent_ticks = 0
         self._busy: set[int] = set()
-        self._closed, pipe = threading.Event(), subprocess.PIPE
+        self._closed = threading.Event()
+        pipe = subprocess.PIPE
         self._process = subprocess.Popen(  # noqa: S603  no local shell
             argv, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True
         )

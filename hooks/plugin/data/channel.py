@@ -26,6 +26,7 @@ _SILENCE_SECONDS = 20
 """When to give up a call that can be retried."""
 _MAX_REPLY_MIB = 16
 _REPLY = re.compile(rb"(.*)\0exit (\d+)\n", re.S)
+"""Matches the output of a script, followed by a NUL byte and a line such as `exit 0`."""
 # An earlier attempt may still have the file open. `kubectl exec` can hang on unread input.
 _RECEIVE = """
 umask 077; [ ! -f "$0" ] || rm "$0"
@@ -37,7 +38,8 @@ class Disconnected(Failure):
     """A stream was cut, or the result of a script is unknown."""
 
     def __init__(self, detail: str = "") -> None:
-        super().__init__(f"the transfer to or from the Pod is incomplete{detail and f': {detail}'}")
+        suffix = f": {detail}" if detail else ""
+        super().__init__(f"the transfer to or from the Pod is incomplete{suffix}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,14 +91,15 @@ class Channel:
         for _ in self._attempts(seconds):
             reply.clear()
             self._call([f"({script}\n); printf '\\0exit %s\\n' $?", *args], write, _SILENCE_SECONDS)
-            if found := _REPLY.fullmatch(bytes(reply)):
+            if complete := _REPLY.fullmatch(bytes(reply)):
                 self._has_given_up = False
-                return Result(int(found[2]), as_text(self._errors)), found[1]
+                return Result(int(complete[2]), as_text(self._errors)), complete[1]
         raise self._disconnected()
 
     def download(self, file: File, write: Write) -> None:
         """Pass a file to `write`, resuming after each cut, and verify it."""
-        digest, size = hashlib.sha256(), 0
+        digest = hashlib.sha256()
+        size = 0
 
         def receive(chunk: bytes) -> None:
             nonlocal size
@@ -120,7 +123,7 @@ class Channel:
     def upload(self, source: Iterable[bytes], path: str) -> None:
         """Write chunks to a file, and verify it. Only a list can be sent again after a cut."""
         can_repeat = isinstance(source, list)
-        digest, reply = hashlib.sha256(), bytearray()
+        digest = hashlib.sha256()
 
         def chunks() -> Iterator[bytes]:
             for chunk in source:
@@ -128,7 +131,8 @@ class Channel:
                 yield chunk
 
         for _ in self._attempts(OUTAGE_SECONDS):
-            digest, reply = hashlib.sha256(), bytearray()
+            digest = hashlib.sha256()
+            reply = bytearray()
             silence = _SILENCE_SECONDS if can_repeat else OUTAGE_SECONDS
             self._call([_RECEIVE, path], reply.extend, silence, source=chunks())
             if reply.startswith(digest.hexdigest().encode()):

@@ -134,23 +134,23 @@ class Database:
 
     Attributes:
         contents: a few of the objects that keep it from being empty.
-        schemas: whether the role owns each.
-        closed_schemas: those of other roles in which it cannot create objects.
-        extensions: the schema of each installed one.
-        own_extensions: the number of objects in each one that the role owns.
-        extension_tables: the schema and name of those that are meant for users' rows and that COPY
-            can fill, and whether the role may insert.
+        schemas: whether the role owns each schema.
+        closed_schemas: the schemas of other roles in which it cannot create objects.
+        extensions: the schema of each installed extension.
+        own_extensions: the number of objects in each extension that the role owns.
+        extension_tables: the schema and name of each table that an extension has for users' rows
+            and that COPY can fill, and whether the role may insert.
         available: whether the role may install each extension of the server.
         languages: whether each installed language is trusted.
         wrappers: the foreign data wrappers that the role may use.
         routines: the schema and name of each added function and operator outside of extensions.
         built_in: the names of the functions and operators in pg_catalog.
-        public_privileges: those of PUBLIC on each object with an ACL, named as in GRANT.
+        public_privileges: the privileges of PUBLIC on each object with an ACL, named as in GRANT.
         grantees: the roles with a privilege on the database.
         defaults: the owner's database-wide default privileges, as grantee, kind and privilege.
-        closes_functions: whether those revoke EXECUTE from PUBLIC.
+        closes_functions: whether those defaults revoke EXECUTE from PUBLIC.
         settings: a role, which is empty for all, and `name=value`; a later one takes precedence.
-        parameters: those that any role may set, in lowercase.
+        parameters: the parameters that any role may set, in lowercase.
         search_path: the server's default, or PostgreSQL's if a setting of the role hides that.
         locale: the options of CREATE DATABASE for the encoding and the locale.
         locks: the size of the lock table, which all databases of the server share.
@@ -182,8 +182,8 @@ class Database:
 
     def settings_of(self, role: str) -> dict[str, str]:
         """Return the values that are set for a role's sessions, by their names in lowercase."""
-        found = (each.partition("=") for of, each in self.settings if of in ("", role))
-        return {name.lower(): value for name, _, value in found}
+        assignments = (each.partition("=") for of, each in self.settings if of in ("", role))
+        return {name.lower(): value for name, _, value in assignments}
 
 
 def read(workspace: Workspace, encoding: str = "UTF8") -> Database:

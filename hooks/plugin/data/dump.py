@@ -19,12 +19,16 @@ from hooks.plugin.kubectl import Failure, Kubectl, Usage
 
 def main(kubectl: Kubectl, arguments: Namespace) -> int:
     """Write the archive, and return the exit code."""
-    tenant, path = account.select(kubectl, arguments, [kinds.TENANT]), arguments.file
+    tenant = account.select(kubectl, arguments, [kinds.TENANT])
+    path = arguments.file
     if str(path) == "-" or (path.exists() and not path.is_file()):
         raise Usage("--file must name a regular file, because the archive is verified before use")
     try:
-        with _complete_file(path.resolve()) as file, pod.started(kubectl, tenant, arguments) as at:
-            dump(at, file)
+        with (
+            _complete_file(path.resolve()) as file,
+            pod.started(kubectl, tenant, arguments) as workspace,
+        ):
+            dump(workspace, file)
     except OSError as error:
         raise Failure(f"cannot write {path}: {error.strerror}") from error
     progress.note(f"Dumped {tenant.reference} to {path} ({path.stat().st_size:,} bytes).")

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from hooks.core.text import printable
 
 NAME = r'(?:(?:"[^"]*")+|\w+)'
-"""The pattern of an identifier."""
+"""The pattern of an identifier, such as `orders` or `"Order Items"`."""
 PUBLIC = "public"
 """No role can have this name, and it means PUBLIC even in quotes."""
 DATABASE_OWNER = "pg_database_owner"
@@ -37,13 +37,16 @@ _NAMED_BY_TABLE = (
 _OF_TABLE = ("INDEX", "SEQUENCE", "STATISTICS", "PUBLICATION TABLE")
 _LARGE_OBJECT_CATALOGS = ("2613", "2995")
 _ENTRY = re.compile(r"^(\d+); (\d+) \d+ (.*)(?:\n;\tdepends on:(.*))?", re.M)
+"""Matches `218; 1259 16390 TABLE public orders app`, and a next line with `depends on: 5 6`."""
 _TOKEN = re.compile(
     r"""-- TOC entry (?P<id>\d+) .*|--.*|\\.*|"[^"]*"|'[^']*'"""
     r"""|(?P<body>\$\w*\$)(?s:.*?)(?:(?P=body)|\Z)|[^-\\"';$]+|."""
 )
+"""Splits SQL so that a `;` in a comment, a psql command, quotes or `$_$...$_$` ends nothing."""
 _HEADING = re.compile(
     r"-- Name: (.*); Type: ([A-Z ]+); Schema: (.{,255}); Owner: (.*?)(?:; Tablespace: .*)?$"
 )
+"""Matches `-- Name: orders; Type: TABLE; Schema: public; Owner: app`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,8 +59,8 @@ class Entry:
         kind: its type, as pg_restore calls it.
         title: its line in the table of contents, with its type, schema, name and owner.
         parents: the IDs of what it depends on, which need not be in the archive.
-        statements: without dollar-quoted function bodies.
-        name: of a routine or an operator, with the types of its arguments.
+        statements: its SQL, without dollar-quoted function bodies.
+        name: its name; that of a routine or an operator includes the types of its arguments.
         part_of: the ID of the object that it belongs to, as an index does to its table.
         table: the name of that object, if its own name is unique only there.
     """
@@ -74,7 +77,7 @@ class Entry:
     table: str = ""
 
     def __str__(self) -> str:
-        schema = self.schema and f"{self.schema}."
+        schema = f"{self.schema}." if self.schema else ""
         name = f"{self.name} ON {schema}{self.table}" if self.table else schema + self.name
         return plain(self.title if self.kind in PROPERTIES else f"{self.kind} {name}")
 
@@ -105,14 +108,16 @@ def parse_script(text: str) -> tuple[dict[str, list[str]], dict[str, tuple[str, 
     """Split verbose SQL without rows into statements and headings, by the ID of their entry."""
     statements: dict[str, list[str]] = defaultdict(list)
     headings: dict[str, tuple[str, ...]] = {}
-    entry, tokens = "", list[str]()
+    entry = ""
+    tokens: list[str] = []
     for token in _TOKEN.finditer(text):
         if token["id"]:
             entry = token["id"]
         elif heading := _HEADING.match(token[0]):
             headings[entry] = heading.groups()
         elif token[0] == ";":
-            statement, tokens = "".join(tokens).strip(), []
+            statement = "".join(tokens).strip()
+            tokens = []
             if not statement.startswith(("SET ", "RESET ", "SELECT pg_catalog.set_config(")):
                 statements[entry].append(statement)
         elif not token["body"] and not token[0].startswith(("--", "\\")):

@@ -27,21 +27,25 @@ class Dependencies:
 
     def closure(self, roots: Sequence[Entry]) -> dict[str, Entry]:
         """Return, by ID, these entries and all that cannot be restored without them."""
-        found, pending = {each.id: each for each in roots}, list(roots)
+        reached = {each.id: each for each in roots}
+        pending = list(roots)
         while pending:
             for child in self._children[pending.pop().id]:
-                if child.id not in found:
-                    found[child.id] = child
+                if child.id not in reached:
+                    reached[child.id] = child
                     pending.append(child)
-        return found
+        return reached
 
     def dependents(self, roots: Sequence[Entry]) -> list[Entry]:
         """Return the other objects of the closure, without each one's own parts."""
-        found, named = self.closure(roots), {each.id for each in roots}
+        closure = self.closure(roots)
+        named = {each.id for each in roots}
         return [
             each
-            for each in found.values()
-            if each.id not in named and each.kind not in _NEVER_NAMED and each.part_of not in found
+            for each in closure.values()
+            if each.id not in named
+            and each.kind not in _NEVER_NAMED
+            and each.part_of not in closure
         ]
 
     def advice(self, roots: Sequence[Entry]) -> str:
@@ -62,6 +66,6 @@ def options(entries: Sequence[Entry]) -> str:
 def match(entries: Iterable[Entry], values: Sequence[str]) -> tuple[list[Entry], list[str]]:
     """Return the objects that the options name, and the values that name none."""
     wanted = {plain(each) for each in values}
-    found = [e for e in entries if e.kind not in (*PROPERTIES, *OF_DATABASE) and str(e) in wanted]
-    matched = set(map(str, found))
-    return found, [each for each in values if plain(each) not in matched]
+    named = [e for e in entries if e.kind not in (*PROPERTIES, *OF_DATABASE) and str(e) in wanted]
+    matched = set(map(str, named))
+    return named, [each for each in values if plain(each) not in matched]

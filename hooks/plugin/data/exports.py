@@ -55,7 +55,8 @@ def local_path(directory: Path, remote: str) -> Path:
 def _save_all(workspace: Workspace) -> None:
     if not (files := workspace.files(DIRECTORY)):
         return
-    directory, count = Path(_create_directory()).resolve(), 0
+    directory = Path(_create_directory()).resolve()
+    count = 0
     try:
         for file in files:
             _save(workspace, file, local_path(directory, file.path))

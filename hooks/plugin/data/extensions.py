@@ -34,9 +34,9 @@ class Extension:
 
 def among(entries: Iterable[Entry]) -> list[Extension]:
     """Return the extensions, each after those that it requires."""
-    found = ((each, each.find(_CREATE)) for each in entries if each.kind == "EXTENSION")
+    parsed = ((each, each.find(_CREATE)) for each in entries if each.kind == "EXTENSION")
     return [
-        Extension(entry, unquote(names[1]), unquote(names[2])) for entry, names in found if names
+        Extension(entry, unquote(names[1]), unquote(names[2])) for entry, names in parsed if names
     ]
 
 

@@ -30,10 +30,12 @@ _BY_EXTENSION |= dict.fromkeys(
 _OTHER_EXTENSION = 75
 _USED_MEMBERS = 10
 _COLUMN = re.compile(rf"^    (?!CONSTRAINT ){NAME} (.*)", re.M)
+"""Matches a line of CREATE TABLE such as `    id integer NOT NULL,`, and captures its type."""
 _BOUNDED = re.compile(
     r"(?:(?:character|character varying|numeric)\((\d+)[,\d]*\)|smallint|integer|bigint|boolean"
     r"|real|double precision|date|uuid|time(?:stamp)?(?:\(\d\))? with(?:out)? time zone)(?:[ ,]|$)"
 )
+"""Matches a type of limited size, such as `uuid` or `character varying(40)`, with any length."""
 _TOAST_BYTES = 2000
 
 

@@ -16,6 +16,7 @@ _FOR_SUPERUSERS = (
     *("TEXT SEARCH PARSER", "TEXT SEARCH TEMPLATE"),
 )
 _SKIP = r"""(?:"[^"]*"|'[^']*'|[^"'])*?"""
+"""Skips to a keyword, but not to one in quotes, as in the name `"my LANGUAGE c"`."""
 _WRAPPER_RISK = "the Tenant's role can then open connections from the database server"
 
 
@@ -31,15 +32,15 @@ def find(kept: Sequence[Entry], target: Database) -> dict[Obstacle, list[Entry]]
     """Return the objects that each obstacle applies to."""
     existing = {plain(f"{schema}.{name}") for schema, name in target.routines}
     functions = {each.id for each in kept if each.kind in ROUTINES}
-    found: dict[Obstacle, list[Entry]] = defaultdict(list)
+    blocked: dict[Obstacle, list[Entry]] = defaultdict(list)
     for entry in (each for each in kept if each.kind not in PROPERTIES and not each.part_of):
         if entry.kind in ROUTINES and plain(f"{entry.schema}.{entry.name}") in existing:
-            found[Obstacle("the database has such a function already")].append(entry)
+            blocked[Obstacle("the database has such a function already")].append(entry)
         elif entry.kind == "CAST" and functions.issuperset(entry.parents):
-            found[_for_superusers("a cast between built-in types")].append(entry)
+            blocked[_for_superusers("a cast between built-in types")].append(entry)
         elif obstacle := _missing_privilege(entry, target):
-            found[obstacle].append(entry)
-    return found
+            blocked[obstacle].append(entry)
+    return blocked
 
 
 def _missing_privilege(entry: Entry, target: Database) -> Obstacle | None:
@@ -49,8 +50,8 @@ def _missing_privilege(entry: Entry, target: Database) -> Obstacle | None:
         return _for_superusers("an object of this type")
     if entry.kind in ROUTINES:
         return _of_routine(entry, target)
-    found = entry.find(rf"CREATE SERVER {_SKIP} FOREIGN DATA WRAPPER ({NAME})")
-    if found and (wrapper := unquote(found[1])) not in target.wrappers:
+    server = entry.find(rf"CREATE SERVER {_SKIP} FOREIGN DATA WRAPPER ({NAME})")
+    if server and (wrapper := unquote(server[1])) not in target.wrappers:
         if wrapper == "file_fdw":  # USAGE would not be enough
             return Obstacle("the Tenant's role may not read the server's files")
         grant = f"GRANT USAGE ON FOREIGN DATA WRAPPER {quote(wrapper)} TO {quote(target.role)}"
@@ -62,8 +63,8 @@ def _missing_privilege(entry: Entry, target: Database) -> Obstacle | None:
 
 
 def _of_routine(entry: Entry, target: Database) -> Obstacle | None:
-    found = entry.find(rf"CREATE {_SKIP}\n +LANGUAGE ({NAME})")
-    language = unquote(found[1]) if found else ""
+    declared = entry.find(rf"CREATE {_SKIP}\n +LANGUAGE ({NAME})")
+    language = unquote(declared[1]) if declared else ""
     # One that is not installed yet has the name of its extension, which the role must install.
     is_installable = target.available.get(language, True)
     if not target.languages.get(language, is_installable):

@@ -34,7 +34,7 @@ class Selection:
     Attributes:
         before: the statements that make room for the archive's extensions and schemas.
         moved: the names of the extensions that those drop.
-        losses: as in Plan.
+        losses: the omissions that change an application's behaviour or lose rows.
         omitted: the entries whose absence is harmless.
     """
 
@@ -42,7 +42,8 @@ class Selection:
         self.kept: list[Entry] = []
         self.losses: list[str] = []
         self.omitted: list[Entry] = []
-        self._archive, self._target = archive, target
+        self._archive = archive
+        self._target = target
         self._lost: set[str] = set()
         created = [e for e in extensions if e.is_installable(target) and not e.is_installed(target)]
         self.moved = [each.name for each in created if each.name in target.extensions]
@@ -72,8 +73,8 @@ class Selection:
         self._owned.add(entry.id)
 
     def _add_schema(self, entry: Entry) -> None:
-        found = entry.find(rf"CREATE SCHEMA ({NAME})")
-        name = unquote(found[1]) if found else "public"
+        created = entry.find(rf"CREATE SCHEMA ({NAME})")
+        name = unquote(created[1]) if created else "public"
         is_own = self._target.schemas.get(name)
         if is_own is None:
             self._create(entry)

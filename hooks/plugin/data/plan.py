@@ -45,7 +45,7 @@ class Plan:
         bypasses: whose row security policies would change, and the remedy.
         warnings: what to tell the user even if the restore is refused.
         notes: the other omissions.
-        locks: an estimate of how many it holds at its end.
+        locks: an estimate of how many locks it holds at its end.
     """
 
     dependencies: Dependencies
@@ -91,7 +91,8 @@ def build(
     selection = Selection(archive, wanted, target)
     plan.problems += extensions.problems(wanted, target, plan.dependencies)
     kept = _without_obstacles(plan, selection.kept, target)
-    plan.warnings += [exclusions.UNDETECTED] if plan.problems else []
+    if plan.problems:
+        plan.warnings.append(exclusions.UNDETECTED)
     plan.before += selection.before
     plan.notes += (f"left out: {each}" for each in _omissions(archive, selection.omitted))
     _arrange(plan, selection.kept)

@@ -22,7 +22,9 @@ from hooks.plugin.waiting import Waiter
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-_HEARTBEAT_SECONDS, _READ_SECONDS, _WRITE_SECONDS = 15, 10, 60
+_HEARTBEAT_SECONDS = 15
+_READ_SECONDS = 10
+_WRITE_SECONDS = 60
 _MAX_MISSED = 2 * pod_spec.CHECK_SECONDS // _HEARTBEAT_SECONDS
 """After so many missed heartbeats, the Pod has ended its work."""
 _STATUS_SECONDS = 5
@@ -89,14 +91,14 @@ class _Pod:
     def await_start(self, seconds: float) -> None:
         for _ in Waiter(seconds).polls():
             try:
-                found = self._read()
+                manifest = self._read()
             except Failure as error:
                 if is_forbidden(str(error)):
                     raise
                 continue
-            if cause := problem(found):
+            if cause := problem(manifest):
                 raise Failure(cause)
-            if pod_spec.is_running(found):
+            if pod_spec.is_running(manifest):
                 return
         selector = f"--field-selector=involvedObject.name={self.name}"
         scope = f"--namespace={self.namespace}"

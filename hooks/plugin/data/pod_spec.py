@@ -10,7 +10,9 @@ from hooks.plugin.data.account import Account
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-CONTAINER, _WORK, _SECRET = "client", "/work", "/etc/database"
+CONTAINER = "client"
+_WORK = "/work"
+_MOUNT = "/etc/database"
 CHECK_SECONDS = 120
 """Exceeds an outage of a minute, together with the heartbeats before and after it."""
 KEEP_SECONDS = 3600
@@ -40,7 +42,7 @@ _FIXES = {
 
 def manifest(account: Account, image: str) -> Manifest:
     """Return a Pod without a name, which passes the restricted level and a ResourceQuota."""
-    variables = {"PGHOST": account.host, "PGPORT": account.port, "SECRET": _SECRET, "HOME": _WORK}
+    variables = {"PGHOST": account.host, "PGPORT": account.port, "SECRET": _MOUNT, "HOME": _WORK}
     container = {
         "name": CONTAINER,
         "image": image,
@@ -58,7 +60,7 @@ def manifest(account: Account, image: str) -> Manifest:
         },
         "volumeMounts": [
             {"name": "work", "mountPath": _WORK},
-            {"name": "secret", "mountPath": _SECRET, "readOnly": True},
+            {"name": "secret", "mountPath": _MOUNT, "readOnly": True},
         ],
     }
     spec = {
@@ -82,24 +84,26 @@ def manifest(account: Account, image: str) -> Manifest:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
-def problem(found: Manifest | None) -> str:
+def problem(pod: Manifest | None) -> str:
     """Return why a Pod will not run, or has ended; empty if it runs or may still start."""
-    if found is None or manifests.deleting(found):
+    if pod is None or manifests.deleting(pod):
         return "the Pod was deleted"
-    status, state = manifests.status(found), _state(found)
+    status = manifests.status(pod)
+    state = _state(pod)
     for each in (status, *state.values()):
         reason = each.get("reason")
-        if reason in _FIXES or (reason and each is state.get("terminated")):
+        has_terminated = bool(reason) and each is state.get("terminated")
+        if reason in _FIXES or has_terminated:
             cause = ": ".join(filter(None, (reason, each.get("message", "").strip())))
             return printable(f"the Pod cannot run ({cause}): {_FIXES.get(reason, GUIDE)}")
     return f"the Pod has failed: {status.get('message')}" if status.get("phase") == "Failed" else ""
 
 
-def is_running(found: Manifest | None) -> bool:
+def is_running(pod: Manifest | None) -> bool:
     """Return whether the Pod's container runs."""
-    return "running" in _state(found or {})
+    return "running" in _state(pod or {})
 
 
-def _state(found: Manifest) -> Manifest:
-    statuses = manifests.status(found).get("containerStatuses") or ()
+def _state(pod: Manifest) -> Manifest:
+    statuses = manifests.status(pod).get("containerStatuses") or ()
     return next((each["state"] for each in statuses if each["name"] == CONTAINER), {})

@@ -18,11 +18,13 @@ _GRANT = re.compile(
     r'(GRANT|REVOKE) ((?:"[^"]*"|[^" ])+) ON ((?:"[^"]*"|[^"])+?)'
     rf" (?:TO|FROM) ({NAME})( WITH GRANT OPTION)?"
 )
+"""Matches `GRANT SELECT(id) ON TABLE s.t TO api`, a REVOKE, and both for default privileges."""
 _POLICY = re.compile(
     rf"(CREATE POLICY ({NAME} ON {NAME}\.{NAME})(?: AS RESTRICTIVE)?(?: FOR \w+)?)"
     rf"(?: TO ({NAME}(?:, {NAME})*))?((?: (?:USING|WITH CHECK) \(.*)?)",
     re.S,
 )
+"""Matches `CREATE POLICY own ON s.t FOR SELECT TO api, web USING (...)`."""
 # A team can write anything into an archive. This admits one statement, which evaluates nothing and
 # stays within the database.
 _SAFE_REVOKE = re.compile(
@@ -31,6 +33,7 @@ _SAFE_REVOKE = re.compile(
     r'(?:\((?:"[^"]*"|[\w ,.\[\]])*\))? FROM "public";',
     re.ASCII,
 )
+"""Matches `REVOKE ALL ON FUNCTION s.f(integer) FROM "public";`."""
 _REVOKE_RISK = "the Tenant's role and its logins lose this privilege too"
 
 
@@ -153,40 +156,56 @@ def translate(
     A ReadWrite login also keeps EXECUTE, which its sync does not grant.
 
     Args:
-        grants: of the archive.
+        grants: the archive's grants and revokes, in their order.
         roles: the new name of each role that has one.
         logins: the access of each login, by its role.
-        target: the database.
+        target: the database to restore into.
     """
     result = Translation()
     creators = {each.creator for each in grants if roles.get(each.creator) != target.role} - {""}
     own = [each for each in grants if each.creator not in creators]
     mapped = [replace(each, role=roles[each.role]) for each in own if each.role in roles]
-    replayed = {target.role, PUBLIC}
-    for role, access in sorted(logins.items()):
-        kinds = _unchanged_defaults(role, mapped, target)
-        if access != "Custom" and "TABLES" in kinds:
-            # Its defaults would undo manual revokes. The archive's statements set them again.
-            replayed.add(role)
-            revoke = "ALTER DEFAULT PRIVILEGES REVOKE ALL ON {} FROM {};"
-            result.before += (revoke.format(kind, quote(role)) for kind in kinds)
-        else:
-            what = "what its spec lists" if access == "Custom" else "every table"
-            result.notes.append(f"{role} will read {what}, even if the archive did not grant it")
+    unchanged = _prepare_logins(mapped, logins, target, result)
+    replayed = {target.role, PUBLIC, *unchanged}
+    writers = {role for role, access in logins.items() if access == "ReadWrite"}
     for grant in mapped:
         if grant.role == PUBLIC:
             _add_for_public(grant, result)
         elif grant.role in replayed:
             result.after.append(str(grant))
-        elif grant.is_on_routines and logins[grant.role] == "ReadWrite":
+        elif grant.is_on_routines and grant.role in writers:
             result.after.append(str(replace(grant, option="")))
-    result.notes += _lost_functions(
-        mapped, {e for e in logins if logins[e] != "ReadWrite"} - replayed
-    )
-    omitted = {each.role for each in own if roles.get(each.role) not in replayed}
-    lists = ("the grants to", omitted), ("the default privileges of", creators)
-    result.notes += (f"left out: {what} {summary(sorted(of), 20)}" for what, of in lists if of)
+    result.notes += _lost_functions(mapped, logins.keys() - writers - replayed)
+    result.notes += _left_out(own, roles, replayed, creators)
     return result
+
+
+def _prepare_logins(
+    grants: Sequence[Grant], logins: Mapping[str, str], target: Database, result: Translation
+) -> set[str]:
+    """Return the logins whose access is unchanged. Suspend their defaults, and note the others."""
+    unchanged = set()
+    for role, access in sorted(logins.items()):
+        kinds = _unchanged_defaults(role, grants, target)
+        if access != "Custom" and "TABLES" in kinds:
+            # Its defaults would undo manual revokes. The archive's statements set them again.
+            unchanged.add(role)
+            revoke = "ALTER DEFAULT PRIVILEGES REVOKE ALL ON {} FROM {};"
+            result.before += (revoke.format(kind, quote(role)) for kind in kinds)
+        else:
+            what = "what its spec lists" if access == "Custom" else "every table"
+            result.notes.append(f"{role} will read {what}, even if the archive did not grant it")
+    return unchanged
+
+
+def _left_out(
+    grants: Sequence[Grant], roles: Mapping[str, str], replayed: set[str], creators: set[str]
+) -> Iterator[str]:
+    """Name the roles whose grants are not replayed, and the other roles with default privileges."""
+    if grantees := {each.role for each in grants if roles.get(each.role) not in replayed}:
+        yield f"left out: the grants to {summary(sorted(grantees), 20)}"
+    if creators:
+        yield f"left out: the default privileges of {summary(sorted(creators), 20)}"
 
 
 def _lost_functions(grants: Sequence[Grant], logins: set[str]) -> Iterator[str]:
@@ -224,6 +243,6 @@ def _add_for_public(grant: Grant, result: Translation) -> None:
 
 
 def _parse(pattern: re.Pattern[str], statement: str) -> tuple[str, ...]:
-    if found := pattern.fullmatch(statement):
-        return found.groups("")
+    if parsed := pattern.fullmatch(statement):
+        return parsed.groups("")
     raise Failure(f"the archive has a statement that cannot be translated: {statement[:200]!r}")

@@ -15,7 +15,9 @@ from hooks.plugin.kubectl import Failure, Kubectl
 
 KINDS = (kinds.TENANT, kinds.LOGIN)
 _ACTION = re.compile(r"-[aAbeEHnqsStwWxXz01]*[cflV?]|--(command|file|list|version|help)")
+"""Matches an option with which psql is not interactive, such as `-c`, `-Atc` or `--file=x`."""
 _INPUT = re.compile(r"stdin|/fd/0$|^(-\w*f|--file=)?-$", re.I)
+"""Matches an argument that refers to standard input, such as `-f-` or `COPY t FROM STDIN`."""
 _PSQL = f'{exports.ENTER}exec psql "$@"'
 _FILE_ERROR = re.compile(r": (No such file or directory|Read-only file system)$", re.M)
 _FILE_HINT = (

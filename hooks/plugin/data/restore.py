@@ -55,13 +55,13 @@ def main(kubectl: Kubectl, arguments: Namespace) -> int:
     try:
         with (
             archive_file.opened(arguments.file, psql) as file,
-            pod.started(kubectl, tenant, arguments) as at,
+            pod.started(kubectl, tenant, arguments) as workspace,
         ):
-            restore(at, file, _access(logins), dict(arguments.role), accepted)
+            restore(workspace, file, _access(logins), dict(arguments.role), accepted)
             pending["ANALYZE"] = f"{psql} -- -c ANALYZE"
             pending["the sync"] = account.command(kubectl, "sync", *references)
             progress.note(f"Restored {archive_file.name(arguments.file)} into {tenant.reference}.")
-            if analyze(at):
+            if analyze(workspace):
                 del pending["ANALYZE"]
         if _synchronize(kubectl, references, arguments.timeout):
             del pending["the sync"]
@@ -118,8 +118,8 @@ def _check_target(
     if target.role != target.owner:
         raise Failure(f"role {target.role!r} does not own the database: see the Tenant's status")
     if target.contents:
-        found = printable(", ".join(target.contents))
-        raise Failure(f"the database is not empty ({found}): restore into a new Tenant")
+        contents = printable(", ".join(target.contents))
+        raise Failure(f"the database is not empty ({contents}): restore into a new Tenant")
     if not set(mapped.values()) <= {target.role, *logins}:
         raise Usage(f"--role: NEW must be one of {', '.join([target.role, *logins])}")
 

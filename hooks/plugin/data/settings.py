@@ -19,19 +19,19 @@ def losses(archive: Archive, target: Database, roles: Mapping[str, str]) -> Iter
             continue  # search_path.py compares its value
         affected = {roles[old]} if old else {target.role, *roles.values()}
         if lacking := sorted(e for e in affected if name.lower() not in target.settings_of(e)):
-            fix = _fix(name, old and roles[old], target)
+            fix = _fix(name, roles[old] if old else "", target)
             yield f"the setting {name} for {', '.join(lacking)}: with the source's VALUE, {fix}"
 
 
 def notes(archive: Archive) -> list[str]:
     """Name the settings."""
-    return [
-        f"the source's value of {name}{of and f' for {of}'}" for of, name, _ in archive.settings
-    ]
+    names = (f"{name} for {role}" if role else name for role, name, _ in archive.settings)
+    return [f"the source's value of {each}" for each in names]
 
 
 def _fix(name: str, role: str, target: Database) -> str:
-    scope = f"{role and f'ROLE {quote(role)} IN '}DATABASE {quote(target.name)}"
+    of_role = f"ROLE {quote(role)} IN " if role else ""
+    scope = f"{of_role}DATABASE {quote(target.name)}"
     statement = f"ALTER {scope} SET {quote(name)} = VALUE"
     if name.lower() in target.parameters:
         return f"set it in role-settings, or run as {role or target.role}: {statement}"

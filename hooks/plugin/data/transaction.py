@@ -41,6 +41,8 @@ _UNKNOWN = "the database is either still empty or completely restored, so repeat
 _OF_SERVER = ("08", "25", "40", "53", "55P03", "57", "580", "XX001", "XX002")
 """The SQLSTATEs that are not an object's fault, such as a deadlock or a full disk."""
 _UNDEFINED = ("42883", "42P01", "42704")
+_ERROR = re.compile(r"ERROR:  (?P<state>\w{5}): (?P<message>[^(\n]*)")
+"""Matches `ERROR:  42883: function public.rate`, which ends before the types of any arguments."""
 
 
 def commit(workspace: Workspace, plan: Plan, archive: Archive) -> None:
@@ -71,13 +73,14 @@ def commit(workspace: Workspace, plan: Plan, archive: Archive) -> None:
 
 def remedies(plan: Plan, sql: str, error: str) -> Iterator[str]:
     """Yield what to do about a failed statement, if its object is the cause."""
-    found = re.match(r"ERROR:  (\w{5}): ([^(\n]*)", error)
-    if not found or found[1].startswith(_OF_SERVER):
+    parsed = _ERROR.match(error)
+    if not parsed or parsed["state"].startswith(_OF_SERVER):
         return
     statement = next(iter(parse_script(f"{sql};")[0][""]), "")
     entry = _object_of(statement, [*plan.objects, *plan.last])
-    context = error.partition("\nCONTEXT: ")[2] if found[1] in _UNDEFINED else ""
-    if context and "." in found[2] and "operator" not in found[2]:  # the missing name is qualified
+    context = error.partition("\nCONTEXT: ")[2] if parsed["state"] in _UNDEFINED else ""
+    is_name_qualified = "." in parsed["message"] and "operator" not in parsed["message"]
+    if context and is_name_qualified:
         yield (
             "The function in CONTEXT uses an object that is excluded, or is restored only later."
             " Change it in the source, and dump again."

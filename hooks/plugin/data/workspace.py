@@ -25,15 +25,18 @@ __all__ = ["MAX_TEXT_MIB", "Disconnected", "Result", "Workspace"]
 
 MAX_TEXT_MIB = 16
 """The limit for an output that is kept in memory, such as an archive's table of contents."""
-_SERVER_SECONDS, _CANCEL_SECONDS = 30, 10
+_SERVER_SECONDS = 30
+_CANCEL_SECONDS = 10
 _NOT_READY = (1, 2)
 """The exit codes of pg_isready for a server that rejects all connections, or does not respond."""
 _RECEIPT = re.compile(rb"(\d+) (\d+) ([0-9a-f]{64}) -\n(.*)", re.S)
+"""Matches the line `CODE SIZE CHECKSUM -`, followed by the error output."""
 _DESCRIBE = r"""for path; do
     size=$(wc -c <"$path") && sum=$(sha256sum <"$path") || exit
     printf '%s %s %s\0' $size "${sum%% *}" "$path"
 done"""
 _FILE = re.compile(rb"(\d{1,20}) ([0-9a-f]{64}) (.+)", re.S)
+"""Matches `SIZE CHECKSUM PATH`."""
 _NO_RESULT = "the program has ended without a result"
 _LOST_OUTPUT = "output was lost; check which statements have committed before you repeat any"
 
@@ -131,9 +134,10 @@ class Workspace:
         result.check("cannot read the Pod's files")
         files = []
         for entry in filter(None, listed.split(b"\0")):
-            if not (found := _FILE.fullmatch(entry)):
+            if not (described := _FILE.fullmatch(entry)):
                 raise Disconnected("the list of files is damaged")
-            files.append(File(os.fsdecode(found[3]), int(found[1]), found[2].decode()))
+            size, checksum, name = described.groups()
+            files.append(File(os.fsdecode(name), int(size), checksum.decode()))
         return files
 
     def download(self, file: File, target: IO[bytes]) -> None:
@@ -147,9 +151,10 @@ class Workspace:
 
     def _receipt(self, problem: str, script: str, name: str, *args: str) -> tuple[int, File, bytes]:
         result, reply = self.channel.ask(script, name, *args)
-        if not (found := _RECEIPT.fullmatch(reply)):
+        if not (receipt := _RECEIPT.fullmatch(reply)):
             raise Disconnected(f"{problem}\n{result.errors}".strip())
-        return int(found[1]), File(f"{name}.output", int(found[2]), found[3].decode()), found[4]
+        code, size, checksum, errors = receipt.groups()
+        return int(code), File(f"{name}.output", int(size), checksum.decode()), errors
 
     @contextmanager
     def _job(self) -> Iterator[str]:
