@@ -189,7 +189,7 @@ def _is_rejected_login(account: Reference, entry: Manifest, result: Result | Non
     """Return whether a new login is invalid, which only its sync finds out for the whole spec."""
     if account.kind != LOGIN or result is None or not entry.get("neverProvisioned"):
         return False
-    reason = manifests.condition(result.found, READY).get("reason")
+    reason = manifests.condition(result.manifest, READY).get("reason")
     return result.state == "synced" and reason in ("InvalidSpec", "Conflict")
 
 

@@ -41,14 +41,14 @@ def _select(kubectl: Kubectl, arguments: argparse.Namespace) -> list[Manifest]:
 
 def problem(result: Result) -> str | None:
     """Return why applications cannot rely on the object. Excess privileges do not count."""
-    if result.problem or result.found["kind"] != LOGIN:
+    if result.problem or result.manifest["kind"] != LOGIN:
         return result.problem
-    match = manifests.condition(result.found, "PrivilegesMatch")
+    match = manifests.condition(result.manifest, "PrivilegesMatch")
     if not match:
         return "NotVerified: the privileges were not read"
     if match["status"] == "Unknown":
         return f"{match['reason']}: {match['message']}"
-    is_missing = manifests.condition(result.found, "PrivilegesMissing").get("status") == "True"
+    is_missing = manifests.condition(result.manifest, "PrivilegesMissing").get("status") == "True"
     if is_missing or match["reason"] == _MISSING:
         return f"{_MISSING}: {match['message']}"
     return None

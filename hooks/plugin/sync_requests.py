@@ -28,18 +28,18 @@ class Result:
     """What became of a request, and the object as it was last read."""
 
     state: Literal["synced", "timed out", "deleted", "being deleted", "waits for its Tenant"]
-    found: Manifest = field(default_factory=dict)
+    manifest: Manifest = field(default_factory=dict)
 
     @property
     def problem(self) -> str | None:
         """Why the object is not known to be Ready; None if it is."""
         if self.state not in ("synced", "timed out"):
             return self.state
-        ready = manifests.condition(self.found, READY)
+        ready = manifests.condition(self.manifest, READY)
         reported = f"{ready['reason']}: {ready.get('message')}" if ready else "no status"
         if self.state == "synced":
             return None if ready.get("status") == "True" else reported
-        older = "" if _echo(self.found) else ", or too old to report syncs"
+        older = "" if _echo(self.manifest) else ", or too old to report syncs"
         return (
             f"timed out before a sync reached a result. The last status is {reported}. If that does"
             f" not explain it, the controller is paused, busy or unreachable{older}"

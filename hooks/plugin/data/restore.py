@@ -150,5 +150,5 @@ def _synchronize(kubectl: Kubectl, references: Sequence[Reference], seconds: flo
     ready = [each for each, result in results.items() if not result.problem]
     report(problems, sys.stdout, ready)
     # Any other login lacks a privilege because the archive has kept a manual revoke.
-    custom = (each for each in ready if results[each].found["spec"].get("access") == "Custom")
+    custom = (each for each in ready if results[each].manifest["spec"].get("access") == "Custom")
     return len(ready) == len(results) and not any(problems[each] for each in custom)
