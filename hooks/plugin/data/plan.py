@@ -6,6 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from hooks.plugin.data import (
     exclusions,
@@ -97,7 +98,12 @@ def build(
     plan.notes += (f"left out: {each}" for each in _omissions(archive, selection.omitted))
     _arrange(plan, selection.kept)
     _add_grants(plan, archive, selection.kept, roles=roles, logins=logins, target=target)
-    _add_policies(plan, kept, roles, row_security.Roles(successors, archive.owner, target.role))
+    assessment = row_security.assess(
+        kept,
+        row_security.Roles(successors, archive.owner, target.role),
+        partial(search_path.conflicts, archive, wanted, target),
+    )
+    _add_policies(plan, kept, roles, assessment, target.role)
     _choose_search_path(plan, kept, wanted, target)
     _count_locks(plan, selection, target)
 
@@ -171,16 +177,19 @@ def _add_grants(
 
 
 def _add_policies(
-    plan: Plan, kept: Sequence[Entry], new_names: Mapping[str, str], roles: row_security.Roles
+    plan: Plan,
+    kept: Sequence[Entry],
+    new_names: Mapping[str, str],
+    assessment: row_security.Assessment,
+    tenant: str,
 ) -> None:
     """Translate the policies, and report for whom they would change."""
     policies = (each for each in kept if each.kind == "POLICY")
     plan.policies, unmapped = privileges.policies(policies, new_names)
-    assessment = row_security.assess(kept, roles)
     plan.bypasses += assessment.lines
     for role, names in sorted(unmapped.items()):
         if role in assessment.for_tenant:
-            fix = f"for the objects that it owns, pass {row_security.option(role, roles.tenant)}"
+            fix = f"for the objects that it owns, pass {row_security.option(role, tenant)}"
         else:
             fix = "create a login for it in this Tenant, and map it with --role OLD=NEW"
         plan.problems.append(f"the role {role!r} is named by the policy {summary(names, 1)}: {fix}")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from hooks.plugin.data import privileges, readers
@@ -96,8 +96,14 @@ class _Access:
         return self.table.applied(held, is_owner=is_owner)
 
 
-def assess(kept: Sequence[Entry], roles: Roles) -> Assessment:
-    """Compare the policies that apply to each role and reader before and after the restore."""
+def assess(
+    kept: Sequence[Entry], roles: Roles, path_conflicts: Callable[[Mapping[str, str]], set[str]]
+) -> Assessment:
+    """Compare the policies that apply to each role and reader before and after the restore.
+
+    `path_conflicts` returns the roles for which a mapping leaves no correct search path. A remedy
+    must not add one.
+    """
     tables = _tables(kept)
     objects = list(readers.find(kept, frozenset(tables)))
     named = {role for t in tables.values() for listed in t.policies.values() for role in listed}
@@ -107,7 +113,10 @@ def assess(kept: Sequence[Entry], roles: Roles) -> Assessment:
     if not changed:
         return Assessment()
     causes = list(_causes(changed, objects, roles))
+    known_conflicts = path_conflicts(roles.successors)
     for proposed in _proposals(accesses, named, roles):
+        if path_conflicts(proposed.successors) - known_conflicts:
+            continue
         forced = _to_force(accesses, proposed)
         if all(_keeps_rows(each, proposed, forced) for each in accesses):
             remedy = [*_advise_mapping(roles, proposed), *_advise_forcing(forced, kept)]

@@ -61,6 +61,26 @@ def losses(
 ) -> Iterator[str]:
     """Yield what each role would resolve differently, given the new name of each old role."""
     names = _Names(archive.entries, extensions)
+    for new, paths in sorted(_old_paths(archive, extensions, target, roles).items()):
+        yield from _compare(names, paths, new, _configured(target, new))
+
+
+def conflicts(
+    archive: Archive, extensions: Sequence[Extension], target: Database, roles: Mapping[str, str]
+) -> set[str]:
+    """Return the new roles for which no path keeps the names of all their predecessors."""
+    names = _Names(archive.entries, extensions)
+    return {
+        new
+        for new, paths in _old_paths(archive, extensions, target, roles).items()
+        if _common_path(names, paths, new, _configured(target, new)) is None
+    }
+
+
+def _old_paths(
+    archive: Archive, extensions: Sequence[Extension], target: Database, roles: Mapping[str, str]
+) -> dict[str, dict[str, list[str]]]:
+    """Return the paths of each new role's predecessors, as in `{"staging": {"app": ["eu"]}}`."""
     existing = _schemas(archive.entries, target)
     assumed = [*_DEFAULT, *_needed(archive.entries, extensions, target)]
     # The Tenant's role evaluates the archive's expressions, even if their owner becomes a login.
@@ -69,8 +89,7 @@ def losses(
     for old, new in pairs:
         path = _expanded(_recorded(archive, old) or assumed, old)
         old_paths[new][old] = [each for each in path if each in existing]
-    for new, paths in sorted(old_paths.items()):
-        yield from _compare(names, paths, new, _configured(target, new))
+    return old_paths
 
 
 class _Names:
@@ -116,16 +135,27 @@ def _compare(
     if not difference:
         return
     loss = f"{difference} on the search path of {role}"
+    path = _common_path(names, old_paths, role, configured)
+    if path is None:
+        former = (f"{old} searched {', '.join(schemas)}" for old, schemas in old_paths.items())
+        yield f"{loss}: its predecessors' paths conflict, and need a review ({'; '.join(former)})"
+    else:
+        value = json.dumps(path, ensure_ascii=False)
+        yield f"{loss}: add search_path: {value} to the annotation role-settings"
+
+
+def _common_path(
+    names: _Names, old_paths: Mapping[str, list[str]], role: str, configured: Sequence[str]
+) -> list[str] | None:
+    """Return a path on which every name means what it did on the old ones, if one is found."""
     # The default path of one role must not put public ahead of another role's own schema.
     ordered = sorted(old_paths.values(), key=lambda path: path[:1] == ["public"])
     searched = [each for path in ordered for each in path]
-    for path in (*([*first, *searched, *configured] for first in ordered), searched):
+    combined = ([*first, *searched, *configured] for first in ordered)
+    for path in (configured, *combined, searched):
         if not names.difference(old_paths, _expanded(path, role)):
-            value = json.dumps(list(dict.fromkeys(path)), ensure_ascii=False)
-            yield f"{loss}: add search_path: {value} to the annotation role-settings"
-            return
-    former = (f"{old} searched {', '.join(path)}" for old, path in old_paths.items())
-    yield f"{loss}: its predecessors' paths conflict, and need a review ({'; '.join(former)})"
+            return list(dict.fromkeys(path))
+    return None
 
 
 def _schemas(entries: Sequence[Entry], target: Database) -> set[str]:

@@ -66,14 +66,14 @@ class User:
         self._forcing = ""
 
     def faults(self):
-        for _ in range(ATTEMPTS):
+        for attempt in range(ATTEMPTS):
             refusal = self._restore()
             if not refusal:
                 return list(self._differences())
             if self._database.is_own:
                 break
             if "need a review" in refusal:
-                return []
+                return [] if attempt == 0 else [f"after a remedy: {refusal}"]
             self._follow(refusal)
         return [refusal]
 

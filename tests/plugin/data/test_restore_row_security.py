@@ -95,7 +95,8 @@ def policy(role):
 
 def lines(entries, **mapped):
     enabled = Entry("9", "ROW SECURITY", "", part_of="1")
-    return assess([*entries, enabled], Roles({"app": "new", **mapped}, "app", "new")).lines
+    roles = Roles({"app": "new", **mapped}, "app", "new")
+    return assess([*entries, enabled], roles, lambda _: set()).lines
 
 
 @rows(
