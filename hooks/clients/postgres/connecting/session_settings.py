@@ -17,6 +17,10 @@ _ALWAYS = (
     f"statement_timeout={STATEMENT_MILLISECONDS}",
     f"lock_timeout={LOCK_MILLISECONDS}",
     f"idle_in_transaction_session_timeout={IDLE_MILLISECONDS}",
+    # If the controller's node dies, the server releases the session's locks after a minute.
+    "tcp_keepalives_idle=30",
+    "tcp_keepalives_interval=10",
+    "tcp_keepalives_count=3",
     "tcp_user_timeout=60000",
     "exit_on_error=off",
     "client_min_messages=warning",

@@ -15,7 +15,7 @@ from hooks.clients import Admin, Available, Credentials, Endpoint, Postgres, Row
 from hooks.clients.postgres import PostgresServers
 from hooks.clients.postgres.connecting.attempts import ConnectionAttempts
 from hooks.clients.postgres.connecting.connection import PostgresConnection
-from hooks.clients.postgres.connecting.idle import Key, VerifiedCredentials
+from hooks.clients.postgres.connecting.idle import RESET, Key, VerifiedCredentials
 from hooks.core.deadline import Deadline
 from hooks.core.errors import OutOfTime, Unavailable
 from tests.support.builders import Clock
@@ -277,3 +277,11 @@ def test_hung_server_holds_only_two_requests(env, servers):
             use_session(servers, env, endpoint=hung)
         assert use_session(servers, env)
         assert relay.accepted == 2
+
+
+def test_server_gives_up_on_a_silent_controller_after_a_minute(connection):
+    connection.rows(RESET)
+    query = "SELECT name, setting::int FROM pg_settings WHERE name ~ '^tcp_keepalives'"
+    settings = dict(connection.rows(query))
+    probing = settings["tcp_keepalives_interval"] * settings["tcp_keepalives_count"]
+    assert settings["tcp_keepalives_idle"] + probing == 60
