@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 CONNECT = "docs/operate/administration.md#connect-to-a-teams-database"
+CONNECT_FOR_POSTGIS = "docs/guides/databases.md#postgis"
 KEEP_OBJECTS = "docs/operate/administration.md#keep-the-objects-of-a-role"
 HAND_OVER = "docs/operate/administration.md#give-an-administrators-objects-to-a-team"
 
@@ -14,9 +17,17 @@ HAND_OVER_RISK = (
     f" (see {HAND_OVER})"
 )
 
+# Their scripts can fail with the path of the safe connection, which lacks public.
+_NEED_ORDINARY_PATH = frozenset({"postgis_tiger_geocoder", "postgis_topology"})
+
 
 def in_database(
-    database: str, statements: str, *, runner: str = "a superuser", risk: str = ""
+    database: str,
+    statements: str,
+    *,
+    runner: str = "a superuser",
+    risk: str = "",
+    connect: str = CONNECT,
 ) -> str:
     """Word the advice to run statements there, which end the text so that they are easy to copy.
 
@@ -25,6 +36,13 @@ def in_database(
         statements: must work with only pg_catalog on the search path.
         runner: who must run them.
         risk: what a safe connection does not prevent.
+        connect: the section of the manual that explains how to connect.
     """
-    advice = f"in database {database!r} (connect as in {CONNECT}), have {runner} run {statements}"
+    advice = f"in database {database!r} (connect as in {connect}), have {runner} run {statements}"
     return f"if you accept that {risk}, then {advice}" if risk else advice
+
+
+def install_extensions(database: str, statements: str, extensions: Iterable[str]) -> str:
+    """Word the advice that a superuser run the statements that install these extensions."""
+    connect = CONNECT if _NEED_ORDINARY_PATH.isdisjoint(extensions) else CONNECT_FOR_POSTGIS
+    return in_database(database, statements, risk=EXTENSION_RISK, connect=connect)

@@ -103,7 +103,7 @@ def _open(facts: TenantFacts) -> Verdict[Provision] | None:
         return Act(RecordOpened(row.uid, row.role), PROVISIONING_FAILED, message)
     if unknown := limits.invalid_policy(facts.account, "database_defaults"):
         return unknown
-    action = OpenDatabase(row.uid, row.role, row.database, facts.installable)
+    action = OpenDatabase(row.uid, row.role, row.database, facts.installable, facts.spec.extensions)
     return Act(action, PROVISIONING_FAILED, f"preparing database {row.database!r} for its owner")
 
 
@@ -162,23 +162,28 @@ class OpenDatabase:
 
     The admin role can connect safely, because the database cannot contain a tenant's code yet. That
     connection is skipped if the owner can do everything itself.
+
+    Attributes:
+        extensions: what to install, in this order.
+        listed: the names in the spec. An extension that is only required is not recorded.
     """
 
     uid: str
     role: str
     database: str
     extensions: tuple[Available, ...]
+    listed: frozenset[str]
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         endpoint = replace(facts.instance.endpoint, database=self.database)
         postgres = session.services.postgres
         names: frozenset[str] = frozenset()
-        owner_can_install = all(each.by_owner and not each.requires for each in self.extensions)
+        owner_can_install = all(each.by_owner for each in self.extensions)
         if not (owner_can_install and postgres.needs_no_preparation(endpoint)):
             postgres.prepare(
                 endpoint, session.admin_credentials(), self.extensions, owner=self.role
             )
-            names = frozenset(each.name for each in self.extensions)
+            names = self.listed & {each.name for each in self.extensions}
         if timeouts := facts.instance.options.database_defaults:
             session.admin().databases.set_timeouts(self.database, timeouts)
         session.accounts().roles.open(self.uid, self.role, extensions=names)

@@ -9,8 +9,9 @@ from hooks.account.facts import AccountFacts, Provision
 from hooks.account.reasons import INSTANCE_NOT_READY, INVALID_SPEC, PROVISIONING_FAILED
 from hooks.account.role import limits
 from hooks.account.session import AccountSession
-from hooks.clients import Row
+from hooks.clients import Available
 from hooks.clients.postgres.databases.extensions import manual_install
+from hooks.clients.postgres.databases.requirements import with_required
 from hooks.clients.postgres.errors import LimitReached, lockout_fix, with_fix
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
@@ -38,48 +39,65 @@ def extensions_available(facts: TenantFacts) -> Verdict[Provision]:
             f"spec.extensions: {', '.join(missing)} cannot be installed on this server: remove it,"
             " or have its package installed there",
         )
+    for extension in facts.available:
+        if lacking := sorted(set(extension.requires) - offered):
+            return Stuck(
+                INVALID_SPEC,
+                f"spec.extensions: {extension.name} requires {', '.join(lacking)}, which cannot be"
+                " installed on this server: have its package installed there",
+            )
     return Met()
 
 
 def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
     """Every extension in the spec is installed and recorded."""
     wanted, row = facts.spec.extensions, facts.account.row
-    # The application may be using all connections of its limit.
-    probe = (
-        UNREAD
-        if isinstance(facts.account.probes.direct, LimitReached)
-        else facts.account.probes.direct
-    )
+    probe = facts.account.probes.direct
+    if isinstance(probe, LimitReached):  # the application may be using all its connections
+        probe = UNREAD
     if probe is UNREAD and wanted <= row.extensions:
         return Met()
     if isinstance(probe, EffectError):
         error = with_fix(probe, lockout_fix(probe, row.database, row.role, facts.account.username))
         return Wait.on(error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
-    missing = sorted(wanted - (row.extensions if probe is UNREAD else probe.extensions))
-    if missing:
-        return _install(facts, row, missing)
+    present = row.extensions if probe is UNREAD else probe.extensions
+    if not wanted <= present:
+        return _install(facts, present)
     if wanted != row.extensions:
         record = RecordExtensions(row.uid, wanted)
         return Act(record, PROVISIONING_FAILED, "recording the installed extensions")
     return Met()
 
 
-def _install(facts: TenantFacts, row: Row, missing: list[str]) -> Verdict[Provision]:
-    trusted = {each.name for each in facts.installable if each.by_owner}
-    if names := tuple(name for name in missing if name in trusted):
-        create = CreateExtension(row.database, names)
+def _install(facts: TenantFacts, present: frozenset[str]) -> Verdict[Provision]:
+    """Install what the owner can, and then report the first extension that needs a superuser."""
+    database = facts.account.row.database
+    missing = [name for name in facts.spec.extensions_in_order if name not in present]
+    absent = [each for each in facts.installable if each.name not in present]
+    if names := _installable_by_owner(with_required(missing, absent), present):
+        create = CreateExtension(database, names)
         return Act(create, PROVISIONING_FAILED, f"installing extension {', '.join(names)}")
-    if isinstance(
-        facts.account.probes.direct, LimitReached
-    ):  # an administrator may have installed it
-        return Wait.on(facts.account.probes.direct, reason=PROVISIONING_FAILED)
+    probe = facts.account.probes.direct
+    if isinstance(probe, LimitReached):  # an administrator may have installed it
+        return Wait.on(probe, reason=PROVISIONING_FAILED)
+    listed = missing[0]
+    untrusted = next((each.name for each in with_required([listed], absent)), listed)
+    subject = listed if untrusted == listed else f"{listed} requires {untrusted}, which"
     return Stuck(
         PROVISIONING_FAILED,
-        f"extension {missing[0]} needs a superuser, and the controller does not act as one in a"
+        f"extension {subject} needs a superuser, and the controller does not act as one in a"
         " database that its owner can log in to: remove it from spec.extensions, or"
-        f" {manual_install(missing[0], row.database)}, with another schema if public"
-        " was dropped",
+        f" {manual_install(untrusted, database)}, with another schema if public was dropped",
     )
+
+
+def _installable_by_owner(ordered: list[Available], present: frozenset[str]) -> tuple[str, ...]:
+    """Return the trusted extensions, except those that have to wait for an untrusted one."""
+    names: list[str] = []
+    for extension in ordered:
+        if extension.by_owner and present.union(names).issuperset(extension.requires):
+            names.append(extension.name)
+    return tuple(names)
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from hooks.account.role import settings as role_settings
 from hooks.account.server import Instance, Previous, is_reachable, read_instance, read_server
 from hooks.account.session import AccountSession
 from hooks.clients import Available, SessionInfo
+from hooks.clients.postgres.databases.requirements import with_required
 from hooks.clients.postgres.errors import LimitReached
 from hooks.core.errors import EffectError, read_or_error
 from hooks.core.reads import UNREAD, Found, Unread
@@ -21,7 +22,8 @@ class TenantFacts(Observed):
     """A Tenant's observed state.
 
     Attributes:
-        available: the requested extensions that are available but not installed.
+        available: the requested extensions that are available but not installed, and all those
+            that they require.
         schemas: whether the role owns each declared schema that exists.
     """
 
@@ -32,9 +34,9 @@ class TenantFacts(Observed):
 
     @property
     def installable(self) -> tuple[Available, ...]:
-        """The available extensions, for gates after ExtensionsAvailable."""
+        """The available extensions in the order of installation, after ExtensionsAvailable."""
         assert isinstance(self.available, tuple)  # noqa: S101  guaranteed by the order of the gates
-        return self.available
+        return tuple(with_required(self.spec.extensions_in_order, self.available))
 
     @property
     def installed(self) -> frozenset[str]:

@@ -47,8 +47,13 @@ class TenantSpec:
     """A valid Tenant, with all defaults applied."""
 
     account: AccountSpec
-    extensions: frozenset[str]
+    extensions_in_order: tuple[str, ...]
     options: TenantOptions
+
+    @property
+    def extensions(self) -> frozenset[str]:
+        """The listed extensions, without those that they require."""
+        return frozenset(self.extensions_in_order)
 
 
 class _Tenant(Model):
@@ -81,9 +86,7 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         options=options,
         database_owner=(identity.namespace, identity.name),
     )
-    return list(_problems(account, model)) or TenantSpec(
-        account, frozenset(model.extensions), options
-    )
+    return list(_problems(account, model)) or TenantSpec(account, model.extensions, options)
 
 
 def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:

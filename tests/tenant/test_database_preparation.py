@@ -2,14 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
-import pytest
-
-from hooks.clients.postgres.databases.lifecycle import Databases
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import TenantEnvironment
-from tests.support.builders import PG_TRGM
 from tests.support.faults import FaultInjector
 
 
@@ -29,20 +23,6 @@ def test_prepare_is_skipped_when_previous_database_needed_none(
     injector = FaultInjector()
     env.sync(wrap=injector.services)
     assert injector.writes[-2:] == ["secure_database", "open"]
-
-
-def test_extension_with_dependencies_is_installed_before_owner_login(
-    env: TenantEnvironment, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    env.create_ready_tenant()
-    env.reset()
-    env.make_tenant(extensions=["pg_trgm"])
-    # No extension that PostgreSQL ships is like this one, but postgis_tiger_geocoder is.
-    found = [replace(PG_TRGM, requires=True)]
-    monkeypatch.setattr(Databases, "available", lambda *_: found)
-    injector = FaultInjector()
-    env.sync(wrap=injector.services)
-    assert injector.writes[-2:] == ["prepare", "open"]
 
 
 def test_secret_works_after_password_change_during_provisioning(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +21,7 @@ from hooks.clients import (
     Snapshot,
     StoredCredential,
 )
+from hooks.clients.postgres.databases.requirements import with_required
 from hooks.core.decision import Decision, Met, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Unavailable
 from hooks.core.instance_options import ALLOWED_NAMESPACES
@@ -464,13 +466,13 @@ def inside(*extensions: str) -> SessionInfo:
             CLOSED,
             None,
             (BY_ADMIN,),
-            OpenDatabase("tenant-1", "orders", "orders", (BY_ADMIN,)),
+            OpenDatabase("tenant-1", "orders", "orders", (BY_ADMIN,), frozenset({"pg_trgm"})),
         ),
         "and-those-that-the-owner-may-install": (
             CLOSED,
             None,
             (PG_TRGM,),
-            OpenDatabase("tenant-1", "orders", "orders", (PG_TRGM,)),
+            OpenDatabase("tenant-1", "orders", "orders", (PG_TRGM,), frozenset({"pg_trgm"})),
         ),
         "already-installed": (
             ROW,
@@ -491,6 +493,29 @@ def test_extensions_are_installed_and_recorded(
         available=available,
     )
     assert outcome(evaluate(seen)) == ("DatabaseReady", "RoleCreated", expected)
+
+
+OFFERED = (
+    Available("fuzzy", by_owner=True),
+    Available("geocoder", by_owner=True, requires=("gis", "fuzzy")),
+    Available("gis", by_owner=False),
+    Available("orphan", by_owner=True, requires=("nonesuch",)),
+)
+
+
+@rows(
+    ("listed", "present", "message"),
+    {
+        "trusted-first": ("geocoder", [], "installing extension fuzzy$"),
+        "in-order": ("geocoder", ["gis"], "installing extension fuzzy, geocoder$"),
+        "untrusted": ("geocoder", ["fuzzy"], 'geocoder requires gis, which needs .* "gis" SCHEMA'),
+        "unavailable": ("orphan", [], "orphan requires nonesuch, which cannot be installed"),
+    },
+)
+def test_required_extension_is_treated_as_if_listed(listed, present, message):
+    available = tuple(with_required([listed], OFFERED))
+    seen = facts(spec=spec(extensions=[listed]), probe=inside(*present), available=available)
+    assert re.search(message, evaluate(seen).verdict.message)
 
 
 def test_database_is_recorded_as_opened_when_owner_can_log_in() -> None:

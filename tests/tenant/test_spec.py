@@ -38,7 +38,7 @@ def test_omitted_names_are_derived() -> None:
         options=TenantOptions(),
         database_owner=("team-a", "orders"),
     )
-    assert parse(tenant(), CONFIG) == TenantSpec(account, frozenset(), TenantOptions())
+    assert parse(tenant(), CONFIG) == TenantSpec(account, (), TenantOptions())
 
 
 def test_explicit_names_are_used_without_renaming_external_secret() -> None:

@@ -18,7 +18,9 @@ from hooks.clients.postgres.connecting.attempts import ConnectionAttempts
 from hooks.clients.postgres.connecting.challenge import Challenge
 from hooks.clients.postgres.connecting.connection import PostgresConnection, closing_on_error
 from hooks.clients.postgres.connecting.idle import IdleSessions, Key, VerifiedCredentials
-from hooks.clients.postgres.databases import extensions, schemas
+from hooks.clients.postgres.connecting.session_settings import SEARCH_PATH
+from hooks.clients.postgres.databases import schemas
+from hooks.clients.postgres.databases.installer import Installer
 from hooks.clients.postgres.errors import NOT_AUTHORIZED, SYSTEM, UNKNOWN_SETTING, translating
 from hooks.clients.postgres.locks import Blockers
 from hooks.clients.postgres.privileges import catalog
@@ -156,16 +158,13 @@ class Postgres:
         with closing(self._open(endpoint, owner, require_auth=_SCRAM)) as connection:
             schemas.create(connection, names)
 
-    def create_extension(
-        self, endpoint: Endpoint, credentials: Credentials, *names: str
-    ) -> SessionInfo:
-        """Install extensions in endpoint.database as `credentials`, and return the session info."""
-        require_auth = _SCRAM if credentials.salt else _admin_auth(endpoint)
-        with closing(self._open(endpoint, credentials, require_auth=require_auth)) as connection:
+    def create_extension(self, endpoint: Endpoint, owner: Credentials, *names: str) -> SessionInfo:
+        """Install extensions in this order as the database's owner, and return the session info."""
+        with closing(self._installer(endpoint, owner, _SCRAM)) as installer:
             for name in names:
-                extensions.create(connection, name)
-            installed = connection.session_info.extensions.union(names)
-            return replace(connection.session_info, extensions=installed)
+                installer.install(name)
+            info = installer.connection.session_info
+            return replace(info, extensions=info.extensions.union(names))
 
     @contextmanager
     def owner(
@@ -178,25 +177,22 @@ class Postgres:
     def prepare(
         self, endpoint: Endpoint, admin: Credentials, wanted: Sequence[Available], *, owner: str
     ) -> None:
-        """Prepare a database that no tenant has connected to yet, and install extensions.
+        """Prepare a database that no tenant has connected to yet, and install extensions in order.
 
         Trusted extensions are installed as the owner, so that it owns them.
         """
         try:
-            session = self._open(endpoint, admin, require_auth=_admin_auth(endpoint))
+            installer = self._installer(endpoint, admin, _admin_auth(endpoint))
         except Refused as refused:
             # pg_hba.conf may exclude the admin role. Such a server has a standard template0.
             if refused.code == NOT_AUTHORIZED and not wanted:
                 return
             raise
-        with closing(session) as connection:
-            if not _grant_public_schema(connection, owner):
+        with closing(installer):
+            if not _grant_public_schema(installer.connection, owner):
                 self._servers.fit.add(replace(endpoint, database=""))
             for extension in wanted:
-                role = sql.Identifier(owner) if extension.by_owner else sql.SQL("NONE")
-                with translating("cannot act as the owner"):
-                    connection.rows(sql.SQL("SET ROLE {}").format(role))
-                extensions.create(connection, extension.name)
+                installer.install(extension.name, role=owner if extension.by_owner else None)
 
     def needs_no_preparation(self, endpoint: Endpoint) -> bool:
         """Return whether new databases on this server need no preparation.
@@ -205,6 +201,12 @@ class Postgres:
         """
         return replace(endpoint, database="") in self._servers.fit
 
+    def _installer(
+        self, endpoint: Endpoint, credentials: Credentials, require_auth: str
+    ) -> Installer:
+        connect = partial(self._open, endpoint, credentials, require_auth=require_auth)
+        return Installer(lambda path: connect(search_path=path))
+
     def _open(
         self,
         endpoint: Endpoint,
@@ -212,13 +214,19 @@ class Postgres:
         *,
         require_auth: str,
         is_tenant_database: bool = True,
+        search_path: str | None = SEARCH_PATH,
     ) -> PostgresConnection:
         """Connect with the startup options for the version that the server last reported.
 
         An admin session precedes every session in a tenant's database, so it is known by then.
         """
         versions, key = self._servers.versions, (endpoint.host, endpoint.port)
-        opened = self._opener(credentials, require_auth, is_tenant_database=is_tenant_database)
+        opened = self._opener(
+            credentials,
+            require_auth,
+            is_tenant_database=is_tenant_database,
+            search_path=search_path,
+        )
         try:
             connection = addresses.connect(endpoint, self._deadline, opened)
         except Misconfigured as error:
@@ -230,7 +238,12 @@ class Postgres:
         return connection
 
     def _opener(
-        self, credentials: Credentials, require_auth: str, *, is_tenant_database: bool
+        self,
+        credentials: Credentials,
+        require_auth: str,
+        *,
+        is_tenant_database: bool,
+        search_path: str | None = SEARCH_PATH,
     ) -> addresses.Open:
         return lambda place, seconds: PostgresConnection.open(
             place,
@@ -241,6 +254,7 @@ class Postgres:
             require_auth=require_auth,
             server_version=self._servers.versions.get((place.host, place.port), 0),
             is_tenant_database=is_tenant_database,
+            search_path=search_path,
         )
 
 

@@ -340,12 +340,12 @@ class Available:
 
     Attributes:
         by_owner: a database owner can install it.
-        requires: it depends on others, which may be untrusted.
+        requires: the names of the extensions that it depends on directly.
     """
 
     name: str
     by_owner: bool
-    requires: bool = False
+    requires: tuple[str, ...] = ()
 
     def resembles(self, name: str) -> bool:
         """Return whether the name matches, ignoring case, separators and the prefix pg.

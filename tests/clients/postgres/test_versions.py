@@ -162,10 +162,13 @@ def test_other_role_session_blocks_drop_without_pg_signal_backend(
 
 
 def test_available_extensions_report_trust_and_dependencies(admin: Admin) -> None:
-    names = {"pgcrypto": True, "uuid-ossp": True, "earthdistance": False, "dblink": False}
+    names = {"pgcrypto", "uuid-ossp", "earthdistance", "dblink"}
     assert admin.databases.available(frozenset({*names, "nonesuch"})) == [
-        Available(name, by_owner=names[name], requires=name == "earthdistance")
-        for name in sorted(names)
+        Available("dblink", by_owner=False),
+        Available("cube", by_owner=True),
+        Available("earthdistance", by_owner=False, requires=("cube",)),
+        Available("pgcrypto", by_owner=True),
+        Available("uuid-ossp", by_owner=True),
     ]
 
 

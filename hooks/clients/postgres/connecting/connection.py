@@ -22,7 +22,11 @@ from psycopg.waiting import Ready, Wait
 
 from hooks.clients.postgres.connecting import certificate
 from hooks.clients.postgres.connecting.libpq import HandshakeFailed, conninfo, handshake, poll
-from hooks.clients.postgres.connecting.session_settings import SEARCH_PATH, startup_options
+from hooks.clients.postgres.connecting.session_settings import (
+    PLAN_CACHE_MODE,
+    SEARCH_PATH,
+    startup_options,
+)
 from hooks.clients.postgres.errors import (
     NO_CHANNEL_BINDING,
     NO_SCRAM,
@@ -51,6 +55,13 @@ Values = Sequence[object] | Mapping[str, object]
 """The parameters of a statement, by position or by name."""
 
 _NOTHING = sql.SQL("")
+
+# This can run before the path is pinned, so it has no operator and no unqualified name.
+_SESSION_INFO = """
+    SELECT pg_catalog.pg_backend_pid(), pg_catalog.current_setting('search_path'),
+        pg_catalog.current_setting('plan_cache_mode'), current_user, pg_catalog.current_database(),
+        ARRAY(SELECT extname FROM pg_catalog.pg_extension), pg_catalog.pg_is_in_recovery()
+"""
 
 _LIMITS = (
     (0, "statement_timeout"),
@@ -95,8 +106,12 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         require_auth: str,
         server_version: int = 0,
         is_tenant_database: bool = False,
+        search_path: str | None = SEARCH_PATH,
     ) -> Self:
         """Connect within `seconds`, and verify that there is no pooler in between.
+
+        The session starts with `search_path`, or for None with its role's usual one. In any case,
+        it is returned with the pinned path.
 
         Raises:
             EffectError: the subclass depends on the stage that failed.
@@ -109,7 +124,10 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
             ca_file=ca_file,
             require_auth=require_auth,
             options=startup_options(
-                server_version, credentials.role, is_tenant_database=is_tenant_database
+                server_version,
+                credentials.role,
+                is_tenant_database=is_tenant_database,
+                search_path=search_path,
             ),
         )
         spare = deadline.left() - seconds
@@ -119,7 +137,12 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
             raise explain(failure, endpoint, deadline, ca_file) from None
         connection = cls.wrap(pgconn, deadline)
         with closing_on_error(connection):
-            connection.session_info, connection.standby = cls._read_session_info(connection)
+            is_pinned = search_path == SEARCH_PATH
+            connection.session_info, connection.standby = cls._read_session_info(
+                connection, is_pinned=is_pinned
+            )
+            if not is_pinned:
+                connection.pin_search_path()
             return connection
 
     @classmethod
@@ -134,6 +157,11 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         connection.prepare_threshold = None
         connection.add_notice_handler(connection._record_warning)
         return connection
+
+    @translating("cannot set the search path")
+    def pin_search_path(self) -> None:
+        """Resolve the names in later statements only in pg_catalog."""
+        self.rows(f"SET search_path = {SEARCH_PATH}")
 
     def rows(self, query: QueryNoTemplate, values: Values = ()) -> list[TupleRow]:
         """Run one statement and return its rows; raise OutOfTime if the deadline is too close."""
@@ -232,16 +260,15 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         if notice.sqlstate and notice.sqlstate.startswith("01"):
             self.warnings.append(notice.sqlstate)
 
-    def _read_session_info(self) -> tuple[SessionInfo, bool]:
+    def _read_session_info(self, *, is_pinned: bool) -> tuple[SessionInfo, bool]:
         """Read the session info. A pooler reports another pid, or drops the startup options."""
         with translating("cannot read the session info"):
-            rows = self.rows(
-                "SELECT pg_backend_pid(), current_setting('search_path'), current_user::text,"
-                " current_database()::text, ARRAY(SELECT extname::text FROM pg_extension),"
-                " pg_is_in_recovery()"
-            )
-        backend, search_path, role, database, extensions, standby = rows[0]
-        if (backend, search_path) != (self.pgconn.backend_pid, SEARCH_PATH):
+            (row,) = self.rows(_SESSION_INFO)
+        backend, search_path, plan_cache_mode, role, database, extensions, standby = row
+        has_options = (
+            search_path == SEARCH_PATH if is_pinned else plan_cache_mode == PLAN_CACHE_MODE
+        )
+        if backend != self.pgconn.backend_pid or not has_options:
             raise Misconfigured(SYSTEM, POOLER)
         return SessionInfo(role, database, frozenset(extensions)), standby
 

@@ -6,14 +6,16 @@ both, so every setting that could end a session or change a statement's meaning 
 
 from __future__ import annotations
 
+import re
+
 SEARCH_PATH = "pg_catalog,pg_temp"
+PLAN_CACHE_MODE = "force_generic_plan"
 STATEMENT_MILLISECONDS = 4500
 LOCK_MILLISECONDS = 3000
 IDLE_MILLISECONDS = 15000
 
 _ALWAYS = (
-    f"search_path={SEARCH_PATH}",
-    r"default_transaction_isolation=read\ committed",
+    "default_transaction_isolation=read committed",
     f"statement_timeout={STATEMENT_MILLISECONDS}",
     f"lock_timeout={LOCK_MILLISECONDS}",
     f"idle_in_transaction_session_timeout={IDLE_MILLISECONDS}",
@@ -27,7 +29,7 @@ _ALWAYS = (
     "standard_conforming_strings=on",
     "quote_all_identifiers=off",
     "array_nulls=on",
-    "plan_cache_mode=force_generic_plan",  # plan prepared statements once
+    f"plan_cache_mode={PLAN_CACHE_MODE}",  # plan prepared statements once
     "jit=off",  # with thousands of tenants, queries would be compiled on every run
 )
 
@@ -50,9 +52,18 @@ _IN_TENANT_DATABASES = (
 _SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
 
 
-def startup_options(server_version: int, role: str | None, *, is_tenant_database: bool) -> str:
+def startup_options(
+    server_version: int, role: str | None, *, is_tenant_database: bool, search_path: str | None
+) -> str:
     """Return libpq's `options`; a server rejects settings that are newer than it is."""
     newer = [setting for since, setting in _SINCE.items() if server_version >= since]
     switch = [] if role is None else [f"role={role}"]
     overrides = _IN_TENANT_DATABASES if is_tenant_database else ()
-    return " ".join(f"-c {setting}" for setting in (*_ALWAYS, *overrides, *newer, *switch))
+    path = [] if search_path is None else [f"search_path={search_path}"]
+    settings = (*path, *_ALWAYS, *overrides, *newer, *switch)
+    return " ".join(f"-c {_escaped(setting)}" for setting in settings)
+
+
+def _escaped(setting: str) -> str:
+    """Put a backslash before whitespace and backslashes, so that a value stays one option."""
+    return re.sub(r"[\s\\]", r"\\\g<0>", setting)

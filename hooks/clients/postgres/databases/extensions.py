@@ -43,7 +43,7 @@ _OWNER = """
 def manual_install(extension: str, database: str) -> str:
     """Return the advice for an extension that only a superuser can install."""
     statement = f"CREATE EXTENSION {quote(extension)} SCHEMA public CASCADE"
-    return advice.in_database(database, statement, risk=advice.EXTENSION_RISK)
+    return advice.install_extensions(database, statement, [extension])
 
 
 def create(connection: PostgresConnection, extension: str) -> None:

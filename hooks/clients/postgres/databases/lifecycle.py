@@ -10,6 +10,7 @@ import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres.databases import locales
+from hooks.clients.postgres.databases.requirements import with_required
 from hooks.clients.postgres.errors import DROPS, SYSTEM, translating
 from hooks.clients.postgres.registry.table import Table
 from hooks.clients.postgres.values import Available, Database
@@ -54,6 +55,12 @@ DATABASES = """
     FROM pg_database d WHERE
 """
 
+_EXTENSIONS = """
+    SELECT e.name::text, v.trusted OR NOT v.superuser, v.requires::text[]
+    FROM pg_available_extensions() e
+    JOIN pg_available_extension_versions() v ON v.name = e.name AND v.version = e.default_version
+"""
+
 # Client sessions in a database; DROP DATABASE itself stops background workers. Consumers of a
 # replication slot are excluded, so that they block the drop instead of silently losing the slot.
 _SESSIONS = """
@@ -90,28 +97,21 @@ class Databases:
 
     @translating("cannot read the extensions that the server has")
     def available(self, extensions: frozenset[str]) -> list[Available]:
-        """Read which of these extensions the server offers, and who can install them.
+        """Read which of these extensions, and of those that they require, the server offers.
 
         The query lists the directory again for every extension, so the session caches its result.
         That an extension is missing is never cached. For an unknown name, extensions with a similar
         spelling are returned.
         """
         known = self._connection.extensions
-        if not extensions <= known.keys() and self._offers_more_than(known):
-            found = self._connection.rows(
-                """
-                SELECT e.name::text, v.trusted OR NOT v.superuser, v.requires IS NOT NULL
-                FROM pg_available_extensions() e
-                JOIN pg_available_extension_versions() v
-                    ON v.name = e.name AND v.version = e.default_version
-                """
-            )
-            known.update((row[0], Available(*row)) for row in found)
-        offered = [known[name] for name in sorted(known)]
+        cached = with_required(extensions, known.values())
+        needed = extensions.union(*(each.requires for each in cached))
+        if not needed <= known.keys() and self._offers_more_than(known):
+            for name, by_owner, requires in self._connection.rows(_EXTENSIONS):
+                known[name] = Available(name, by_owner, tuple(requires or ()))
         missing = extensions - known.keys()
-        return [
-            each for each in offered if each.name in extensions or any(map(each.resembles, missing))
-        ]
+        similar = {name for name, each in known.items() if any(map(each.resembles, missing))}
+        return with_required(sorted(extensions | similar), known.values())
 
     def _offers_more_than(self, names: Container[str]) -> bool:
         offered = self._connection.rows("SELECT name::text FROM pg_available_extensions()")

@@ -242,6 +242,14 @@ def test_tenant_database_settings_do_not_affect_admin_session(
         assert session.server().superuser is True
 
 
+@pytest.mark.parametrize("method", ["log_in", "create_extension"])
+def test_pooler_that_only_drops_the_options_is_detected(env, monkeypatch, method):
+    options = "hooks.clients.postgres.connecting.connection.startup_options"
+    monkeypatch.setattr(options, lambda *_, **__: "")
+    connect = getattr(env.bind(), method)
+    assert error_of(lambda: connect(env.endpoint, env.login)) == Misconfigured("PostgreSQL", POOLER)
+
+
 def test_connection_pooler_is_detected(env: ServerEnvironment) -> None:
     with Relay(env.server.port) as relay:
         relay.change_process_id()

@@ -1,0 +1,94 @@
+"""Extensions whose scripts read and store the search path, as those of PostGIS do."""
+
+import sys
+
+import pytest
+
+from hooks.clients.postgres.connecting.connection import PostgresConnection
+from tests.support.postgres.extensions import (
+    database_settings,
+    programs_with,
+    superuser_environment,
+)
+from tests.support.postgres.markers import plant_overloads
+
+pytestmark = pytest.mark.skipif(sys.platform == "darwin", reason="macOS refuses an edited binary")
+
+SCRIPT = """
+    DO $$ DECLARE
+        path text := (SELECT reset_val FROM pg_settings WHERE name = 'search_path') || ', NAME';
+    BEGIN
+        EXECUTE 'ALTER DATABASE ' || current_database() || ' SET search_path = ' || path;
+        EXECUTE 'SET search_path = ' || path;
+    END $$
+"""
+CONTROLS = {
+    "maps": "superuser = true",
+    "geocoder": "superuser = false \n requires = 'maps'",
+    "rivers": "superuser = false",
+    "roads": "superuser = false",
+}
+SERVER_PATH = '"$user", public, common'
+
+
+@pytest.fixture(scope="module")
+def shared_env(postgres, openbao, authority, tmp_path_factory):
+    files = {}
+    for name, control in CONTROLS.items():
+        files[f"{name}.control"] = f"default_version = '1' \n schema = {name} \n {control}"
+        files[f"{name}--1.sql"] = SCRIPT.replace("NAME", name)
+    directory = tmp_path_factory.mktemp("scripts")
+    with (
+        programs_with(postgres, files) as programs,
+        superuser_environment(
+            programs, openbao, authority, directory, search_path=SERVER_PATH
+        ) as env,
+    ):
+        yield env
+
+
+@pytest.mark.matrix
+def test_each_script_extends_the_path_of_the_previous_one(env):
+    env.create_ready_tenant(extensions=["roads", "geocoder"])
+    recorded = "SELECT unnest(extensions) FROM tenant_registry.tenant WHERE name = %s ORDER BY 1"
+    assert database_settings(env) == [f"search_path={SERVER_PATH}, roads, maps, geocoder"]
+    assert env.query_column(recorded, env.name) == ["geocoder", "roads"]
+
+
+def test_path_of_the_admin_role_does_not_become_the_default(env):
+    env.as_superuser("ALTER ROLE postgres SET search_path = pg_catalog")
+    try:
+        env.create_ready_tenant(extensions=["hstore", "maps"])
+    finally:
+        env.as_superuser("ALTER ROLE postgres RESET search_path")
+    assert database_settings(env) == [f"search_path={SERVER_PATH}, maps"]
+
+
+@pytest.mark.rotated
+def test_owner_extends_the_databases_path_and_runs_none_of_its_own_code(env):
+    path = r'public, pg_catalog, "a\ -c role=é"'
+    env.create_ready_tenant()
+    plant_overloads(env.postgres, env.name, env.login())
+    env.as_owner(f"ALTER DATABASE {{me}} SET search_path = {path}")
+    env.annotate(role_settings="search_path: own, public, pg_catalog")
+    env.settle()
+
+    env.edit(extensions=["roads", "rivers"])
+    env.settle()
+
+    assert env.reason() == "Ready"
+    assert database_settings(env) == [f"search_path={path}, roads, rivers"]
+    assert "LOG:  marker" not in env.postgres.log_text()
+
+
+def test_admin_role_connects_once_unless_a_script_needs_a_newer_path(env, monkeypatch):
+    sessions = []
+    connect = PostgresConnection.open
+
+    def recording(endpoint, credentials, *arguments, **options):
+        sessions.append((endpoint.database, credentials.username))
+        return connect(endpoint, credentials, *arguments, **options)
+
+    monkeypatch.setattr(PostgresConnection, "open", recording)
+    env.create_ready_tenant(extensions=["earthdistance", "maps"])
+    assert sessions.count((env.name, "postgres")) == 1
