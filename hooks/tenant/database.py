@@ -26,14 +26,17 @@ _INVALID = -2
 def database_ready(facts: TenantFacts) -> Verdict[Provision]:
     """The database is the recorded one, is closed to PUBLIC, and has its extensions and schemas."""
     account = with_adoption_advice(facts)
-    row, database = account.row, account.server.database
+    row = account.row
+    database = account.server.database
     if database is None:
         return _missing(account, facts.spec.options.database_locale)
-    recorded, owned = database.oid == row.database_oid, database.owner_oid == row.role_oid
-    if recorded and not owned:
+    is_recorded = database.oid == row.database_oid
+    is_owned = database.owner_oid == row.role_oid
+    if is_recorded and not is_owned:
         statement = f'ALTER DATABASE "{row.database}" OWNER TO "{row.role}"'
         return Stuck(CONFLICT, f"database {row.database!r} has another owner: run {statement}")
-    if not owned or not (recorded or row.database_oid is None):
+    was_replaced = row.database_oid is not None and not is_recorded
+    if was_replaced or not is_owned:
         is_open = database.allows_connections and "CONNECT" in database.public_privileges
         return account.spec.recovery.role_replaced.conflict(
             f"database {row.database!r} is not the one that was created for this Tenant, or has"
@@ -58,7 +61,8 @@ def _contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:
 
 
 def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
-    name, renamed = facts.row.database, facts.server.renamed_database
+    name = facts.row.database
+    renamed = facts.server.renamed_database
     if facts.row.database_oid is None:
         create = CreateDatabase(name, facts.row.role, locale)
         return Act(create, PROVISIONING_FAILED, f"creating database {name!r}")
@@ -73,21 +77,17 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
     if database.connection_limit == _INVALID:
         problem = f"database {name!r} is invalid after an interrupted DROP DATABASE"
         return Stuck(CONFLICT, f'{problem}: to complete it, run DROP DATABASE "{name}"')
-    closed = not row.was_enabled and not database.allows_connections
-    if (
-        row.database_oid is None
-        or closed
-        or database.public_privileges
-        or database.roles_lacking_connect
-    ):
+    is_still_closed = not row.was_enabled and not database.allows_connections
+    has_wrong_privileges = bool(database.public_privileges or database.roles_lacking_connect)
+    if row.database_oid is None or is_still_closed or has_wrong_privileges:
         message = f"revoking the privileges of PUBLIC on database {name!r}"
         return Act(SecureDatabase(row.uid, name), PROVISIONING_FAILED, message)
-    for found, what, change in (
+    for applies, what, change in (
         (not database.allows_connections, "ALLOW_CONNECTIONS false", "ALLOW_CONNECTIONS true"),
         (database.connection_limit == 0, "CONNECTION LIMIT 0", "CONNECTION LIMIT -1"),
         (database.is_template, "IS_TEMPLATE true, so others may copy it", "IS_TEMPLATE false"),
     ):
-        if found:
+        if applies:
             fix = f'run ALTER DATABASE "{name}" {change}'
             return Stuck(PROVISIONING_FAILED, f"database {name!r} has {what}: {fix}")
     return None

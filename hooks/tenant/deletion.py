@@ -23,7 +23,8 @@ from hooks.tenant.spec import TENANT, child_name, recovery
 
 def gather(parent: Manifest, config: Config, session: AccountSession) -> DeletionFacts:
     """Observe what is left of a Tenant."""
-    identity, instance = Identity.of(TENANT, parent), manifests.spec_text(parent, "instanceRef")
+    identity = Identity.of(TENANT, parent)
+    instance = manifests.spec_text(parent, "instanceRef")
     path = config.kv_path(identity.namespace, identity.name)
     facts = DeletionFacts(identity, status.previous(parent), recovery(identity), path, instance)
     return deletion.observe(facts, session, lambda row: child_name(row.instance_name, row.name))
@@ -48,12 +49,13 @@ def database_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     database = facts.server.database if isinstance(facts.server, Snapshot) else None
     if row is None or database is None:
         return Met()
-    name, owned = row.database, database.owner_oid == row.role_oid
-    if row.database_oid is None and not owned:
+    name = row.database
+    is_owned = database.owner_oid == row.role_oid
+    if row.database_oid is None and not is_owned:
         return Met()
     if row.database_oid not in (None, database.oid):
         return deletion.oid_mismatch(facts, f"database {name!r}")
-    if not owned:
+    if not is_owned:
         return Stuck(
             CONFLICT,
             f"database {name!r} has another owner, and is not dropped: to keep it, run"
@@ -127,7 +129,9 @@ class DropDatabase:
     oid: int
 
     def __call__(self, session: AccountSession) -> None:
-        add, name, oid = session.services.events.add, self.database, self.oid
+        add = session.services.events.add
+        name = self.database
+        oid = self.oid
         try:
             session.admin().databases.drop_database(name, oid=oid)
         except StillRunning:  # the next sync cannot tell who dropped it

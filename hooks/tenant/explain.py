@@ -13,13 +13,13 @@ from hooks.shared.manifests import Manifest
 from hooks.tenant.spec import child_name
 
 
-def next_steps(found: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
+def next_steps(tenant: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  required by ExplainedKind
     """Yield the commands to run next."""
-    name = manifests.name(found)
-    child = child_name(found["spec"]["instanceRef"], name)
-    remedy = why.next_step(conflict=Remedy.DESCRIBE if manifests.deleting(found) else Remedy.ADOPT)
+    name = manifests.name(tenant)
+    child = child_name(tenant["spec"]["instanceRef"], name)
+    remedy = why.next_step(conflict=Remedy.DESCRIBE if manifests.deleting(tenant) else Remedy.ADOPT)
     yield from commands(
-        found,
+        tenant,
         remedy,
         short="pgtenant",
         child=child,

@@ -51,7 +51,8 @@ def extensions_available(facts: TenantFacts) -> Verdict[Provision]:
 
 def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
     """Every extension in the spec is installed and recorded."""
-    wanted, row = facts.spec.extensions, facts.account.row
+    wanted = facts.spec.extensions
+    row = facts.account.row
     probe = facts.account.probes.direct
     if isinstance(probe, LimitReached):  # the application may be using all its connections
         probe = UNREAD

@@ -43,7 +43,8 @@ class TenantFacts(Observed):
         """The recorded extensions, limited to those found in the database if it was probed."""
         if (row := self.row_if_read) is None:  # without one, nothing is probed
             return frozenset()
-        recorded, probe = row.extensions, self.account.probes.direct
+        recorded = row.extensions
+        probe = self.account.probes.direct
         if probe is UNREAD or isinstance(probe, LimitReached):
             return recorded
         return recorded & probe.extensions if isinstance(probe, SessionInfo) else frozenset()
@@ -66,11 +67,11 @@ def gather_server(
     instance = read_instance(spec.account.instance, session)
     if not (isinstance(instance, Instance) and instance.usable):
         return None
-    found = read_or_error(lambda: read_server(spec.account, previous, instance, session))
-    if isinstance(found, EffectError):
+    observation = read_or_error(lambda: read_server(spec.account, previous, instance, session))
+    if isinstance(observation, EffectError):
         return None
     available = _available(spec.extensions, session)
-    facts = TenantFacts(spec, previous, available, instance=instance, observation=found)
+    facts = TenantFacts(spec, previous, available, instance=instance, observation=observation)
     return role_settings.observe(facts, session)
 
 
@@ -86,7 +87,8 @@ def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
         return facts
     facts = role_settings.observe(facts, session)
     # The test login is skipped until the Secret exists. Run it now if the contents depend on it.
-    row, spec = facts.row_if_read, facts.spec
+    row = facts.row_if_read
+    spec = facts.spec
     is_needed = row and (row.extensions != spec.extensions or spec.options.schemas)
     if facts.account.secrets.target is None and is_needed:
         facts = replace(facts, observation=account.with_probe(facts.account, session))
@@ -97,20 +99,23 @@ def _with_contents(facts: TenantFacts, session: AccountSession) -> TenantFacts:
 def _available(
     names: frozenset[str], session: AccountSession
 ) -> tuple[Available, ...] | EffectError:
-    return read_or_error(lambda: tuple(session.admin().databases.available(names))) if names else ()
+    if not names:
+        return ()
+    return read_or_error(lambda: tuple(session.admin().databases.available(names)))
 
 
 def _read_schemas(
     facts: TenantFacts, session: AccountSession
 ) -> Found[dict[str, bool]] | EffectError | Unread:
     """Read the declared schemas as the owner, if its test login succeeded."""
-    names, found = facts.spec.options.schemas, facts.account
-    if not names or found.probes.direct is UNREAD:
+    names = facts.spec.options.schemas
+    observed = facts.account
+    if not names or observed.probes.direct is UNREAD:
         return UNREAD
-    if isinstance(found.probes.direct, EffectError):
-        return found.probes.direct
-    endpoint = replace(found.instance.endpoint, database=found.row.database)
-    owner = current_credentials(found)
+    if isinstance(observed.probes.direct, EffectError):
+        return observed.probes.direct
+    endpoint = replace(observed.instance.endpoint, database=observed.row.database)
+    owner = current_credentials(observed)
     assert owner is not None  # noqa: S101  the test login used them
     postgres = session.services.postgres
     return read_or_error(lambda: Found(postgres.read_schemas(endpoint, owner, names)))

@@ -28,7 +28,8 @@ def instance_ready(facts: TenantFacts) -> Verdict[Provision]:
 
 def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
     """The Instance accepts Tenants from this namespace, or the Tenant is already registered."""
-    instance, namespace = facts.on_server.instance, facts.spec.account.identity.namespace
+    instance = facts.on_server.instance
+    namespace = facts.spec.account.identity.namespace
     allowed = instance.options.allowed_namespaces
     if facts.on_server.server.row is not None or facts.previous.has_data:
         return Met()
@@ -46,7 +47,8 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
 
 def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
     """The names are not reserved on the server, and a new Tenant's options are valid."""
-    database, instance = facts.spec.account.database, facts.on_server.instance
+    database = facts.spec.account.database
+    instance = facts.on_server.instance
     if database == instance.endpoint.database:
         return Stuck(
             INVALID_SPEC,

@@ -48,7 +48,9 @@ class TenantHooks:
             urgent=role.password_change,
             refresh=facts.refresh,
             status=status.report,
-            kv_path=lambda found: config.kv_path(manifests.namespace(found), manifests.name(found)),
+            kv_path=lambda tenant: config.kv_path(
+                manifests.namespace(tenant), manifests.name(tenant)
+            ),
             on_effect=on_effect,
         )
         self._finalizer = Finalizer(
@@ -67,7 +69,8 @@ class TenantHooks:
     def sync(self, request: Request, services: Services) -> Response:
         """Reconcile a Tenant."""
         request = live(request, TENANTS, services)
-        spec, previous = parse(request.parent, self._config), status.previous(request.parent)
+        spec = parse(request.parent, self._config)
+        previous = status.previous(request.parent)
         if isinstance(spec, list):
             return self._sync.responder(request, services).to_invalid_spec(spec)
         with connect(TENANT, self._config, services) as session:
@@ -85,7 +88,8 @@ class TenantHooks:
     def finalize(self, request: Request, services: Services) -> Response:
         """Apply the deletion policy. A deletion that has begun continues if the policy changes."""
         request = live(request, TENANTS, services)
-        parent, on_effect = request.parent, self._finalizer.on_effect
+        parent = request.parent
+        on_effect = self._finalizer.on_effect
         if not contract.must_finalize(request):
             return contract.released(request)
         with connect(TENANT, self._config, services) as session:
@@ -95,16 +99,16 @@ class TenantHooks:
             lock = own_lock(parent, session)
             return self._finalizer.finalize(request, session, gather, lock=lock)
 
-    def explain(self, found: Manifest, services: Services) -> Diagnosis:
+    def explain(self, tenant: Manifest, services: Services) -> Diagnosis:
         """Diagnose a Tenant without changing anything."""
         with connect(TENANT, self._config, services) as session:
-            if manifests.deleting(found):
-                if deletion.wants_retain(found):
-                    return KIND.by_status(found)
-                left = deletion.gather(found, self._config, session)
-                return self._finalizer.explain(left, found, services)
-            spec = parse(found, self._config)
+            if manifests.deleting(tenant):
+                if deletion.wants_retain(tenant):
+                    return KIND.by_status(tenant)
+                left = deletion.gather(tenant, self._config, session)
+                return self._finalizer.explain(left, tenant, services)
+            spec = parse(tenant, self._config)
             if isinstance(spec, list):
                 return diagnosis.invalid(INVALID_SPEC, spec)
-            observed = facts.gather(spec, status.previous(found), session)
-            return diagnose(self._sync, observed, found, services)
+            observed = facts.gather(spec, status.previous(tenant), session)
+            return diagnose(self._sync, observed, tenant, services)

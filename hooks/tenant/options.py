@@ -16,9 +16,11 @@ from hooks.shared.manifests import Manifest
 SCHEMAS = f"{PREFIX}schemas"
 
 _MAX_SCHEMAS = 64
+# Guessed names of annotations, such as collation, charset or lc_all.
 _ABOUT_LOCALE = re.compile("locale|collat|ctype|encod|charset|^icu|^lc[-_]", re.IGNORECASE)
 
-# The server encodings that can be converted to UTF8, which the controller's sessions use.
+# The server encodings that can be converted to UTF8, which the controller's sessions use. They are
+# spelt as `_normalized` returns them, such as iso88595 for ISO_8859_5.
 _ENCODING = re.compile(
     "utf8|sqlascii|latin([1-9]|10)|iso8859[5-8]|win(866|874|125[0-8])|koi8[ru]"
     "|euc(cn|jp|jis2004|kr|tw)"
@@ -54,7 +56,8 @@ def _icu_locale(text: str) -> str:
 
 
 def _schemas(text: str) -> tuple[str, ...]:
-    names = list(filter(None, map(str.strip, re.split("[,\n]", text))))
+    entries = [entry.strip() for entry in re.split("[,\n]", text)]
+    names = [entry for entry in entries if entry]
     for number, name in enumerate(names, start=1):
         if not re.fullmatch("[A-Za-z0-9_][A-Za-z0-9_-]{0,62}", name):
             raise ValueError(
@@ -94,7 +97,8 @@ class TenantOptions(AccountOptions):
     @classmethod
     def of(cls, manifest: Manifest) -> Self:
         """Parse the annotations; a guessed name such as `collation` counts as a misspelt locale."""
-        options, keys = super(TenantOptions, cls).of(manifest), manifests.annotations(manifest)
+        options = super(TenantOptions, cls).of(manifest)
+        keys = manifests.annotations(manifest)
         names = {key.removeprefix(PREFIX) for key in keys if key.startswith(PREFIX)}
         if any(map(_ABOUT_LOCALE.search, names - cls.declared().keys())):
             return replace(options, invalid=options.invalid | {"locale"})
@@ -103,14 +107,15 @@ class TenantOptions(AccountOptions):
     @property
     def database_locale(self) -> Locale:
         """The requested encoding and locale."""
-        collate, ctype = self.lc_collate or self.locale, self.lc_ctype or self.locale
+        collate = self.lc_collate or self.locale
+        ctype = self.lc_ctype or self.locale
         return Locale(self.encoding, collate, ctype, self.icu_locale)
 
-    def locale_differences(self, found: Mapping[str, str]) -> list[str]:
+    def locale_differences(self, actual: Mapping[str, str]) -> list[str]:
         """Describe each requested option that a database does not have."""
         differences = []
         for name, wanted in self.database_locale.options.items():
             key = _subtags if name == "icu_locale" else _normalized
-            if name in found and key(found[name]) != key(wanted):
-                differences.append(f"{name.upper()} {found[name]!r} instead of {wanted!r}")
+            if name in actual and key(actual[name]) != key(wanted):
+                differences.append(f"{name.upper()} {actual[name]!r} instead of {wanted!r}")
         return differences

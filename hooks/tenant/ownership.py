@@ -21,7 +21,8 @@ from hooks.tenant.steps import (
 def registered(facts: TenantFacts) -> Verdict[Provision]:
     """The registry has a row for this Tenant, and it matches the spec."""
     account = with_adoption_advice(facts)
-    before, conflict = registration.previous_instance(account), _conflict(account)
+    before = registration.previous_instance(account)
+    conflict = _conflict(account)
     if before is not None:
         problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
         return Stuck(IMMUTABLE_FIELD, f"{problem}: set it back")
@@ -51,7 +52,8 @@ def credential_stored(facts: TenantFacts) -> Verdict[Provision]:
 
 def owns_database(facts: TenantFacts) -> bool:
     """Return whether the database is the recorded one, and the credential is of this Instance."""
-    account, database = facts.account, facts.account.server.database
+    account = facts.account
+    database = facts.account.server.database
     return (
         database is not None
         and (database.oid, database.owner_oid) == (account.row.database_oid, account.row.role_oid)
@@ -63,8 +65,10 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
     """Report a row that claims one of the names. A Tenant of another namespace is not named."""
     if not facts.server.conflicts:
         return None
-    row, spec = facts.server.conflicts[0], facts.spec
-    problem, instead = "is registered for a previous Tenant of this name", "choose another name"
+    row = facts.server.conflicts[0]
+    spec = facts.spec
+    problem = "is registered for a previous Tenant of this name"
+    instead = "choose another name"
     if not spec.identity.has_name_of(row):
         who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
         problem = f"is registered for {who}"

@@ -20,29 +20,30 @@ from hooks.tenant.options import SCHEMAS
 
 def missing_schemas(facts: TenantFacts) -> Act[Provision] | None:
     """Request the creation of the declared schemas that were found missing."""
-    found = facts.schemas
-    if not isinstance(found, Found):
+    schemas = facts.schemas
+    if not isinstance(schemas, Found):
         return None
-    missing = tuple(name for name in facts.spec.options.schemas or () if name not in found.value)
+    missing = tuple(name for name in facts.spec.options.schemas or () if name not in schemas.value)
     message = f"creating schema {messages.few(map(repr, missing))}"
     return Act(CreateSchemas(missing), PROVISIONING_FAILED, message) if missing else None
 
 
 def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
     """The declared schemas were read. Those of another owner are only noted."""
-    account, found = facts.account, facts.schemas
+    account = facts.account
+    schemas = facts.schemas
     if not facts.spec.options.schemas:
         return Met()
-    if isinstance(found, Found):
-        foreign = [name for name, is_own in found.value.items() if not is_own]
+    if isinstance(schemas, Found):
+        foreign = [name for name, is_own in schemas.value.items() if not is_own]
         return Met(_other_owner(account, foreign))
     # The application may be using all connections of its limit.
     is_published = account.previous.was_published or account.secrets.stamp
-    if is_published and (found is UNREAD or isinstance(found, LimitReached)):
+    if is_published and (schemas is UNREAD or isinstance(schemas, LimitReached)):
         return Met()
-    if isinstance(found, EffectError):
+    if isinstance(schemas, EffectError):
         subject = f"the schemas of database {account.row.database!r}"
-        return Wait.on(found, reason=PROVISIONING_FAILED, subject=subject)
+        return Wait.on(schemas, reason=PROVISIONING_FAILED, subject=subject)
     return Wait(RECONCILING, "the schemas have not been read yet")
 
 

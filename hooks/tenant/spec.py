@@ -37,6 +37,7 @@ TENANT = AccountKind(
 )
 
 EXTENSION = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\Z")
+"""Up to 63 characters, with hyphens only inside, such as uuid-ossp."""
 
 MAX_INSTANCE_AND_NAME = 241
 """The combined length of instanceRef and metadata.name that fits the ExternalSecret's name."""
@@ -71,8 +72,10 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         model = _Tenant.model_validate(parent.get("spec") or {})
     except ValidationError as error:
         return problems_of(error)
-    identity, secret_name = Identity.of(TENANT, parent), model.credential.secret_name
-    child, options = child_name(model.instance_ref, identity.name), TenantOptions.of(parent)
+    identity = Identity.of(TENANT, parent)
+    secret_name = model.credential.secret_name
+    child = child_name(model.instance_ref, identity.name)
+    options = TenantOptions.of(parent)
     account = AccountSpec(
         identity=identity,
         instance=model.instance_ref,
@@ -86,11 +89,14 @@ def parse(parent: Manifest, config: Config) -> TenantSpec | list[str]:
         options=options,
         database_owner=(identity.namespace, identity.name),
     )
-    return list(_problems(account, model)) or TenantSpec(account, model.extensions, options)
+    if problems := list(_problems(account, model)):
+        return problems
+    return TenantSpec(account, model.extensions, options)
 
 
 def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:
-    name, names = spec.identity.name, {"database": model.database, "loginRole": model.login_role}
+    name = spec.identity.name
+    names = {"database": model.database, "loginRole": model.login_role}
     unset = [field for field, given in names.items() if given is None]
     if unset and not IDENTIFIER.match(name):
         yield _invalid_default(name, unset)
@@ -112,7 +118,10 @@ def _problems(spec: AccountSpec, model: _Tenant) -> Iterator[str]:
 
 
 def _invalid_default(name: str, unset: list[str]) -> str:
-    valid = re.sub("^(?=[0-9]|pg_)", "db_", re.sub("[^a-z0-9]", "_", name))[:63]
+    """Suggest a valid name, such as db_3d_models for 3d-models."""
+    underscored = re.sub("[^a-z0-9]", "_", name)
+    prefix = "db_" if re.match("[0-9]|pg_", underscored) else ""
+    valid = f"{prefix}{underscored}"[:63]
     problem = (
         f"{', '.join(f'spec.{field}' for field in unset)}: the default {name!r}, from"
         f" metadata.name, cannot be used: {IDENTIFIER_RULE}: set"

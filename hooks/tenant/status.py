@@ -24,14 +24,17 @@ def report(facts: TenantFacts) -> KindStatus:
 
 def _server_start_time(facts: TenantFacts) -> Manifest:
     """Repeat the Instance's value once its server was read, which triggers a sync of the logins."""
-    found = facts.observation
-    start_time = found.instance.server_start_time if isinstance(found, ServerFacts) else ""
+    observation = facts.observation
+    start_time = (
+        observation.instance.server_start_time if isinstance(observation, ServerFacts) else ""
+    )
     return {"serverStartTime": start_time} if start_time else {}
 
 
 def _names(facts: TenantFacts) -> Manifest:
     """Return the names from the row. Without one, a provisioned Tenant keeps its previous names."""
-    row, spec = facts.row_if_read, facts.spec.account
+    row = facts.row_if_read
+    spec = facts.spec.account
     if row is None:
         return {} if facts.previous.has_data else names(spec, spec.config)
     oid = {} if row.database_oid is None else {"databaseOID": row.database_oid}

@@ -18,7 +18,9 @@ from hooks.tenant.facts import TenantFacts
 
 def required(facts: AccountFacts) -> list[StepName]:
     """Return the steps for the Tenant's row, role, database and password."""
-    former, role, database = former_row(facts), facts.server.role, facts.server.database
+    former = former_row(facts)
+    role = facts.server.role
+    database = facts.server.database
     recorded = former or intent(facts.spec, facts.instance)
     was_created = recorded.role_oid is not None or facts.previous.provisioned
     if database is None and (was_created or secret.has_left_over_secret(facts)):
@@ -48,7 +50,8 @@ def _ownership_steps(facts: AccountFacts, recorded: Row) -> list[StepName]:
 
 def with_adoption_advice(tenant: TenantFacts) -> AccountFacts:
     """Return the account, with advice that names all required steps, whichever check fails."""
-    facts, steps = tenant.account, required(tenant.account)
+    facts = tenant.account
+    steps = required(tenant.account)
     if not steps or "imported" in steps:
         return facts
     command = adoption.command_for(facts, facts.spec.identity.name)
@@ -65,7 +68,8 @@ def former_row(facts: AccountFacts) -> Row | None:
 
 def retained_row(facts: AccountFacts) -> Row | None:
     """Return the row of a deleted Tenant that retained this database and role."""
-    wanted, rows = ("unmanaged", facts.spec.database, facts.spec.role), facts.server.conflicts
+    wanted = ("unmanaged", facts.spec.database, facts.spec.role)
+    rows = facts.server.conflicts
     return next((row for row in rows if (row.state, row.database, row.role) == wanted), None)
 
 
@@ -86,5 +90,6 @@ def base_path_fix(row: Row) -> str:
 
 def has_credential_of_another_instance(facts: AccountFacts) -> bool:
     """Return whether the metadata of the Tenant's credential names a different Instance UID."""
-    stored, identity = refill.stored(facts.credential_finding), facts.spec.identity
+    stored = refill.stored(facts.credential_finding)
+    identity = facts.spec.identity
     return identity.owns(stored) and stored.owner.get("instance-uid") != facts.instance.uid
