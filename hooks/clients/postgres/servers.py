@@ -98,7 +98,8 @@ class Postgres:
         self, endpoint: Endpoint, credentials: Credentials | VerifiedCredentials
     ) -> Iterator[Admin]:
         """Open an admin session, or reuse an idle one; leaving it releases its locks."""
-        servers, auth = self._servers, _admin_auth(endpoint)
+        servers = self._servers
+        auth = _admin_auth(endpoint)
         connect = partial(self._open, endpoint, require_auth=auth, is_tenant_database=False)
         if isinstance(credentials, Credentials):
             with closing(connect(credentials)) as connection:
@@ -130,8 +131,8 @@ class Postgres:
             info = connection.session_info
             if access is None:
                 return info
-            found = read_or_error(lambda: catalog.read(connection, info.role, access))
-            return replace(info, privileges=found)
+            privileges = read_or_error(lambda: catalog.read(connection, info.role, access))
+            return replace(info, privileges=privileges)
 
     def log_in_as_client(self, endpoint: Endpoint, credentials: Credentials) -> SessionInfo:
         """Verify that applications can use an endpoint, which may be a pooler's."""
@@ -220,7 +221,8 @@ class Postgres:
 
         An admin session precedes every session in a tenant's database, so it is known by then.
         """
-        versions, key = self._servers.versions, (endpoint.host, endpoint.port)
+        versions = self._servers.versions
+        key = (endpoint.host, endpoint.port)
         opened = self._opener(
             credentials,
             require_auth,

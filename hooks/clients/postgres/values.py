@@ -62,7 +62,7 @@ class Credentials:
     """A username and password.
 
     Attributes:
-        salt: of the SCRAM verifier that the controller set; empty to use the server's parameters.
+        salt: the salt of the SCRAM verifier that the controller set; empty to use the server's.
         role: the role that the session switches to; None leaves that to the role's own settings.
     """
 
@@ -85,8 +85,9 @@ class ServerInfo:
     """The state of a server and of its admin role.
 
     Attributes:
-        version, version_num: such as "17.10" and 170010.
-        start_time: in RFC 3339, with microseconds, because a standby can start in the same second.
+        version, version_num: the version as text and as a number, such as "17.10" and 170010.
+        start_time: when the server started, in RFC 3339. It has microseconds, because a standby can
+            start in the same second.
         read_only: the admin role's sessions are read-only by default.
         awaits_standby: commits wait for a synchronous standby that does not respond.
         superuser, createdb, createrole, inherit: attributes of the admin role.
@@ -144,9 +145,9 @@ class Rotation:
     """The registry's record of an account's credential and its rotation.
 
     Attributes:
-        slots: their OIDs, by name.
+        slots: the OID of each slot role, by its name.
         retired: the roles that the controller, not an administrator, has disabled.
-        valid_until: what the original role had before it was retired; empty for no limit.
+        valid_until: the VALID UNTIL of the original role before it was retired; empty for no limit.
         interval: the seconds of the latest schedule.
         since, stamp: when the current interval began, and with which credential.
         tokens: digests of the rotate-now values that were handled.
@@ -168,8 +169,8 @@ class Rotation:
     def load(cls, stored: Mapping[str, Any] | None) -> Rotation:
         """Read the column `rotation`, ignoring keys of newer releases."""
         known = {each.name for each in fields(cls)}
-        found = cls(**{key: value for key, value in (stored or {}).items() if key in known})
-        return replace(found, retired=frozenset(found.retired), tokens=tuple(found.tokens))
+        rotation = cls(**{key: value for key, value in (stored or {}).items() if key in known})
+        return replace(rotation, retired=frozenset(rotation.retired), tokens=tuple(rotation.tokens))
 
     def dump(self) -> str | None:
         """Return the value of the column."""
@@ -181,14 +182,14 @@ class Row:
     """The registry row of a PostgreSQLTenant or PostgreSQLLogin.
 
     Attributes:
-        database_oid: of the database that was created for a Tenant; None for a login.
+        database_oid: the OID of the database that was created for a Tenant; None for a login.
         was_enabled: the role has had LOGIN; the column is `opened`. From then on the database may
             contain a tenant's code, so the admin role never connects to it.
         access: the access level last applied to a login; None during a change.
         rights_in: the OID of the database in which it was applied.
         had_function_grants: a login has had spec.functionGrants; see `Access.manages_functions`.
-        salt: of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
-        role_settings: those that the controller has set on the role, in its database.
+        salt: the salt of an imported role's SCRAM verifier, in Base64. Other roles use the UID.
+        role_settings: the settings that the controller has set on the role, in its database.
         is_migrated: the table has the columns `salt` and `rotation`.
         was_lost: the adoption step `lost` wrote the row, so the Tenant is not a new one.
     """
@@ -219,7 +220,8 @@ class Row:
     @classmethod
     def load(cls, **columns: Any) -> Row:  # noqa: ANN401  JSON values
         """Build a row from its columns."""
-        rotation, stored = Rotation.load(columns.pop("rotation")), columns.pop("role_settings")
+        rotation = Rotation.load(columns.pop("rotation"))
+        stored = columns.pop("role_settings")
         settings = {name: tuple(value) for name, value in (stored or {}).items()}
         return cls(rotation=rotation, role_settings=settings, **columns)
 
@@ -231,9 +233,8 @@ class Row:
     def credentials(self, stored: Credentials) -> Credentials:
         """Complete a stored username and password for a session of this account."""
         salt = self.uid.encode() if self.salt is None else base64.b64decode(self.salt)
-        return replace(
-            stored, salt=salt, role="none" if stored.username == self.role else self.role
-        )
+        role = "none" if stored.username == self.role else self.role
+        return replace(stored, salt=salt, role=role)
 
     @property
     def connects_to(self) -> int | None:
@@ -277,7 +278,7 @@ class Role:
         expired: an administrator has set VALID UNTIL to a time that has passed.
         administered: the admin role can act as it, and would keep ADMIN OPTION after pg_upgrade.
         attributes: which of SUPERUSER, CREATEDB, CREATEROLE, REPLICATION and BYPASSRLS it has.
-        memberships: those that reach beyond its own database.
+        memberships: the memberships that reach beyond its own database.
         has_retired_password: VALID UNTIL is RETIRED_AT.
     """
 
@@ -296,8 +297,8 @@ class Database:
     """A database as pg_database shows it.
 
     Attributes:
-        connection_limit: -1 for none; -2 if an interrupted DROP left the database invalid.
-        public_privileges: those of PUBLIC, such as CONNECT.
+        connection_limit: the limit; -1 for none, and -2 if an interrupted DROP left it invalid.
+        public_privileges: the privileges that PUBLIC has on it, such as CONNECT.
         roles_lacking_connect: existing roles that should retain CONNECT and lack it.
         locale: its encoding and locale, by the names of the options of CREATE DATABASE.
     """
@@ -318,8 +319,8 @@ class Snapshot:
 
     Attributes:
         conflicts: other rows with the same database, role, Secret or object name.
-        role, database: found by the names in the row, or in the spec if there is no row.
-        admin_role: its name, which no tenant may use.
+        role, database: the objects that the row names, or that the spec names if there is no row.
+        admin_role: the admin role's name, which no tenant may use.
         renamed_role, renamed_database: the current name of a recorded OID, if it differs.
         is_slot_name: a rotating account needs the requested role name; read until there is a role.
     """
@@ -364,10 +365,10 @@ class SessionInfo:
     """The session info of a successful login.
 
     Attributes:
-        role: current_user.
-        database: current_database().
+        role: the value of current_user.
+        database: the value of current_database().
         extensions: the names in pg_extension.
-        privileges: the role's, if they were requested.
+        privileges: the role's privileges, if they were requested.
     """
 
     role: str

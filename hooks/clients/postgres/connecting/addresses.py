@@ -69,11 +69,11 @@ def resolve(endpoint: Endpoint) -> list[Endpoint]:
     if not endpoint.follows_host:
         return [endpoint]
     try:
-        found = socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
+        records = socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise Unavailable(
             SYSTEM,
             "spec.endpoint.host has no address: correct it, or see whether the cluster's DNS works",
         ) from error
-    addresses = dict.fromkeys(str(address[0]) for *_, address in found)
+    addresses = dict.fromkeys(str(address[0]) for *_, address in records)
     return [replace(endpoint, hostaddr=address) for address in addresses]

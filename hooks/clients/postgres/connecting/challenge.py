@@ -22,9 +22,12 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
 
 _PROTOCOL = 3 << 16
-_MD5, _SASL = struct.pack("!i", 5), struct.pack("!i", 10)
+_MD5 = struct.pack("!i", 5)
+_SASL = struct.pack("!i", 10)
 _MAX_MESSAGE = 8192
+# The code field of an ErrorResponse, such as C28000 between two NUL bytes.
 _SQLSTATE = re.compile(rb"\0C([0-9A-Z]{5})\0")
+# Authentication request 11, with the nonce, the salt and the count: r=3rfc,s=c2FsdA==,i=4096
 _SERVER_FIRST = re.compile(
     rb"\0\0\0\x0br=[^,]+,s=((?:[A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}(?:==|[A-Za-z0-9+/][A-Za-z0-9+/=]))"
     rb",i=([0-9]{1,10})"
@@ -75,10 +78,10 @@ def exchange(
         raise NotByPassword(SYSTEM, NO_SCRAM)
     first = f"n,,n=,r={secrets.token_hex(16)}".encode()
     send(b"p" + _framed(b"SCRAM-SHA-256\0" + struct.pack("!i", len(first)) + first))
-    found = _SERVER_FIRST.match(_authentication_request(receive))
-    if found is None:
+    server_first = _SERVER_FIRST.match(_authentication_request(receive))
+    if server_first is None:
         raise Unavailable(SYSTEM, _MALFORMED)
-    return Challenge("scram", base64.b64decode(found[1]), int(found[2]))
+    return Challenge("scram", base64.b64decode(server_first[1]), int(server_first[2]))
 
 
 def _framed(body: bytes) -> bytes:
@@ -86,7 +89,8 @@ def _framed(body: bytes) -> bytes:
 
 
 def _authentication_request(receive: Callable[[int], bytes]) -> bytes:
-    kind, size = receive(1), int.from_bytes(receive(4)) - 4
+    kind = receive(1)
+    size = int.from_bytes(receive(4)) - 4
     if 0 < size <= _MAX_MESSAGE and len(body := receive(size)) == size:
         if kind == b"R":
             return body

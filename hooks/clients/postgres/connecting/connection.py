@@ -240,20 +240,20 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
             return result
 
     def _ready(self, wanted: Wait, spare: float) -> Ready | int:
-        events = (select.POLLIN if wanted & Wait.R else 0) | (
-            select.POLLOUT if wanted & Wait.W else 0
-        )
+        events = select.POLLIN if wanted & Wait.R else 0
+        if wanted & Wait.W:
+            events |= select.POLLOUT
         while self.while_waiting and self.deadline.left() - spare > _CALLBACK_SECONDS:
             if poll(self.pgconn.socket, events, _CALLBACK_SECONDS):
                 break
             self.while_waiting()
-        found = poll(self.pgconn.socket, events, self.deadline.left() - spare)
-        if not found:
+        occurred = poll(self.pgconn.socket, events, self.deadline.left() - spare)
+        if not occurred:
             self.close()
             raise Unavailable(SYSTEM, "timed out; the server may still complete the statement")
         # Report errors and hang-ups as readiness, so that libpq detects them.
-        readable = Ready.R if found & ~select.POLLOUT else Ready.NONE
-        writable = Ready.W if found & ~select.POLLIN else Ready.NONE
+        readable = Ready.R if occurred & ~select.POLLOUT else Ready.NONE
+        writable = Ready.W if occurred & ~select.POLLIN else Ready.NONE
         return (readable | writable) & wanted
 
     def _record_warning(self, notice: psycopg.errors.Diagnostic) -> None:

@@ -44,7 +44,7 @@ class VerifiedCredentials:
 
     Attributes:
         instance, version: identify the Instance, and the version of it that was read.
-        read: returns them; it is called only to open a new session.
+        read: returns the credentials; it is called only to open a new session.
     """
 
     instance: Hashable
@@ -60,27 +60,36 @@ class Key(NamedTuple):
     endpoint: Endpoint
 
 
+class _Entry(NamedTuple):
+    """An idle session, and the monotonic time at which it was opened."""
+
+    key: Key
+    began: float
+    connection: PostgresConnection
+
+
 class IdleSessions:
     """Idle sessions, shared by all threads."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._idle: list[tuple[Key, float, PostgresConnection]] = []
+        self._idle: list[_Entry] = []
         # psycopg warns about connections that are left open.
         weakref.finalize(self, _close_all, self._idle)
 
     def take(self, key: Key, deadline: Deadline) -> tuple[PostgresConnection, float] | None:
         """Return a live session and its start time, or None."""
-        while (found := self._pop(key)) is not None:
-            connection, began = found
+        while (entry := self._pop(key)) is not None:
+            connection = entry.connection
             try:
-                connection.deadline, connection.cap = deadline, CHECK_SECONDS
+                connection.deadline = deadline
+                connection.cap = CHECK_SECONDS
                 connection.rows("SELECT 1")
             except (psycopg.Error, EffectError):
                 connection.close()
                 continue
             connection.cap = CALL_SECONDS
-            return connection, began
+            return connection, entry.began
         return None
 
     def release(self, key: Key, connection: PostgresConnection, began: float) -> None:
@@ -94,27 +103,28 @@ class IdleSessions:
             connection.close()
             return
         with self._lock:
-            self._idle.append((key, began, connection))
-            spare = [entry[2] for entry in self._idle[:-MAX_SESSIONS]]
+            self._idle.append(_Entry(key, began, connection))
+            spare = [entry.connection for entry in self._idle[:-MAX_SESSIONS]]
             del self._idle[:-MAX_SESSIONS]
         for each in spare:
             each.close()
 
-    def _pop(self, key: Key) -> tuple[PostgresConnection, float] | None:
+    def _pop(self, key: Key) -> _Entry | None:
         """Remove and return the newest session for this key, and close the obsolete ones."""
         oldest = time.monotonic() - MAX_AGE_SECONDS
 
-        def is_obsolete(own: Key, began: float) -> bool:
-            return began < oldest or (own.instance == key.instance and own != key)
+        def is_obsolete(entry: _Entry) -> bool:
+            is_superseded = entry.key.instance == key.instance and entry.key != key
+            return entry.began < oldest or is_superseded
 
         with self._lock:
-            obsolete = [entry for entry in self._idle if is_obsolete(*entry[:2])]
+            obsolete = [entry for entry in self._idle if is_obsolete(entry)]
             usable = [entry for entry in self._idle if entry not in obsolete]
-            found = next((entry for entry in reversed(usable) if entry[0] == key), None)
-            self._idle[:] = [entry for entry in usable if entry is not found]
-        for _, _, connection in obsolete:
-            connection.close()
-        return None if found is None else (found[2], found[1])
+            newest = next((entry for entry in reversed(usable) if entry.key == key), None)
+            self._idle[:] = [entry for entry in usable if entry is not newest]
+        for entry in obsolete:
+            entry.connection.close()
+        return newest
 
     def close(self) -> None:
         """Close all sessions."""
@@ -122,6 +132,6 @@ class IdleSessions:
             _close_all(self._idle)
 
 
-def _close_all(idle: list[tuple[Key, float, PostgresConnection]]) -> None:
+def _close_all(idle: list[_Entry]) -> None:
     while idle:
-        idle.pop()[2].close()
+        idle.pop().connection.close()

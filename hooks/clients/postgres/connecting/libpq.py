@@ -35,6 +35,7 @@ _UNSET = {b"min_protocol_version": "3.0", b"max_protocol_version": "3.0"}
 
 _PQERRORS_VERBOSE = 2
 _PQERRORS_SQLSTATE = 3
+# A verbose error begins like "FATAL:  28P01: ", and ends like "LOCATION:  auth_failed, auth.c:329".
 _SQLSTATE = re.compile(rb":  ([0-9A-Z]{5}): ")
 _RAISED_BY = re.compile(rb"\nLOCATION:  (\w+), [\w.]+:\d+\n\Z")
 
@@ -53,8 +54,8 @@ class HandshakeFailed(Exception):
     def __init__(self, pgconn: pq.abc.PGconn, *, timed_out: bool = False) -> None:
         super().__init__("the handshake failed")
         message = pgconn.error_message
-        found = _SQLSTATE.search(message)
-        self.code = found[1].decode() if found else None
+        sqlstate = _SQLSTATE.search(message)
+        self.code = sqlstate[1].decode() if sqlstate else None
         raised = _RAISED_BY.search(message)
         self.raised_by = raised[1].decode() if raised else ""
         self.encrypted = pgconn.ssl_in_use
@@ -77,17 +78,17 @@ def conninfo(
         raise Misconfigured(
             SYSTEM, f"sslMode {endpoint.ssl_mode} needs a CA file in the controller's settings"
         )
+    if credentials.salt:
+        secret = scram.login_parameters(credentials)
+    else:
+        secret = {"password": credentials.password}
     ours = {
         "host": endpoint.host,
         "hostaddr": endpoint.hostaddr,
         "port": str(endpoint.port),
         "dbname": endpoint.database,
         "user": credentials.username,
-        **(
-            scram.login_parameters(credentials)
-            if credentials.salt
-            else {"password": credentials.password}
-        ),
+        **secret,
         "passfile": "/dev/null",
         "sslmode": endpoint.ssl_mode,
         "sslrootcert": str(ca_file) if endpoint.verified else _NO_FILE,

@@ -129,7 +129,8 @@ class Adoption:
     @translating("cannot read the owner of the database")
     def database_owner(self, database: str) -> Owner | None:
         """Read the owner of a database; None if the database does not exist."""
-        since16, registered = sql.Literal(self._table.since(V16)), self._table.registered()
+        since16 = sql.Literal(self._table.since(V16))
+        registered = self._table.registered()
         query = self._table.compose(_OWNER, since16=since16, registered=registered)
         return next(iter(self._table.read_as(Owner, query, {"database": database})), None)
 
@@ -157,7 +158,8 @@ class Adoption:
             TenantRows(self._table).replace_row(row, former=former)
             if row.database_oid is None:
                 return
-            role, database = roles.role(row.role), self._databases.database(row.database)
+            role = roles.role(row.role)
+            database = self._databases.database(row.database)
             checked = row.role_oid, row.role_oid, row.database_oid
             if not role or not database or (role.oid, database.owner_oid, database.oid) != checked:
                 raise Taken(SYSTEM, "the role or the database changed meanwhile: try again")

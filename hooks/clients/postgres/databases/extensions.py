@@ -100,10 +100,10 @@ def _explained(error: EffectError, connection: PostgresConnection, extension: st
 @translating("cannot detect the provider")
 def _steps(connection: PostgresConnection) -> list[str]:
     """Return the steps that a managed service requires; none on other servers."""
-    found: dict[str, bool] = dict(connection.rows(_MISSING, [list(_PROVIDERS)]))
+    needs_grant: dict[str, bool] = dict(connection.rows(_MISSING, [list(_PROVIDERS)]))
     for role, setting in _PROVIDERS.items():
-        if role in found:
-            grant = f"run GRANT {role} TO <admin role>" if found[role] else ""
+        if role in needs_grant:
+            grant = f"run GRANT {role} TO <admin role>" if needs_grant[role] else ""
             listed = f"add it to the parameter {setting}" if setting else ""
             return [step for step in (grant, listed) if step]
     return []

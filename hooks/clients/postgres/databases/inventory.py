@@ -103,9 +103,9 @@ class Inventory:
     @translating("cannot read the sizes of the databases")
     def sizes(self, oids: Sequence[int]) -> dict[int, int]:
         """Return bytes by OID, omitting sizes that are forbidden or take too long to read."""
-        found: dict[int, int] = {}
+        sizes: dict[int, int] = {}
         for start in range(0, len(oids), _BATCH):
             # UndefinedObject: a database was dropped during the statement.
             with suppress(psycopg.errors.QueryCanceled, psycopg.errors.UndefinedObject):
-                found.update(self._table.read(_SIZES, [list(oids[start : start + _BATCH])]))
-        return found
+                sizes.update(self._table.read(_SIZES, [list(oids[start : start + _BATCH])]))
+        return sizes

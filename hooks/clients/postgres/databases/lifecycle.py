@@ -206,16 +206,16 @@ class Databases:
             f"it has a subscription: {in_database(name, 'DROP SUBSCRIPTION')}",
         )
         applies = next(iter(self._connection.rows(_IN_USE, [oid])), ())
-        found = next(compress(causes, applies), None)
+        cause = next(compress(causes, applies), None)
         who = messages.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
-        if who and not found:
+        if who and not cause:
             drop = sql.SQL("DROP DATABASE {} WITH (FORCE)").format(sql.Identifier(name))
-            found = (
+            cause = (
                 f"{who} has a session there that the admin role may not end: have a superuser run"
                 f" {drop.as_string(self._connection)}"
             )
         return Blocked(
-            SYSTEM, f"cannot drop the database: {found or 'it was in use'}", code="55006"
+            SYSTEM, f"cannot drop the database: {cause or 'it was in use'}", code="55006"
         )
 
     def _is_template(self, name: str, oid: int) -> bool | None:
@@ -225,8 +225,8 @@ class Databases:
         )
         if not rows:
             return None
-        found, is_template = rows[0]
-        if found != oid:
+        current_oid, is_template = rows[0]
+        if current_oid != oid:
             raise Taken(SYSTEM, "a database of this name exists that is not the recorded one")
         return bool(is_template)
 

@@ -39,8 +39,11 @@ class Locale:
     @property
     def options(self) -> dict[str, str]:
         """The options that are set. Any provider but libc would ignore lc_collate."""
-        provider = "icu" if self.icu_locale else "libc" if self.lc_collate else None
-        options = asdict(self) | {"locale_provider": provider}
+        options = asdict(self)
+        if self.icu_locale:
+            options["locale_provider"] = "icu"
+        elif self.lc_collate:
+            options["locale_provider"] = "libc"
         return {name: value for name, value in options.items() if value}
 
 

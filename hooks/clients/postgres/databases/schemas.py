@@ -26,7 +26,8 @@ def read(connection: PostgresConnection, names: Sequence[str]) -> dict[str, bool
 
 def create(connection: PostgresConnection, names: Sequence[str]) -> None:
     """Create the schemas that do not exist, in one transaction."""
-    statement, session = sql.SQL("CREATE SCHEMA IF NOT EXISTS {}"), connection.session_info
+    statement = sql.SQL("CREATE SCHEMA IF NOT EXISTS {}")
+    session = connection.session_info
     statements = sql.SQL("; ").join(statement.format(sql.Identifier(name)) for name in names)
     denied = (  # an owner can revoke its own privileges
         f"permission denied: unless an event trigger forbids it, as role {session.role!r}, run"
