@@ -32,8 +32,8 @@ def in_database(
     """Word the advice to run statements there, which end the text so that they are easy to copy.
 
     Args:
-        database: where they must run.
-        statements: must work with only pg_catalog on the search path.
+        database: the database in which the statements must run.
+        statements: SQL that works with the path of `connect`, by default only pg_catalog.
         runner: who must run them.
         risk: what a safe connection does not prevent.
         connect: the section of the manual that explains how to connect.
