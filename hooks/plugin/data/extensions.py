@@ -60,8 +60,10 @@ def problems(
                 f" for it, or {without}"
             )
     if untrusted:
-        statements = "; ".join(_installation(_with_required(untrusted, missing), target))
-        manually = advice.in_database(target.name, statements, risk=advice.EXTENSION_RISK)
+        needed = _with_required(untrusted, missing)
+        statements = "; ".join(_installation(needed, target))
+        names = [each.name for each in needed]
+        manually = advice.install_extensions(target.name, statements, names)
         yield f"to install, see docs/guides/databases.md#untrusted-extensions, or {manually}"
 
 
