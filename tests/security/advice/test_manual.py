@@ -141,6 +141,15 @@ def repair_old_advice(db, find, repair):
     assert db.rows() == HALF
 
 
+@follows("Databases that 0.8.0 or 0.9.0 restored")
+def list_forced_tables(db, find):
+    assert db.as_superuser(find) == []
+    db.as_owner("ALTER TABLE public.invoices FORCE ROW LEVEL SECURITY")
+    db.as_owner("CREATE POLICY own ON public.invoices TO orders USING (true)")
+    listed = [("public.invoices", "half", "{-}"), ("public.invoices", "own", f"{{{db.env.name}}}")]
+    assert db.as_superuser(find) == listed
+
+
 @follows("Row security in restored databases")
 def force_row_security(db, find):
     assert db.as_superuser(find) == [("public.invoices",)]
