@@ -106,7 +106,8 @@ def _run(arguments: argparse.Namespace) -> tuple[int, Manifest]:
     adopter = Adopter(settings, wiring.services(settings, records_events=True), approved, choices)
     is_text = arguments.output == "text"
     try:
-        scope = _disambiguated(scope, adopter)
+        if arguments.namespace is None:
+            scope = _disambiguated(scope, adopter)
         _check_approval(scope, arguments, approved)
         if isinstance(scope, WholeInstance):
             code, document = _adopt_instance(adopter, scope.name, is_text=is_text)

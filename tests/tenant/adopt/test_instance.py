@@ -36,6 +36,13 @@ def test_invalid_arguments_are_rejected(shared_env, arguments):
     assert run_cli(shared_env, "adopt", *arguments)[0] == 2
 
 
+def test_missing_tenant_in_a_namespace_named_pginstance_is_not_an_instance(env):
+    env.create_ready_tenant()
+    code, output = run_cli(env, "adopt", "pgtenant/shared", "-n", "pginstance")
+    assert code == 1
+    assert env.name not in output
+
+
 def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     env.create_ready_tenant()
     env.create_ready_login()
