@@ -86,10 +86,7 @@ def main(arguments: argparse.Namespace) -> int:
         if arguments.once:
             return 2
     choices = Choices(
-        installed=True,
-        api_server=arguments.api_server,
-        druid_url=arguments.druid_url,
-        serial=not arguments.druid_url,  # a slow Druid must not delay the other objects
+        installed=True, api_server=arguments.api_server, druid_url=arguments.druid_url
     )
     with (
         interruptible() as stopped,

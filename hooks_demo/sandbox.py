@@ -92,14 +92,11 @@ class Choices:
         installed: use this machine's PostgreSQL and OpenBao, if it has them.
         api_server: start a real API server.
         druid_url: the URL of a real Druid Router.
-        serial: sync one object at a time. Logins share their Tenant's lock, so those that sync
-            together back off for seconds.
     """
 
     installed: bool = False
     api_server: bool = False
     druid_url: str = ""
-    serial: bool = False
 
 
 @contextmanager
@@ -164,7 +161,7 @@ def started(
             app_url=url,
             app_log=app_log,
             connection=connection,
-            runner=_runner(cluster, connection, pods, choices),
+            runner=_runner(cluster, connection, pods),
             projector=_projector(directory, authority, openbao, cluster),
             druids=druids,
         )
@@ -206,14 +203,9 @@ def _start_app(environment: Mapping[str, str], log: Path, stack: ExitStack) -> P
     return app
 
 
-def _runner(
-    cluster: Cluster, connection: HookConnection, pods: Pods | None, choices: Choices
-) -> Runner:
+def _runner(cluster: Cluster, connection: HookConnection, pods: Pods | None) -> Runner:
     served = [each for each in controllers() if pods or "init-sql" not in each["metadata"]["name"]]
-    runner = Runner(cluster, served, connect=connection)
-    if choices.serial:
-        runner.workers = 1
-    return runner
+    return Runner(cluster, served, connect=connection)
 
 
 def _projector(

@@ -77,7 +77,7 @@ class Runner:
         self.time = time or Time()
         self._cluster = cluster
         self._specs = [runner_config.read(manifest, cluster) for manifest in controllers]
-        self.workers = WORKERS * len(self._specs)
+        self._workers = WORKERS * len(self._specs)
         self._on_event = on_event
         self._webhooks = Webhooks(connect, self.fault_injector, self._emit)
         self._strategy: Strategy = _STRATEGIES[strategy]()
@@ -87,9 +87,9 @@ class Runner:
         self._crashed = threading.Event()
 
     def start(self) -> None:
-        """Start as many threads as `workers` specifies, which run until `stop`."""
+        """Start the informers and the workers, which run until `stop`."""
         process = self._running()
-        targets = [process.run_informers] + [process.run_worker] * self.workers
+        targets = [process.run_informers] + [process.run_worker] * self._workers
         for target in targets:
             thread = threading.Thread(target=self._run_thread, args=(target,), daemon=True)
             self._threads.append(thread)
