@@ -28,7 +28,7 @@ class Command:
     """A subcommand.
 
     Attributes:
-        module: in hooks/commands; None for a command of hooks_demo.
+        module: the name of its module in hooks/commands, or None for a command of hooks_demo.
         summary: its help text; empty for a deprecated command.
         example: an example invocation.
     """
@@ -36,6 +36,11 @@ class Command:
     module: str | None
     summary: str = ""
     example: str = ""
+
+    @property
+    def is_deprecated(self) -> bool:
+        """Whether the command is left out of the help, and parses its own arguments."""
+        return not self.summary
 
 
 COMMANDS = {
@@ -47,18 +52,22 @@ COMMANDS = {
     "serve": Command(
         "serve", "serve the Metacontroller webhooks until SIGTERM", "hooks serve --local"
     ),
-    **{
-        hook: Command(
-            "run_hook",
-            f"run the {hook} hook on one request and print the response{note}",
-            f"hooks {hook} tenant --local request.json",
-        )
-        for hook, note in (
-            ("sync", "; to trigger a sync in a cluster instead, use kubectl hooks sync"),
-            ("finalize", ""),
-            ("customize", ""),
-        )
-    },
+    "sync": Command(
+        "run_hook",
+        "run the sync hook on one request and print the response; to trigger a sync in a cluster"
+        " instead, use kubectl hooks sync",
+        "hooks sync tenant --local request.json",
+    ),
+    "finalize": Command(
+        "run_hook",
+        "run the finalize hook on one request and print the response",
+        "hooks finalize tenant --local request.json",
+    ),
+    "customize": Command(
+        "run_hook",
+        "run the customize hook on one request and print the response",
+        "hooks customize tenant --local request.json",
+    ),
     "test": Command(
         None,
         "replay recorded calls locally and compare the responses",
@@ -121,7 +130,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):  # a terminal may lack a character of a message
         sys.stdout.reconfigure(errors="backslashreplace")
     try:
-        return _run(_arguments(given))
+        return _run(_parse_arguments(given))
     except SettingsError as error:
         return print_errors(*error.problems, *_pod_command_hint(given))
     except ModuleNotFoundError as error:
@@ -159,15 +168,15 @@ def _pod_command_hint(given: Sequence[str]) -> Iterator[str]:
         yield f"the controller's Pod has these settings: run {messages.PLUGIN} {shlex.join(given)}"
 
 
-def _arguments(given: Sequence[str]) -> argparse.Namespace:
+def _parse_arguments(given: Sequence[str]) -> argparse.Namespace:
     """Parse the command line. As with kubectl, options and positional arguments can be mixed."""
     typed = given[0] if given else ""
-    parser, of_command = _parsers(typed)
-    if of_command is None:
+    parser, subparser = _parsers(typed)
+    if subparser is None:
         return parser.parse_args(given)
-    if not COMMANDS[typed].summary:  # a deprecated command parses its own arguments
-        return of_command.parse_args(given[1:])
-    return of_command.parse_intermixed_args(given[1:])
+    if COMMANDS[typed].is_deprecated:
+        return subparser.parse_args(given[1:])
+    return subparser.parse_intermixed_args(given[1:])
 
 
 def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentParser | None]:
@@ -182,20 +191,20 @@ def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentPars
     )
     parser.add_argument("--version", action="version", version=f"database-hooks {__version__}")
     commands = parser.add_subparsers(required=True, metavar="COMMAND", dest="command")
-    found = None
+    selected = None
     for name, command in COMMANDS.items():
-        shown: dict[str, Any] = {}
-        if command.summary:
-            shown["help"] = command.summary
-            shown["description"] = f"{command.summary[:1].upper()}{command.summary[1:]}."
-            shown["epilog"] = f"example: {command.example}"
-        of_command = commands.add_parser(name, **shown)
+        help_texts: dict[str, Any] = {}
+        if not command.is_deprecated:
+            help_texts["help"] = command.summary
+            help_texts["description"] = f"{command.summary[:1].upper()}{command.summary[1:]}."
+            help_texts["epilog"] = f"example: {command.example}"
+        subparser = commands.add_parser(name, **help_texts)
         if name == typed:
             module = _import_command(name)
-            module.add_arguments(of_command)
-            of_command.set_defaults(run=module.main, command=name)
-            found = of_command
-    return parser, found
+            module.add_arguments(subparser)
+            subparser.set_defaults(run=module.main, command=name)
+            selected = subparser
+    return parser, selected
 
 
 if __name__ == "__main__":
