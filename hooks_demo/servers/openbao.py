@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 MOUNT = "secret"
 CONFIGURATION = "openbao.json"
 VAULT_PACKAGE = "vault=2.0.1"
+_MAX_TTL = "768h"  # 32 days, the limit of a server by default; nothing renews the demo's tokens
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,7 +172,7 @@ class OpenBaoServer:
         """Create or replace a policy, given in HCL."""
         self._root.sys.create_or_update_policy(name, rules)
 
-    def token(self, rules: str, *, ttl: str = "1h") -> str:
+    def token(self, rules: str, *, ttl: str = _MAX_TTL) -> str:
         """Create a token whose only policy has these HCL rules."""
         name = f"rules-{hashlib.sha256(rules.encode()).hexdigest()[:12]}"
         self.write_policy(name, rules)
