@@ -52,6 +52,14 @@ def pytest_itemcollected(item):
     # The fixture of every real server depends on the certificate authority.
     if {"authority", "openbao_or_vault"} & set(item.fixturenames):
         item.add_marker(pytest.mark.servers)
+    if _uses_vault(item):  # its download has 400 MB
+        item.add_marker(pytest.mark.exhaustive)
+
+
+def _uses_vault(item):
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    servers = [parameters.get("server"), parameters.get("openbao_or_vault")]
+    return "vault" in (*item.fixturenames, *servers)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -18,20 +18,28 @@ from tests.support.openbao import BASE, KV1_MOUNT, RULES, fault_proxy
 from tests.support.server.process import TEST_SECONDS
 
 
+def with_kv1_mount(server: OpenBaoServer) -> OpenBaoServer:
+    root = server.client(server.root_token)
+    root.sys.enable_secrets_engine("kv", path=KV1_MOUNT, options={"version": "1"})
+    return server
+
+
 @pytest.fixture(scope="session")
-def servers(
-    tmp_path_factory: pytest.TempPathFactory, authority: Authority, vault: OpenBaoServer
-) -> Iterator[dict[str, OpenBaoServer]]:
-    with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as openbao:
-        for server in (openbao, vault):
-            root = server.client(server.root_token)
-            root.sys.enable_secrets_engine("kv", path=KV1_MOUNT, options={"version": "1"})
-        yield {"openbao": openbao, "vault": vault}
+def openbao_server(
+    tmp_path_factory: pytest.TempPathFactory, authority: Authority
+) -> Iterator[OpenBaoServer]:
+    with OpenBaoServer.start(tmp_path_factory.mktemp("openbao"), authority) as server:
+        yield with_kv1_mount(server)
+
+
+@pytest.fixture(scope="session")
+def vault_server(vault: OpenBaoServer) -> OpenBaoServer:
+    return with_kv1_mount(vault)
 
 
 @pytest.fixture(params=["openbao", "vault"])
-def server(servers: dict[str, OpenBaoServer], request: pytest.FixtureRequest) -> OpenBaoServer:
-    return servers[request.param]
+def server(openbao_server: OpenBaoServer, request: pytest.FixtureRequest) -> OpenBaoServer:
+    return request.getfixturevalue("vault_server") if request.param == "vault" else openbao_server
 
 
 @pytest.fixture

@@ -8,7 +8,8 @@ from pathlib import Path
 
 from hooks_demo.servers.programs import programs
 
-_KUBERNETES = "kubernetes=1.34.3"
+_KUBERNETES_VERSION = "1.34.3"
+_KUBERNETES = f"kubernetes={_KUBERNETES_VERSION}"
 _PACKAGES = {
     "actionlint": "actionlint=1.7.12",
     "coredns": "coredns=1.8.4",
@@ -18,7 +19,7 @@ _PACKAGES = {
     "kube-controller-manager": _KUBERNETES,
     "kube-proxy": _KUBERNETES,
     "kube-scheduler": _KUBERNETES,
-    "kubectl": _KUBERNETES,
+    "kubectl": f"kubernetes-client={_KUBERNETES_VERSION}",
     "kubelet": _KUBERNETES,
 }
 
