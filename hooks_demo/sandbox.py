@@ -22,6 +22,7 @@ from pathlib import Path
 import requests
 
 from hooks.commands.onboard import controller_policy, reader_policy
+from hooks_demo import variables
 from hooks_demo.druids import LocalDruids
 from hooks_demo.external_secrets.controller import KvStore, Projector
 from hooks_demo.pods.kubelet import Pods
@@ -118,6 +119,7 @@ def started(
         postgres: settings of the PostgreSQL server.
         settings: environment variables that override the controller's default settings.
     """
+    variables.isolate()
     with ExitStack() as stack:
         authority = Authority(directory / "tls")
         programs = installed() if choices.installed else None

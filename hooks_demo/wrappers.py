@@ -7,15 +7,18 @@ from collections.abc import Mapping, Sequence
 from configparser import ConfigParser
 from pathlib import Path
 
+from hooks_demo.variables import SHELL_UNSET
+
 
 def write_script(path: Path, argv: Sequence[str], environment: Mapping[str, str]) -> Path:
     """Write a script that runs a command with these variables and the script's arguments.
 
     Only its owner can read it, because the variables may contain secrets.
     """
-    variables = [f"{name}={value}" for name, value in environment.items()]
+    exports = [f"export {name}={shlex.quote(value)}" for name, value in environment.items()]
+    lines = ["#!/bin/sh", SHELL_UNSET, *exports, f'exec {shlex.join(argv)} "$@"']
     path.touch(mode=0o700)
-    path.write_text(f'#!/bin/sh\nexec {shlex.join(["env", *variables, *argv])} "$@"\n')
+    path.write_text("\n".join(lines) + "\n")
     return path
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from hooks_demo import variables
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import OpenBaoServer, VaultServer
 from hooks_demo.servers.postgres import PostgresServer
@@ -35,6 +36,10 @@ settings.register_profile(
 settings.register_profile("e2e", settings.get_profile("test"), max_examples=200)
 settings.register_profile("few", settings.get_profile("test"), max_examples=5)
 settings.load_profile("test")
+
+
+def pytest_configure():
+    variables.isolate()
 
 
 @pytest.hookimpl(wrapper=True)

@@ -67,7 +67,7 @@ def _serve(listener: socket.socket, servers: Servers) -> None:
     sample = shlex.quote(f"@{shipped.root() / 'samples' / 'postgresqltenant-minimal.yaml'}")
     print(  # noqa: T201  command output
         f"Listening on {_HOST}:{port} until Ctrl-C. In another terminal, try:\n\n"
-        f"  curl http://{_HOST}:{port}/tenant/sync --data-binary {sample}\n",
+        f"  curl --noproxy {_HOST} http://{_HOST}:{port}/tenant/sync --data-binary {sample}\n",
         flush=True,
     )
     server.serve_forever()  # returns when it is interrupted

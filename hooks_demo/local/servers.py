@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import signal
 import sys
@@ -18,6 +17,7 @@ from psycopg import sql
 from hooks.commands.onboard import controller_policy
 from hooks.commands.run_hook import NoResponse
 from hooks.serving import telemetry
+from hooks_demo import variables
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer, installed
@@ -34,6 +34,7 @@ class Servers(ExitStack):
 
     def __init__(self) -> None:
         super().__init__()
+        variables.isolate()
         directory = self.enter_context(tempfile.TemporaryDirectory(prefix="database-hooks-"))
         self.directory = Path(directory)
         self.authority = Authority(self.directory / "tls")
@@ -75,9 +76,6 @@ class Servers(ExitStack):
 def temporary_servers() -> Iterator[Servers]:
     """Provide the servers, and stop them on an error, SIGINT or SIGTERM."""
     telemetry.setup("warning", stream=sys.stderr)
-    # libpq and hvac would apply these variables, which describe the user's own servers.
-    for name in [each for each in os.environ if each.startswith(("PG", "VAULT_"))]:  # noqa: TID251
-        del os.environ[name]  # noqa: TID251
     previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with Servers() as servers:

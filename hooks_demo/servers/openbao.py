@@ -165,8 +165,15 @@ class OpenBaoServer:
         return self._process.pid if self._process and self._process.running else None
 
     def client(self, token: str) -> hvac.Client:
-        """Return a client with this token, which ignores proxy and CA environment variables."""
-        return hvac.Client(url=self.address, token=token, session=self._session, timeout=30)
+        """Return a client with this token, which ignores the environment."""
+        return hvac.Client(
+            url=self.address,
+            token=token,
+            session=self._session,
+            timeout=30,
+            # With None, hvac uses the VAULT_CLIENT_CERT that it read when it was imported.
+            cert=(),  # type: ignore[arg-type]
+        )
 
     def write_policy(self, name: str, rules: str) -> None:
         """Create or replace a policy, given in HCL."""

@@ -118,7 +118,9 @@ def running(program: Path, flags: Mapping[str, object], directory: Path) -> Iter
 def _is_ready(url: str, *, token: str = "", ca_file: Path | None = None) -> bool:
     headers = {"Authorization": f"Bearer {token}"} if token else {}
     verify = str(ca_file) if ca_file else True
-    return bool(requests.get(url, headers=headers, verify=verify, timeout=5).ok)
+    with requests.Session() as session:
+        session.trust_env = False  # a proxy cannot reach loopback
+        return bool(session.get(url, headers=headers, verify=verify, timeout=5).ok)
 
 
 def _kubeconfig(path: Path, url: str, ca_file: Path, token: str) -> Path:

@@ -22,6 +22,7 @@ from hooks_demo.session import Line
 from hooks_demo.shipped import ROOT
 from tests.support.docs.pages import blocks
 from tests.support.server.process import children_of, until
+from tests.support.variables import wrong_variables
 
 pytestmark = pytest.mark.servers
 
@@ -75,6 +76,15 @@ def test_once_makes_samples_ready_and_verifies_credentials(
     assert "logged in as orders_reader in database orders" in output
     assert "everything is Ready" in output
     assert f"{tempfile.gettempdir()}/database-hooks-" not in output  # it has been deleted
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("version")
+def test_variables_of_the_user_do_not_change_the_result(files):
+    assignments = [f"{name}={value}" for name, value in wrong_variables().items()]
+    command = ["env", *assignments, sys.executable, "-m", "hooks", "demo", "--once", files]
+    output = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert "everything is Ready" in output
 
 
 def test_tenant_of_the_readme_gets_an_instance(tmp_path, capsys):

@@ -20,6 +20,7 @@ from tests.support.docs.pages import ROOT, commands
 from tests.support.local_server import local_server, shell
 from tests.support.server.process import until
 from tests.support.tables import rows
+from tests.support.variables import wrong_variables
 
 pytestmark = pytest.mark.servers
 
@@ -40,7 +41,7 @@ def users_server():
 def server(tmp_path_factory, users_server):
     settings = {
         "OPENBAO_ADDRESS": f"http://127.0.0.1:{users_server.getsockname()[1]}",
-        "KUBECONFIG": "/missing",
+        **wrong_variables(),
         "PAUSED": "true",
     }
     with local_server(HOOKS, tmp_path_factory.mktemp("s"), PYTHONPATH=ROOT, **settings) as running:

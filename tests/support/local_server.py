@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.support.server.process import ROOT
+from tests.support.variables import wrong_variables
 
 
 @dataclass
@@ -30,7 +31,8 @@ class LocalServer:
 
 
 def shell(command, cwd=ROOT):
-    return subprocess.check_output(["/bin/sh", "-c", command], cwd=cwd, env={"PATH": os.defpath})
+    environment = {"PATH": os.defpath, **wrong_variables()}
+    return subprocess.check_output(["/bin/sh", "-c", command], cwd=cwd, env=environment)
 
 
 @contextmanager
