@@ -17,6 +17,7 @@ from metalocal.files import Files
 from metalocal.metacontroller.composite import Composite
 from metalocal.processes import free_port
 from metalocal.tests.helpers import HookServer
+from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -259,7 +260,7 @@ def test_start_accepts_shell_command_and_restarts_exited_hook(
     hook = (EXAMPLE / "hook.py").read_text().replace("8080", 'int(__import__("os").environ["P"])')
     ended = "self.wfile.write(body); __import__('os')._exit(1)"
     (tmp_path / "hook.py").write_text(hook.replace("self.wfile.write(body)", ended))
-    start = f"cd {shlex.quote(str(tmp_path))} && P={port} {sys.executable} hook.py"
+    start = f"cd {shlex.quote(str(tmp_path))} && P={port} {PYTHON} hook.py"
     options = ("--once", "--start", start, "--hook", f"http://127.0.0.1:{port}")
     code, output = run_cli("run", EXAMPLE, *options)
     assert (code, output.splitlines()[-1][10:]) == (0, "all objects are synced"), output

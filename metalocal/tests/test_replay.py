@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from xml.etree import ElementTree as ET
@@ -15,6 +14,7 @@ from metalocal.__main__ import main
 from metalocal.processes import free_port
 from metalocal.recording import read
 from metalocal.tests.helpers import HookServer
+from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -128,7 +128,7 @@ def test_api_server_serves_objects_from_recording_and_files(call: Path, tmp_path
     recorded["answer"] = {"status": {"size": {"size": 1}, "data": {"k": "v"}, "other": 404}}
     call.write_text(json.dumps(recorded))
     port = free_port()
-    start = f"{sys.executable} {program} {port}"
+    start = f"{PYTHON} {program} {port}"
     url = f"http://127.0.0.1:{port}"
     assert main(["replay", str(tmp_path), "--hook", url, "--start", start]) == 0
 

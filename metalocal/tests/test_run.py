@@ -21,6 +21,7 @@ from metalocal.__main__ import main
 from metalocal.hook import connect
 from metalocal.metacontroller.webhook import HookConnection, HookUnreachable
 from metalocal.processes import free_port
+from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -44,7 +45,7 @@ def hook_options(files: Path) -> list[str]:
     """Return the options with which metalocal starts the copy's hook."""
     hook = files / "hook.py"
     port = hook.read_text().partition('("127.0.0.1", ')[2].partition(")")[0]
-    return ["--hook", f"http://127.0.0.1:{port}", "--start", f"{sys.executable} {hook}"]
+    return ["--hook", f"http://127.0.0.1:{port}", "--start", f"{PYTHON} {hook}"]
 
 
 def command(files: Path, *options: str) -> list[str]:

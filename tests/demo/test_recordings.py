@@ -14,6 +14,7 @@ from metalocal.processes import free_port
 from metalocal.recording import read
 from tests.fixtures.scenarios import SCENARIOS
 from tests.support.server.process import ROOT
+from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -125,7 +126,7 @@ def test_each_fixture_shows_its_scenario(name):
 def test_fixtures_that_need_no_server_also_replay_against_hooks_serve(
     settings: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    start = f"{sys.executable} -m hooks serve"
+    start = f"{PYTHON} -m hooks serve"
     reached = ["--hook", settings, "--start", start, "--token-file", str(CALLS / "hook-token")]
     files = [CALLS / "objects.yaml", *CALLS.glob("*-[0-9].call.json")]
     code = main(["replay", *reached, "crds", "crds/init-sql", *map(str, files)])

@@ -15,6 +15,7 @@ import yaml
 from metalocal.processes import free_port
 from tests.support.docs.pages import DOCS, METALOCAL, ROOT, commands, fenced, section
 from tests.support.docs.shell import Shell
+from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -36,7 +37,7 @@ def home(tmp_path: Path) -> Path:
     programs = tmp_path / "bin"
     programs.mkdir()
     for name in ("hooks", "metalocal"):
-        (programs / name).write_text(f'#!/bin/sh\nexec {sys.executable} -m {name} "$@"\n')
+        (programs / name).write_text(f'#!/bin/sh\nexec {PYTHON} -m {name} "$@"\n')
         (programs / name).chmod(0o755)
     return tmp_path
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from metalocal.processes import free_port
 from metalocal.tests.browser.chromium import Chromium
+from tests.support.tools.programs import PYTHON
 
 PACKAGE = Path(__file__).parents[2]
 
@@ -22,7 +23,7 @@ def main() -> None:
         shutil.copytree(PACKAGE / "example", example)
         hook, objects = example / "hook.py", example / "greetings.yaml"
         hook.write_text(hook.read_text().replace("8080", str(port)))
-        reached = [f"--hook=http://127.0.0.1:{port}", f"--start={sys.executable} {hook}"]
+        reached = [f"--hook=http://127.0.0.1:{port}", f"--start={PYTHON} {hook}"]
         command = [sys.executable, "-m", "metalocal", "run", str(example), f"--port={page}"]
         with subprocess.Popen([*command, *reached], stdout=subprocess.DEVNULL) as running:
             (Path(home) / "chromium").mkdir()

@@ -17,7 +17,7 @@ from metalocal.processes import Process, free_port
 from tests.support.cluster.operation import Operation
 from tests.support.docs.pages import ROOT, commands
 from tests.support.server.process import until
-from tests.support.tools.programs import program
+from tests.support.tools.programs import PYTHON, program
 
 README = ROOT / "metalocal" / "README.md"
 EXAMPLE = ROOT / "metalocal" / "example"
@@ -53,7 +53,7 @@ def kubeconfig(tmp_path: Path) -> Iterator[str]:
     """Run the example on a real API server, and return the KUBECONFIG that is printed."""
     port, hook, log = free_port(), tmp_path / "hook.py", tmp_path / "log"
     hook.write_text((EXAMPLE / "hook.py").read_text().replace("8080", str(port)))
-    reached = ["--hook", f"http://127.0.0.1:{port}", "--start", f"{sys.executable} {hook}"]
+    reached = ["--hook", f"http://127.0.0.1:{port}", "--start", f"{PYTHON} {hook}"]
     running = Process(
         [sys.executable, "-m", "metalocal", "run", str(EXAMPLE), "--api-server", *reached],
         log=log,

@@ -343,7 +343,7 @@ def test_resume_fails_if_the_setting_comes_from_elsewhere(shared):
 
 def test_older_controller_is_named_and_left_unchanged(shared, tmp_path):
     admin = shared.administrator
-    admin.run_shell(f"git -C {ROOT} archive {RELEASE_0_4_0} hooks | tar -x -C {tmp_path}")
+    admin.run_shell(f"git -C '{ROOT}' archive {RELEASE_0_4_0} hooks | tar -x -C {tmp_path}")
     with shared.rollouts(), pod_with(shared, PYTHONPATH=str(tmp_path)):
         admin.kubectl("rollout", "status", "deployment/database-hooks", "-n", NAMESPACE)
         results = [admin.hooks("adopt", "team-a", "--apply=retained"), admin.hooks("pause")]

@@ -11,6 +11,7 @@ from hooks_demo.virtualenv import VERSIONS
 from metalocal.processes import free_port
 from tests.e2e.package.virtualenv import run
 from tests.support.server.process import ROOT
+from tests.support.tools.programs import PYTHON
 
 VERSION = "import sys, cel_expr_python; print('%d.%d' % sys.version_info[:2])"
 
@@ -54,7 +55,7 @@ def test_make_replaces_an_unsupported_environment_with_a_python_of_the_machine(c
     running = f"{sys.version_info.major}.{sys.version_info.minor}"
     for each in VERSIONS:  # the others fail, like the shims of a version manager
         shim = checkout / "bin" / f"python{each}"
-        shim.write_text(f'#!/bin/sh\nexec {sys.executable if each == running else "false"} "$@"\n')
+        shim.write_text(f'#!/bin/sh\nexec {PYTHON if each == running else "false"} "$@"\n')
         shim.chmod(0o755)
     output, version = install(checkout)
     assert ("conda-forge" in output, version) == (False, running)

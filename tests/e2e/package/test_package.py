@@ -7,6 +7,7 @@ import sys
 import tomllib
 from importlib.metadata import distributions
 from pathlib import Path
+from urllib.parse import quote
 from zipfile import ZipFile
 
 import pytest
@@ -16,7 +17,7 @@ from tests.e2e.package.virtualenv import VirtualEnv, run
 from tests.support.server.process import ROOT, environ, kubeconfig
 
 CALL = ROOT / "tests/fixtures/calls/postgresqltenant-team-a-monthly-reports-customize-1.call.json"
-GIT_URL = f"git+file://localhost{ROOT}"
+GIT_URL = f"git+file://localhost{quote(str(ROOT))}"
 
 
 @pytest.fixture(scope="module")

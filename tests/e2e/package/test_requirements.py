@@ -18,6 +18,7 @@ from werkzeug.serving import make_server
 from hooks_demo.requirements import pinned
 from tests.e2e.package.virtualenv import run
 from tests.support.server.process import ROOT
+from tests.support.tools.programs import PYTHON
 
 WHEEL = "mirrored-1-py3-none-any.whl"
 
@@ -80,7 +81,7 @@ def make(mirror, authority, tmp_path):
     config = tmp_path / ".config/pip/pip.conf"
     config.parent.mkdir(parents=True)
     config.write_text(f"[global]\nindex-url = {mirror.url}\ncert = {authority.ca_file}\nquiet = 1")
-    variables = (f"HOME={tmp_path}", f"PATH={os.defpath}", f"PYTHON={sys.executable}")
+    variables = (f"HOME={tmp_path}", f"PATH={os.defpath}", f"PYTHON={PYTHON}")
     return ("env", "-i", *variables, shutil.which("make"), "venv")
 
 

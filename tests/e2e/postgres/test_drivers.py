@@ -5,7 +5,6 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 from functools import cache
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import DOCS, commands, rows, section
+from tests.support.tools.programs import PYTHON
 
 PAGE = DOCS / "guides" / "connect.md"
 TABLE = {name: cells for name, *cells in rows(section(PAGE, "Drivers"))}
@@ -29,13 +29,13 @@ BUILD = {
     "java": f"mvn -B -q {COPY} -Dartifact={JDBC} -DoutputDirectory=. -Dmdep.stripVersion",
     "node": "npm ci --ignore-scripts --no-audit --no-fund",
     "go": "go build -o connect",
-    "python": f"{sys.executable} -m pip install --target=. --require-hashes -r requirements.txt",
+    "python": f"{PYTHON} -m pip install --target=. --require-hashes -r requirements.txt",
 }
 CONNECT = {
     "psql": ("python", "xargs -0 psql -Atc 'SELECT current_user'"),
-    "psycopg": ("python", f"{sys.executable} connect_psycopg.py"),
-    "asyncpg": ("python", f"{sys.executable} connect.py"),
-    "SQLAlchemy with asyncpg": ("python", f"{sys.executable} connect_sqlalchemy.py"),
+    "psycopg": ("python", f"{PYTHON} connect_psycopg.py"),
+    "asyncpg": ("python", f"{PYTHON} connect.py"),
+    "SQLAlchemy with asyncpg": ("python", f"{PYTHON} connect_sqlalchemy.py"),
     "pgx": ("go", "./connect"),
     "pgjdbc": ("java", "java -cp postgresql.jar Connect.java"),
     "node-postgres": ("node", "node connect.mjs"),

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import socketserver
 import subprocess
-import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-PROGRAM = """#!{python} -IS
+from tests.support.tools.programs import PYTHON
+
+PROGRAM = """
 import json, socket, sys
 reads = any(word in ("-", "--patch-file=/dev/stdin") for word in sys.argv)
 request = json.dumps([sys.argv[1:], sys.stdin.read() if reads else ""])
@@ -69,8 +71,9 @@ class Shell:
                 self.wfile.write(json.dumps(response).encode() + b"\n")
 
         with socketserver.TCPServer(("127.0.0.1", 0), Handler) as server:
+            source = shlex.quote(PROGRAM.format(port=server.server_address[1]))
             program = self.home / "kubectl"
-            program.write_text(PROGRAM.format(python=sys.executable, port=server.server_address[1]))
+            program.write_text(f'#!/bin/sh\nexec {PYTHON} -ISc {source} "$@"\n')
             program.chmod(0o755)
             thread = threading.Thread(target=server.serve_forever, args=(0.01,))
             thread.start()

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import os
+import shlex
+import sys
 from functools import cache
 from pathlib import Path
 
 from hooks_demo.servers.programs import programs
+
+PYTHON = shlex.quote(sys.executable)
+"""The running interpreter, as a word of a shell command."""
 
 _KUBERNETES_VERSION = "1.34.3"
 _KUBERNETES = f"kubernetes={_KUBERNETES_VERSION}"
