@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import io
 import shlex
+import signal
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -131,6 +132,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         sys.stdout.reconfigure(errors="backslashreplace")
     try:
         return _run(_parse_arguments(given))
+    except KeyboardInterrupt:
+        return print_errors("interrupted", code=128 + signal.SIGINT)
     except SettingsError as error:
         return print_errors(*error.problems, *_pod_command_hint(given))
     except ModuleNotFoundError as error:

@@ -30,7 +30,7 @@ from hooks_demo.screen import Screen
 from hooks_demo.servers.programs import NotDownloaded
 from hooks_demo.session import TENANT, Demo, Line
 from metalocal.files import Files
-from metalocal.processes import interruptible
+from metalocal.processes import ServerFailed, interruptible
 from metalocal.remote.control_plane import NoControlPlane
 
 POLL_SECONDS = 0.2
@@ -103,8 +103,8 @@ def main(arguments: argparse.Namespace) -> int:
                     return view.watch(stopped, once=arguments.once)
                 finally:
                     console.print("shutting down")
-        except (NoControlPlane, NotDownloaded) as error:
-            console.print(str(error))
+        except (NoControlPlane, NotDownloaded, ServerFailed) as error:
+            console.print(escape(str(error)))
             return 2
 
 

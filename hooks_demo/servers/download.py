@@ -11,32 +11,52 @@ import os
 import shutil
 import signal
 import sys
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
-from rattler import VirtualPackage, install, solve
-from rattler.exceptions import GatewayError, InstallerError, SolverError
-
 CUTOFF = datetime(2026, 12, 1, tzinfo=UTC)
 """Packages published after this date are ignored, so that every machine gets the same versions."""
+RESPONSE_SECONDS = 15
+DOWNLOAD_SECONDS = 600
+
+
+async def _await_channel() -> None:
+    """Raise TimeoutError if the network drops packets, on which rattler would wait for minutes."""
+    from rattler import Channel, Client
+    from rattler.package_streaming import download_bytes
+
+    small_file = f"{Channel('conda-forge').base_url}notices.json"
+    async with asyncio.timeout(RESPONSE_SECONDS):
+        with suppress(Exception):  # any response will do, and the download reports other errors
+            await download_bytes(Client(), small_file)
 
 
 async def _install(package: str, prefix: Path) -> None:
+    from rattler import VirtualPackage, install, solve
+
     unfinished = prefix.with_name("unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
-    records = await solve(
-        ["conda-forge"],
-        [package],
-        virtual_packages=VirtualPackage.detect(),
-        exclude_newer=CUTOFF,
-    )
-    await install(records, unfinished, alternative_target_prefix=prefix)
+    await _await_channel()
+    async with asyncio.timeout(DOWNLOAD_SECONDS):
+        records = await solve(
+            ["conda-forge"],
+            [package],
+            virtual_packages=VirtualPackage.detect(),
+            exclude_newer=CUTOFF,
+        )
+        await install(records, unfinished, alternative_target_prefix=prefix)
     unfinished.rename(prefix)
 
 
 def main(package: str, prefix: Path) -> int:
     """Install the package; return 0, or 1 after printing the error."""
+    # Before the slow import of rattler, during which Ctrl-C would print a traceback.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
+    from rattler.exceptions import GatewayError, InstallerError, SolverError
+
+    if os.geteuid() == 0:
+        os.umask(0o022)  # PostgreSQL runs as nobody
     try:
         prefix.parent.mkdir(parents=True, exist_ok=True)
         with prefix.with_name("lock").open("w") as lock:
@@ -44,7 +64,8 @@ def main(package: str, prefix: Path) -> int:
             if not prefix.exists():
                 asyncio.run(_install(package, prefix))
     except (GatewayError, InstallerError, SolverError, OSError) as error:
-        print(str(error).splitlines()[-1].removeprefix("Caused by: "), flush=True)  # noqa: T201  read by the parent
+        message = "timed out" if isinstance(error, TimeoutError) else str(error)
+        print(message.splitlines()[-1].removeprefix("Caused by: "), flush=True)  # noqa: T201  read by the parent
         return 1
     return 0
 

@@ -27,6 +27,7 @@ import psycopg
 from psycopg import OperationalError, sql
 from psycopg.conninfo import make_conninfo
 
+from hooks_demo.servers.programs import NotDownloaded
 from hooks_demo.servers.programs import programs as programs_of
 from metalocal.processes import Account, Process, ServerFailed, free_port
 
@@ -68,17 +69,32 @@ class Credentials:
     password: str = field(repr=False)
 
 
+class NoPostgres(NotDownloaded):
+    """PostgreSQL is not installed, and could not be downloaded."""
+
+
+def default_programs() -> Path:
+    """Return the bin directory of `PACKAGE`, or else that of the machine, or raise NoPostgres."""
+    try:
+        return programs_of(PACKAGE)
+    except NotDownloaded as error:
+        if programs := installed():
+            return programs
+        fix = f"install the package postgresql ({_MIN_VERSION} or later) or check the network"
+        raise NoPostgres(PACKAGE, error.cause, fix) from None
+
+
 def installed() -> Path | None:
     """Return the bin directory of the newest supported PostgreSQL on this machine, if any."""
     in_path = shutil.which("postgres")
     candidates = [Path(in_path).parent] if in_path else []
     candidates += Path("/usr/lib/postgresql").glob("*/bin")
-    found = {_version(path): path for path in candidates if (path / "initdb").exists()}
+    found = {major_version(path): path for path in candidates if (path / "initdb").exists()}
     newest = max(found, default=0)
     return found[newest] if newest >= _MIN_VERSION else None
 
 
-def _version(programs: Path) -> int:
+def major_version(programs: Path) -> int:
     """Return the major version from `postgres --version`."""
     output = subprocess.check_output([programs / "postgres", "--version"], text=True)
     match = re.search(r"\) (\d+)", output)
@@ -103,6 +119,7 @@ class PostgresServer:
 
     def __init__(self, log: Path, ca_file: Path, programs: Path | None) -> None:
         """Use `start`, which also runs initdb."""
+        self.programs = programs or default_programs()
         self.port = free_port()
         self.ca_file = ca_file
         password = self._template_password if self.template_root else secrets.token_urlsafe(24)
@@ -112,7 +129,6 @@ class PostgresServer:
         self._account = unprivileged_account()
         self._home = Path(tempfile.mkdtemp(prefix="postgres-", dir=self.data_root))
         self._data = self._home / "data"
-        self.programs = programs or programs_of(PACKAGE)
         self._process: Process | None = None
 
     @classmethod
@@ -129,7 +145,7 @@ class PostgresServer:
         """Run initdb and start a server that logs to `directory`.
 
         `settings` override `SETTINGS`. The defaults are a valid certificate for localhost, the
-        `HBA` rules and the binaries of `PACKAGE`. The superuser can connect regardless of `hba`.
+        `HBA` rules and `default_programs()`. The superuser can connect regardless of `hba`.
         """
         directory.mkdir(parents=True, exist_ok=True)
         server = cls(directory / "postgres.log", authority.ca_file, programs)

@@ -6,6 +6,7 @@ hooks_demo.virtualenv imports this module with only the standard library of Pyth
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +16,13 @@ _DOWNLOAD = Path(__file__).with_name("download.py")
 
 class NotDownloaded(Exception):
     """A package could not be downloaded. The message includes the remediation."""
+
+    def __init__(self, package: str, cause: str, fix: str = "check the network") -> None:
+        super().__init__(
+            f"{package} could not be downloaded from conda-forge: {fix}, and try again ({cause})"
+        )
+        self.package = package
+        self.cause = cause
 
 
 def programs(package: str, cache: Path | None = None, python: str | Path = sys.executable) -> Path:
@@ -29,16 +37,21 @@ def programs(package: str, cache: Path | None = None, python: str | Path = sys.e
         NotDownloaded: The package is not cached, and conda-forge is unreachable.
     """
     prefix = (cache or cache_directory()) / package.replace("=", "-")
-    if not prefix.exists():
-        # Use a separate process: after an error, rattler can crash the interpreter at exit.
-        command = [str(python), "-P", str(_DOWNLOAD), package, str(prefix)]
-        result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
-        if result.returncode:
-            raise NotDownloaded(
-                f"{package} could not be downloaded from conda-forge: check the network, and try"
-                f" again ({result.stdout.strip() or 'interrupted'})"
-            )
+    if not prefix.exists() and (cause := download(package, prefix, python)):
+        raise NotDownloaded(package, cause)
     return prefix / "bin"
+
+
+def download(package: str, prefix: Path, python: str | Path) -> str | None:
+    """Install a package; return the cause of a failure, or None."""
+    # Use a separate process: after an error, rattler can crash the interpreter at exit.
+    command = [str(python), "-P", str(_DOWNLOAD), package, str(prefix)]
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+    if result.returncode == -signal.SIGINT:
+        raise KeyboardInterrupt
+    if result.returncode == 0:
+        return None
+    return result.stdout.strip() or f"exit code {result.returncode}"
 
 
 def cache_directory() -> Path:
