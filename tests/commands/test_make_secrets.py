@@ -18,6 +18,7 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.kinds import SECRET
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.server import ApiServer
+from tests.support.missing import require
 
 NAMESPACE = "hooks-of-ours"
 
@@ -61,6 +62,7 @@ def secret_data(cluster: MemoryCluster, name: str) -> dict[str, str]:
 def test_concurrent_runs_generate_one_token_and_certificate(
     cluster: MemoryCluster, tmp_path: Path
 ) -> None:
+    require("openssl")
     with ThreadPoolExecutor(2) as pods:
         assert list(pods.map(make_secrets, range(2))) == [0, 0]
     token, pair = secret_data(cluster, TOKEN), secret_data(cluster, CERTIFICATE)

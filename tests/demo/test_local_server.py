@@ -15,10 +15,12 @@ import pytest
 from hooks.__main__ import main
 from hooks.commands.request_files import MAX_BYTES
 from hooks_demo.local import replay
+from hooks_demo.servers.postgres import default_programs
 from metalocal.recording import read
 from tests.support.docs.pages import ROOT, commands
 from tests.support.local_server import local_server, shell
-from tests.support.server.process import until
+from tests.support.missing import require
+from tests.support.server.process import children_of, until
 from tests.support.tables import rows
 from tests.support.variables import wrong_variables
 
@@ -39,6 +41,7 @@ def users_server():
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory, users_server):
+    default_programs()  # the server cannot download them through its wrong proxy
     settings = {
         "OPENBAO_ADDRESS": f"http://127.0.0.1:{users_server.getsockname()[1]}",
         **wrong_variables(),
@@ -157,14 +160,15 @@ def test_production_server_refuses_the_port_option(capsys):
 
 @pytest.mark.exhaustive
 def test_interrupt_during_a_request_leaves_no_process_or_file(tmp_path):
+    require("curl")
     with tempfile.TemporaryDirectory() as temporary, ThreadPoolExecutor() as pool:
         Path(temporary).chmod(0o755)  # as root, PostgreSQL runs as another user
         with local_server(HOOKS, tmp_path, PYTHONPATH=ROOT, TMPDIR=temporary) as server:
-            children = shell(f"pgrep -P {server.process.pid}").decode().split()
+            children = children_of(server.process.pid)
             pool.submit(shell, server.example)
             until(lambda: "request:" in server.log.read_text())
             server.process.send_signal(signal.SIGINT)
             code = server.process.wait()
         assert code == 0
         assert list(Path(temporary).iterdir()) == []
-    assert [pid for pid in children if Path("/proc", pid).exists()] == []
+    assert [pid for pid in children if Path(f"/proc/{pid}").exists()] == []

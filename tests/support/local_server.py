@@ -8,6 +8,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from hooks_demo.servers.programs import cache_directory
+from tests.support.missing import require
 from tests.support.server.process import ROOT
 from tests.support.variables import wrong_variables
 
@@ -24,6 +26,7 @@ class LocalServer:
 
     def curl(self, path, *options, stdin=None):
         """Return the status and the body of a response."""
+        require("curl")
         url = f"http://127.0.0.1:{self.port}{path}"
         command = ["curl", "-sS", "-w", "%{http_code}", url, *options]
         output = subprocess.check_output(command, input=stdin, cwd=ROOT, env={}).decode()
@@ -31,6 +34,8 @@ class LocalServer:
 
 
 def shell(command, cwd=ROOT):
+    """Run a curl command as a user behind a proxy would."""
+    require("curl")
     environment = {"PATH": os.defpath, **wrong_variables()}
     return subprocess.check_output(["/bin/sh", "-c", command], cwd=cwd, env=environment)
 
@@ -45,7 +50,7 @@ def local_server(hooks, directory, **environment):
         process = subprocess.Popen(
             [*hooks, "serve", "--local", "--port=0"],
             cwd=directory,
-            env=environment,
+            env={"XDG_CACHE_HOME": cache_directory().parent, **environment},
             stdout=subprocess.PIPE,
             stderr=errors,
             text=True,

@@ -92,6 +92,7 @@ class Team:
 
 @pytest.fixture
 def team(env, kubectl, tmp_path, monkeypatch, capfd):
+    programs_of(18)  # if they are missing, skip the test before it starts
     pods = LocalPods(env, tmp_path)
     monkeypatch.setattr(pod, "started", pods)
     monkeypatch.chdir(tmp_path)

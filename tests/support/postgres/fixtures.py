@@ -1,22 +1,42 @@
 """The shared PostgreSQL server, and the environment for Tenants and logins on it."""
 
+from functools import cache
+
 import pytest
 
-from hooks_demo.servers.postgres import PostgresServer
+from hooks_demo.servers.postgres import PostgresServer, default_programs, major_version
 from hooks_demo.servers.programs import programs
 from tests.support.accounts.environment import TenantEnvironment
 
 RELEASES = {13: "13.23", 14: "14.23", 15: "15.18", 16: "16.14", 17: "17.10", 18: "18.6"}
+PINNED = 17
+
+
+@cache
+def default_version():
+    """Return `PINNED`, or the machine's major version if that could not be downloaded."""
+    return major_version(default_programs())
+
+
+def pytest_runtest_setup(item):
+    """Skip a test whose marker `matrix` excludes the version that has replaced the pinned one."""
+    for marker in item.iter_markers("matrix"):
+        versions = range(marker.kwargs.get("since", 0), marker.kwargs.get("before", 99))
+        is_limited = "since" in marker.kwargs or "before" in marker.kwargs
+        if is_limited and PINNED in versions and default_version() not in versions:
+            pytest.skip(f"needs another PostgreSQL than the installed {default_version()}")
 
 
 def programs_of(version):
+    if version == default_version():
+        return default_programs()
     return programs(f"postgresql={RELEASES[version]}")
 
 
 @pytest.fixture(scope="session")
 def version(request):
     """The major version of the shared servers."""
-    return getattr(request, "param", 17)
+    return getattr(request, "param", None) or default_version()
 
 
 @pytest.fixture
