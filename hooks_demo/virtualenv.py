@@ -11,15 +11,15 @@ import sys
 import tempfile
 from pathlib import Path
 
-from hooks_demo.requirements import pinned
+from hooks_demo.requirements import INTERRUPTED
 from hooks_demo.servers.programs import NotDownloaded, programs
 
 VERSIONS = ("3.13", "3.12", "3.11", "3.14")
 """Those for which cel-expr-python has wheels. The first is that of the image, and is preferred."""
 
 _NEEDED = "Python 3.11 to 3.14, with its module venv"
-# Debian packages ensurepip separately. A free-threaded build, which has a flag, lacks wheels too.
-_PROBE = "import ensurepip, sys; print('%d.%d' % sys.version_info[:2] + sys.abiflags)"
+# A free-threaded build, which has a flag, lacks wheels too.
+_PROBE = "import sys, venv; print('%d.%d' % sys.version_info[:2] + sys.abiflags)"
 
 
 def _output(*command: str | Path) -> str | None:
@@ -37,10 +37,9 @@ def _is_supported(python: str | Path) -> bool:
 def _download() -> Path | None:
     """Return a Python from conda-forge, or None if it or py-rattler cannot be installed."""
     with tempfile.TemporaryDirectory() as directory:
-        python, requirements = Path(directory, "bin", "python"), Path(directory, "rattler.txt")
-        requirements.write_text(pinned("py-rattler"))
-        _output(sys.executable, "-m", "venv", directory)
-        if _output(python, "-m", "pip", "install", "--require-hashes", "-r", requirements) is None:
+        python = Path(directory, "bin", "python")
+        _output(sys.executable, "-m", "venv", "--without-pip", directory)
+        if _output(python, "-m", "hooks_demo.requirements", "py-rattler") is None:
             return None
         try:
             return programs(f"python={VERSIONS[0]}", python=python) / "python"
@@ -64,8 +63,13 @@ def main(path: Path) -> int:
     # One of another Python is replaced, but never a directory that is not an environment.
     clear = ["--clear"] if (path / "pyvenv.cfg").exists() else []
     command = [python, "-m", "venv", "--without-pip", *clear, path]  # pip is a requirement
-    return subprocess.run(command, check=False).returncode
+    result = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
+    sys.stderr.write(result.stderr)  # not reached on Ctrl-C, when it is a traceback
+    return result.returncode
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1])))
+    try:
+        sys.exit(main(Path(sys.argv[1])))
+    except KeyboardInterrupt:
+        sys.exit(INTERRUPTED)
