@@ -25,7 +25,7 @@ CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
 .PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-monitoring e2e-node \
-	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e pictures replay recordings clean
+	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,7 +74,7 @@ format: $(STAMP) ## Format the code
 
 e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-faults e2e-pooler e2e-monitoring ## Run all end-to-end suites except e2e-gitops and e2e-rotation
 
-e2e-package: $(STAMP) ## Test the installed package, also with the oldest supported dependencies
+e2e-package: $(STAMP) image-packages ## Test the installed package, also with the oldest supported dependencies
 	@$(PYTEST) -m e2e tests/e2e/package
 
 e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
@@ -96,9 +96,11 @@ $(CHROMIUM):
 	@test "$$(id -u)" = 0 || { echo "chromium is needed" >&2; exit 1; }
 	@$(APT_INSTALL) chromium
 
-e2e-chart: $(STAMP) ## Test the image and the charts: rendering, upgrades, rollbacks and Argo CD health
+image-packages:
 	@dpkg --status $(IMAGE_PACKAGES) >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) $(IMAGE_PACKAGES)
+
+e2e-chart: $(STAMP) image-packages ## Test the image and the charts: rendering, upgrades, rollbacks and Argo CD health
 	@$(PYTEST) -m e2e tests/e2e/chart
 
 e2e-druid: $(STAMP) ## Test ingestion on Druid 33 (Kafka) and 27 (SQL, authentication)

@@ -4,48 +4,30 @@ import hashlib
 import os
 import pty
 import shutil
+import signal
+import socket
 import subprocess
 import sys
-import threading
-from dataclasses import dataclass, field
 from pathlib import Path
 from zipfile import ZipFile
 
-import flask
 import pytest
-from werkzeug.serving import make_server
 
 from hooks_demo.requirements import pinned
 from tests.e2e.package.virtualenv import run
+from tests.support.mirror import serving
 from tests.support.server.process import ROOT
 from tests.support.tools.programs import PYTHON
 
 WHEEL = "mirrored-1-py3-none-any.whl"
 
 
-@dataclass
-class Mirror:
-    """A package index that refuses a request if its client or its path has one of `refused`."""
-
-    wheels: Path
-    refused: list[str] = field(default_factory=list)
-    url: str = ""
-
-    def respond(self, project, file=None):
-        if any(each in f"{flask.request.user_agent} {flask.request.path}" for each in self.refused):
-            flask.abort(403)
-        if file:
-            return (self.wheels / file).read_bytes()
-        names = (each.name for each in self.wheels.glob(f"{project}-*.whl"))
-        return "<!DOCTYPE html>" + "".join(f'<a href="{name}">{name}</a>' for name in names)
-
-
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory):
-    """A directory with the pinned uv, and a package that exists nowhere else."""
+    """A directory with the pinned uv and pip, and a package that exists nowhere else."""
     directory = tmp_path_factory.mktemp("wheels")
-    (directory / "uv.txt").write_text(pinned("uv"))
-    run(sys.executable, "-m", "pip", "download", "-r", "uv.txt", cwd=directory)
+    (directory / "pins.txt").write_text(pinned("uv") + pinned("pip"))
+    run(sys.executable, "-m", "pip", "download", "-r", "pins.txt", cwd=directory)
     files = {
         "METADATA": "Metadata-Version: 2.1\nName: mirrored\nVersion: 1\n",
         "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
@@ -59,15 +41,8 @@ def wheels(tmp_path_factory):
 
 @pytest.fixture
 def mirror(wheels, authority, tmp_path):
-    mirror, app = Mirror(shutil.copytree(wheels, tmp_path / "wheels")), flask.Flask(__name__)
-    for rule in ("/<project>/", "/<project>/<file>"):
-        app.add_url_rule(rule, rule, mirror.respond)
-    pair = authority.issue("mirror", ips=["127.0.0.1"])
-    with make_server("127.0.0.1", 0, app, threaded=True, ssl_context=(pair.cert, pair.key)) as http:
-        threading.Thread(target=http.serve_forever).start()
-        mirror.url = f"https://127.0.0.1:{http.port}"
+    with serving(shutil.copytree(wheels, tmp_path / "wheels"), authority) as mirror:
         yield mirror
-        http.shutdown()
 
 
 @pytest.fixture
@@ -76,7 +51,7 @@ def make(mirror, authority, tmp_path):
     shutil.copytree(ROOT / "hooks_demo", tmp_path / "hooks_demo")
     shutil.copy(ROOT / "Makefile", tmp_path)
     digest = hashlib.sha256((mirror.wheels / WHEEL).read_bytes()).hexdigest()
-    requirements = f"mirrored==1 --hash=sha256:{digest}\n{pinned('uv')}"
+    requirements = f"mirrored==1 --hash=sha256:{digest}\n{pinned('uv')}{pinned('pip')}"
     (tmp_path / "requirements-dev.txt").write_text(requirements)
     config = tmp_path / ".config/pip/pip.conf"
     config.parent.mkdir(parents=True)
@@ -96,12 +71,56 @@ def test_uv_installs_from_the_mirror(make, tmp_path):
     assert installers(tmp_path, "mirrored") == ["uv"]
 
 
-@pytest.mark.release
-def test_python_of_the_machine_needs_no_pip(make, tmp_path):
+@pytest.fixture
+def make_without_pip(make, tmp_path):
     """The interpreter is a copy, so it does not lead to an installation that has pip."""
     run(sys.executable, "-m", "venv", "--copies", "--without-pip", ".venv", cwd=tmp_path)
-    run(*make, cwd=tmp_path)
+    (tmp_path / "ensurepip.py").write_text("raise SystemExit(1)")  # hides the real one
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/touch").symlink_to(shutil.which("touch"))
+    return (*make, f"PATH={tmp_path}/bin")
+
+
+def test_pip_is_downloaded_from_the_mirror(make_without_pip, mirror, tmp_path):
+    mirror.password = "p@ss"
+    config = tmp_path / ".config/pip/pip.conf"
+    config.write_text(config.read_text().replace("://", "://me:p%40ss@"))
+    run(*make_without_pip, cwd=tmp_path)
     assert installers(tmp_path, "mirrored") == ["uv"]
+
+
+def test_downloaded_pip_with_another_hash_is_not_run(make_without_pip, mirror, tmp_path):
+    (path,) = mirror.wheels.glob("pip-*.whl")
+    with ZipFile(path, "a") as wheel:
+        wheel.writestr("added.py", "")
+    _installing, advice, _of_make = run(*make_without_pip, cwd=tmp_path, code=2).splitlines()
+    assert advice == (
+        "pip is missing and could not be downloaded: install the package python3-pip or check the"
+        f" network, and try again ({path.name} does not have the pinned hash)"
+    )
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("program", ["pip3", "uv"])
+def test_installer_of_the_machine_is_used(make_without_pip, mirror, tmp_path, program):
+    mirror.refused.append("Python-urllib")
+    (tmp_path / "bin" / program).symlink_to(Path(sys.executable).with_name(program))
+    run(*make_without_pip, cwd=tmp_path)
+    assert installers(tmp_path, "mirrored") == ["uv"]
+
+
+@pytest.mark.release
+def test_interrupt_prints_no_traceback_or_advice(make, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as index:
+        command = [*make, f"PIP_INDEX_URL=http://127.0.0.1:{index.getsockname()[1]}"]
+        process = subprocess.Popen(
+            command, cwd=tmp_path, stderr=subprocess.PIPE, text=True, start_new_session=True
+        )
+        connection, _ = index.accept()
+        with connection:
+            os.killpg(process.pid, signal.SIGINT)
+            _, errors = process.communicate()
+    assert [line for line in errors.splitlines() if not line.startswith("make:")] == []
 
 
 @pytest.mark.release
@@ -111,7 +130,7 @@ def test_terminal_shows_the_progress(make, tmp_path):
         result = subprocess.run(
             make, cwd=tmp_path, stdout=terminal, stderr=subprocess.PIPE, text=True, check=True
         )
-    assert "Installed 1 package" in result.stderr
+    assert "Installed 2 packages" in result.stderr
 
 
 @pytest.mark.variants("release")

@@ -16,6 +16,7 @@ from pathlib import Path
 
 # A build trusts the host's CAs, which a package mirror or a proxy may need.
 _CA_FILE = "/etc/ssl/certs/ca-certificates.crt"
+HOST_CAS = f"--volume={_CA_FILE}:{_CA_FILE}:ro"
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,7 @@ class Buildah:
 
     def build(self, name: str, dockerfile: Path, context: Path) -> None:
         """Build an image from base images that are already in the store."""
-        options = ("--isolation=chroot", "--pull-never", f"--volume={_CA_FILE}:{_CA_FILE}:ro")
+        options = ("--isolation=chroot", "--pull-never", HOST_CAS)
         self("build", *options, "--tag", name, "--file", dockerfile, context)
 
     def save(self, name: str, archive: Path) -> None:
