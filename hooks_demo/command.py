@@ -23,12 +23,11 @@ from rich.live import Live
 from rich.markup import escape
 
 from hooks import shipped
-from hooks.core.errors import EffectError
 from hooks_demo import sandbox
 from hooks_demo.sandbox import Choices, Sandbox
 from hooks_demo.screen import Screen
 from hooks_demo.servers.programs import NotDownloaded
-from hooks_demo.session import TENANT, Demo, Line
+from hooks_demo.session import TENANT, Demo, Line, is_retrying
 from metalocal.files import Files
 from metalocal.processes import ServerFailed, interruptible
 from metalocal.remote.control_plane import NoControlPlane
@@ -152,6 +151,7 @@ class View:
     _lines: dict[tuple[str, str], Line] = field(default_factory=dict)
     _unexplained_since: dict[tuple[str, str], float] = field(default_factory=dict)
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
+    _is_retrying: bool = False
 
     def watch(self, stopped: threading.Event, *, once: bool) -> int:
         """Display changes until stopped, or with `once` until settled; return the exit code."""
@@ -168,8 +168,7 @@ class View:
                     return self._verify_logins()
                 now = time.monotonic()
                 has_failed = self.demo.session.refused or "False" in states
-                is_retrying = EffectError.reason in {line.reason for line in self._lines.values()}
-                settled = has_failed and not is_retrying and now - changed_at > QUIET_SECONDS
+                settled = has_failed and not self._is_retrying and now - changed_at > QUIET_SECONDS
                 if settled or now - started > ONCE_SECONDS:
                     return self._print_failures()
         return 1 if once else 0
@@ -194,6 +193,7 @@ class View:
         moved = [new for key, new in lines.items() if _state(self._lines.get(key)) != _state(new)]
         deleted = self._lines.keys() - lines.keys()
         self._lines = lines
+        self._is_retrying = is_retrying(objects)
         logins = {(line.kind, line.name): command for line, command in self.demo.logins(objects)}
         known = self._logins | logins
         self._logins = {key: command for key, command in known.items() if key in lines}

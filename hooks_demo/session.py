@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import base64
 import shlex
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from hooks.account.reasons import TENANT_NOT_READY
+from hooks.core.errors import EffectError
 from hooks.initsql.status import STATE
 from hooks.initsql.status import ready as init_sql_ready
 from hooks.shared import manifests
@@ -58,6 +60,20 @@ class Line:
             reason=reason,
             message=str(ready.get("message") or ""),
         )
+
+
+def is_retrying(objects: Sequence[Manifest]) -> bool:
+    """Return whether an object reports a failure that its next sync may clear."""
+    lines = [Line.of(each) for each in objects]
+    healthy_tenants = {each.name for each in lines if each.kind == TENANT and each.ready != "False"}
+    for manifest, line in zip(objects, lines, strict=True):
+        if line.reason == EffectError.reason:
+            return True
+        if line.reason == TENANT_NOT_READY:  # a login keeps it until it gets its Tenant's lock
+            tenant = f"{manifests.namespace(manifest)}/{manifest['spec']['tenantRef']}"
+            if tenant in healthy_tenants:
+                return True
+    return False
 
 
 def _is_invalid_instance(manifest: Manifest, cluster: Cluster) -> bool:
