@@ -46,8 +46,9 @@ def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DemoEnvironment]:
 
 def test_instance_becomes_ready_and_reports_server_version(live: DemoEnvironment) -> None:
     status = live.get(INSTANCES, None, "shared")["status"]
+    [(version,)] = live.sandbox.postgres.sql("SHOW server_version")
     assert status["phase"] == "Ready"
-    assert status["postgresqlVersion"] == "17.10"
+    assert status["postgresqlVersion"] == version.split()[0]
     assert manifests.condition({"status": status}, "Ready")["status"] == "True"
 
 

@@ -95,6 +95,7 @@ def names(server: PostgresServer) -> set[object]:
 
 
 @pytest.mark.parametrize("state", ["unmanaged", "deleting"])
+@pytest.mark.postgresql(since=16)  # membership options
 def test_removal_sql_drops_retained_database_role_and_row(
     server: PostgresServer, admin: Admin, state: RowState
 ) -> None:
@@ -117,6 +118,7 @@ def test_cleanup_sql_keeps_managed_registry_row(server: PostgresServer, admin: A
     assert admin.tenants.rows.row(OLD) == managed
 
 
+@pytest.mark.postgresql(since=16)  # membership options
 def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, admin: Admin) -> None:
     provision(server)
     admin.tenants.rows.insert_row(RETAINED)

@@ -109,6 +109,7 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
         env.as_superuser(f"ALTER ROLE aside RENAME TO {role}")
 
 
+@pytest.mark.postgresql(since=16)  # before, the admin role can revoke it
 def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds: TenantEnvironment,
 ) -> None:

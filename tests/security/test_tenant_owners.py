@@ -24,6 +24,7 @@ def sync(shared_env: DemoEnvironment, name: str) -> None:
     shared_env.settle()
 
 
+@pytest.mark.postgresql(since=16)  # scram_iterations
 def test_excessive_scram_iterations_trigger_password_reset(
     shared_env: DemoEnvironment,
 ) -> None:

@@ -77,9 +77,10 @@ class Stored:
         """Run a file of SQL as this role, on a registry in this schema."""
         parameters = server.parameters(login)
         parameters["database"] = parameters.pop("dbname")
+        script = self.text(name).replace("SET transaction_timeout = 0;", "")  # unknown before 17
         subprocess.run(
             [server.programs / "psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1"],
-            input=self.text(name).replace("tenant_registry", schema),
+            input=script.replace("tenant_registry", schema),
             text=True,
             check=True,
             capture_output=True,

@@ -175,6 +175,7 @@ def test_manual_change_is_reported_and_not_reverted(
     assert resting.settled_status()[0] == "Ready"
 
 
+@pytest.mark.postgresql(since=16)  # membership options
 def test_revoked_admin_membership_is_restored(resting: TenantEnvironment) -> None:
     admin = resting.postgres.admin.name
     member = "SELECT pg_has_role(%s, %s, 'SET')"

@@ -70,6 +70,7 @@ def test_revocation_of_login_keeps_migration_of_tenant(env):
         assert (reader.works(leaked), try_sql(migration, "COMMIT")) == (False, "yes")
 
 
+@pytest.mark.postgresql(since=16)  # membership options
 def test_revocation_ends_session_that_blocks_it(env):
     env.create_ready_login()
     reader = Account(env, "reader")

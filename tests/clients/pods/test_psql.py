@@ -98,7 +98,9 @@ APPLIED = {
     "asked-before-each-statement": f"\\set SINGLESTEP on\n{CREATE_TABLE}",
     "a-program-that-reads": f"\\! cat\n{CREATE_TABLE}",
     "an-editor": f"\\e\n{CREATE_TABLE}",
-    "repeated": "CREATE TABLE t AS SELECT 1 AS n \\watch c=1\n",
+    "repeated": pytest.param(
+        "CREATE TABLE t AS SELECT 1 AS n \\watch c=1\n", marks=pytest.mark.postgresql(since=16)
+    ),
     "a-long-comment-first": f"/*{'-' * 70_000}*/\n{CREATE_TABLE}",
     "final-quit": f"{CREATE_TABLE}\\q",
     "final-quit-crlf": f"{CREATE_TABLE}  \\quit\r\n\r\n",
@@ -365,6 +367,7 @@ def test_failure_in_included_file_reports_its_line(db: Database, tmp_path: Path)
         "\\o | cat; false\nSELECT 1;\n\\o",
     ],
 )
+@pytest.mark.postgresql(since=16)  # SHELL_ERROR
 def test_failed_shell_command_is_detected_only_by_documented_check(
     db: Database, command: str
 ) -> None:

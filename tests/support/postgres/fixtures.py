@@ -19,8 +19,8 @@ def default_version():
 
 
 def pytest_runtest_setup(item):
-    """Skip a test whose marker `matrix` excludes the version that has replaced the pinned one."""
-    for marker in item.iter_markers("matrix"):
+    """Skip a test whose markers exclude the version that has replaced the pinned one."""
+    for marker in (*item.iter_markers("matrix"), *item.iter_markers("postgresql")):
         versions = range(marker.kwargs.get("since", 0), marker.kwargs.get("before", 99))
         is_limited = "since" in marker.kwargs or "before" in marker.kwargs
         if is_limited and PINNED in versions and default_version() not in versions:
