@@ -109,10 +109,11 @@ _PRECHECK_FAILURES = {
 
 # The first line resets any settings of the script that would make it appear unfinished. psql sets
 # SQLSTATE with each statement, and LASTOID with \lo_import and with each command tag.
-_EPILOGUE = rb"""
+_END_OF_SCRIPT = rb"""
 \set ON_ERROR_STOP 1 \set AUTOCOMMIT on \set FETCH_COUNT 0 \set SINGLELINE off
 \set init_sql_before :{?SQLSTATE}:{?LASTOID}
-;
+;"""
+_REPORT = rb"""
 SELECT pg_catalog.now() OPERATOR(pg_catalog.<>) pg_catalog.statement_timestamp() AS init_sql_open
 \gset
 \echo %b:LAST_ERROR_SQLSTATE:init_sql_open:init_sql_before
@@ -120,6 +121,9 @@ SELECT pg_catalog.now() OPERATOR(pg_catalog.<>) pg_catalog.statement_timestamp()
 """
 _INVALID_COPY_ROW = b'\\."\xff\n'
 """Reached only as a row of an unterminated COPY, which it fails entirely, in any format."""
+# After a final COPY FROM STDIN, psql 15.20 takes the lone semicolon for another COPY, and skips
+# all lines up to `\.` as its data. It then reaches the second report.
+_EPILOGUE = _END_OF_SCRIPT + _REPORT + _INVALID_COPY_ROW + rb"\." + _REPORT
 
 _QUIT = re.compile(r"(?<![^\s;])\\q(?:uit)?(?!\S)")
 r"""`\q` or `\quit` as a word of its own, as in `SELECT 1;\q`, but not `\qecho`."""
@@ -209,7 +213,7 @@ class Psql:
         if not has_statement(stdin):
             raise ScriptFailed(SYSTEM, "the script is empty or has only comments")
         token = secrets.token_hex(16)
-        script = stdin.encode() + _EPILOGUE.replace(b"%b", token.encode()) + _INVALID_COPY_ROW
+        script = stdin.encode() + _EPILOGUE.replace(b"%b", token.encode())
         size = str(len(script))
         argv = ("bash", "-c", _WRAPPER, "init-sql", size, self._application, f"{seconds:.0f}")
         report = Report(token)
