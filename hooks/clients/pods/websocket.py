@@ -81,6 +81,7 @@ class WebSocketExec:
                 subprotocols=_PROTOCOLS,
                 timeout=self._deadline.timeout(SYSTEM, cap=_PING_SECONDS),
                 redirect_limit=0,
+                http_proxy_host="unused",  # without a host, the library ignores http_no_proxy
                 http_no_proxy=["*"],
                 suppress_origin=True,
             )

@@ -26,6 +26,7 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.cluster.server import ApiServer
 from metalocal.http_server import Fault
+from metalocal.processes import free_port
 from tests.support.listener import resolve_only
 from tests.support.tables import rows
 
@@ -187,6 +188,12 @@ def test_server_with_trailing_dot_matches_certificate(
     resolve_only(monkeypatch, "localhost.")
     assert kubernetes.connect(kubeconfig).bind(Deadline()).secret("default", "missing") is None
     select(kubeconfig, remote.pod.name)
+
+
+def test_proxy_variables_are_ignored(remote, tmp_path, monkeypatch):
+    monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{free_port()}")
+    monkeypatch.setenv("no_proxy", "elsewhere.test")
+    select(remote.server.kubeconfig(tmp_path / "kubeconfig"), remote.pod.name)
 
 
 def test_invalid_token_is_rejected(remote: Remote, tmp_path: Path) -> None:
