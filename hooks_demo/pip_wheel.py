@@ -9,11 +9,14 @@ import hashlib
 import html
 import re
 import ssl
+import subprocess
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from urllib import request
 from urllib.parse import unquote, urljoin, urlsplit
 
+_PACKAGE = "python3-pip-whl"
 _TIMEOUT_SECONDS = 30
 _MAX_BYTES = 16 << 20
 
@@ -21,17 +24,38 @@ _MAX_BYTES = 16 << 20
 def download(pin: str, options: Mapping[str, str], directory: Path) -> Path:
     """Save the wheel of pip in a directory, and return its path.
 
+    It is the pinned wheel if pip's configuration names an index, and otherwise the distribution's.
+
     Args:
         pin: the requirement with its hashes, such as `pip==26.0 --hash=sha256:5a08...`.
         options: pip's configuration, for the index, the CA and the proxy.
         directory: an existing directory.
 
     Raises:
-        OSError: The index is unreachable, or lacks a wheel with a pinned hash.
+        OSError: The source is unreachable, or lacks a wheel with the expected hash.
     """
+    if "index-url" in options and "no-index" not in options:
+        return _from_index(pin, options, directory)
+    return _from_distribution(directory)
+
+
+def _from_distribution(directory: Path) -> Path:
+    """Unpack the package with pip's wheel, which apt verifies. Private lists need no root."""
+    (directory / "lists").mkdir()
+    apt = ["apt-get", f"-oDir::State::Lists={directory}/lists", f"-oDir::Cache={directory}"]
+    apt += [f"-oAcquire::http::Timeout={_TIMEOUT_SECONDS}", "-oAcquire::Retries=0"]
+    run = partial(subprocess.run, cwd=directory, capture_output=True, check=False)
+    run([*apt, "update"])  # an unrelated source may fail
+    if run([*apt, "download", _PACKAGE]).returncode == 0:
+        run(["dpkg-deb", "--extract", *directory.glob("*.deb"), "files"])
+    wheel = next(directory.glob("files/**/pip-*.whl"), None)
+    if wheel is None:
+        raise OSError(f"apt-get could not download {_PACKAGE}")
+    return wheel
+
+
+def _from_index(pin: str, options: Mapping[str, str], directory: Path) -> Path:
     name = pin.split(maxsplit=1)[0].replace("==", "-") + "-py3-none-any.whl"
-    if "no-index" in options or "index-url" not in options:
-        raise OSError("pip is configured without an index")
     opener, index = _open_index(options["index-url"], options)
     with opener.open(f"{index}/pip/", timeout=_TIMEOUT_SECONDS) as response:
         page = response.read(_MAX_BYTES).decode(errors="replace")

@@ -3,8 +3,6 @@
 An ordinary user runs them, from an archive of the last commit in a path with a space.
 """
 
-import shutil
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,7 +10,6 @@ import pytest
 from tests.e2e.package.virtualenv import run
 from tests.support.images.bases import add_debian
 from tests.support.images.buildah import HOST_CAS, temporary_store
-from tests.support.mirror import serving
 from tests.support.server.process import ROOT
 
 pytestmark = pytest.mark.release
@@ -27,22 +24,10 @@ TESTS = (
 
 
 @pytest.fixture(scope="module")
-def mirror(authority, tmp_path_factory):
-    """The requirements for Debian's Python, from whichever index this machine uses."""
-    wheels = tmp_path_factory.mktemp("wheels")
-    options = ("--no-deps", "--python-version=3.11", "-r", ROOT / "requirements-dev.txt")
-    run(sys.executable, "-m", "pip", "download", *options, cwd=wheels)
-    with serving(wheels, authority) as mirror:
-        yield mirror
-
-
-@pytest.fixture(scope="module")
-def make(mirror, authority, tmp_path_factory):
+def make(tmp_path_factory):
     """The command that runs make in the container."""
     context = tmp_path_factory.mktemp("context")
     run("git", "archive", f"--output={context}/source.tar", "HEAD", cwd=ROOT)
-    shutil.copy(authority.ca_file, context / "mirror.pem")
-    (context / "pip.conf").write_text(f"[global]\nindex-url = {mirror.url}\ncert = /etc/mirror.pem")
     with temporary_store(tmp_path_factory.mktemp("store")) as buildah:
         add_debian(buildah)
         buildah.build("minimal", DOCKERFILE, context)
