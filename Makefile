@@ -82,6 +82,8 @@ e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL
 		$(APT_INSTALL) pgbouncer || true
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
+	@ls /usr/lib/postgresql/*/lib/postgis-3.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
+		test -n "$(filter --skip-release,$(PYTEST_OPTIONS))" || $(APT_INSTALL) '^postgresql-[0-9]+-postgis-3$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
 		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant \
 		tests/plugin/data tests/security

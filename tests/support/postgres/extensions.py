@@ -4,8 +4,6 @@ import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs as download
 from tests.support.accounts.environment import TenantEnvironment
@@ -71,8 +69,7 @@ def postgis_programs(source):
     if source == "conda-forge":
         return download("postgis=3.6.3")
     libraries = sorted(Path("/usr/lib/postgresql").glob("*/lib/postgis-3.so"))
-    if not libraries:
-        pytest.skip("needs the Debian or Ubuntu package postgresql-postgis")
+    assert libraries, "install the Debian or Ubuntu package postgresql-postgis"
     return libraries[-1].parents[1] / "bin"
 
 
