@@ -64,6 +64,16 @@ def test_path_of_the_admin_role_does_not_become_the_default(env):
     assert database_settings(env) == [f"search_path={SERVER_PATH}, maps"]
 
 
+def test_path_of_another_tenant_in_another_encoding_does_not_block_an_installation(env):
+    env.make_tenant()
+    env.annotate(encoding="LATIN1", locale="C")
+    env.settle()
+    env.as_owner("ALTER ROLE {me} SET search_path = 'é'")
+    env.reset()
+    env.create_ready_tenant(extensions=["roads"])
+    assert env.extensions() == {"roads"}
+
+
 @pytest.mark.rotated
 def test_owner_extends_the_databases_path_and_runs_none_of_its_own_code(env):
     path = r'public, pg_catalog, "a\ -c role=é"'

@@ -19,17 +19,19 @@ from hooks.clients.postgres.databases import extensions
 from hooks.clients.postgres.errors import translating
 
 # The path with which the session started, the one that is stored for all roles in this database,
-# and whether the role has its own, which takes precedence at login.
+# and whether the role has its own, which takes precedence at login. The settings of other roles are
+# not read, because they can be in any encoding.
 _PATHS = """
     WITH stored AS (
         SELECT setdatabase, setrole, substr(setting, length('search_path=') + 1) AS path
         FROM pg_db_role_setting, unnest(setconfig) setting
         WHERE starts_with(setting, 'search_path=')
             AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+            AND (setrole = 0 OR pg_get_userbyid(setrole) = session_user)
     )
     SELECT reset_val,
         (SELECT path FROM stored WHERE setrole = 0 ORDER BY setdatabase DESC LIMIT 1),
-        EXISTS (SELECT FROM stored WHERE pg_get_userbyid(setrole) = session_user)
+        EXISTS (SELECT FROM stored WHERE setrole <> 0)
     FROM pg_settings WHERE name = 'search_path'
 """
 _BUILT_IN_PATH = '"$user", public'
