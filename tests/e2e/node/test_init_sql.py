@@ -49,7 +49,7 @@ def test_failure_reports_line_and_sqlstate_until_sql_is_fixed(admin: Administrat
     until(lambda: _state(admin, "lion").startswith("SQLFailed"), seconds=60)
     message = "the statement that ends on line 2 failed: undefined_table (SQLSTATE 42P01)"
     assert _state(admin, "lion") == f"SQLFailed: {message}"
-    assert _termination_message(admin, "lion") == ("failed", "42P01")
+    until(lambda: _termination_message(admin, "lion") == ("failed", "42P01"))  # it is retried
     assert "a secret" not in _everything(admin, "lion")
     request_init_sql(admin, "lion", _RUN)
     _becomes_applied(admin, "lion")
@@ -86,11 +86,13 @@ def _created(admin: Administrator, name: str, kinds: str) -> list[Manifest]:
 
 
 def _termination_message(admin: Administrator, name: str) -> tuple[Any, ...]:
-    """Return the termination message of the Job's Pod."""
-    [pod] = _created(admin, name, "pods")
-    [state] = pod["status"]["containerStatuses"]
-    words = json.loads(state["state"]["terminated"]["message"])
-    return words["result"], words["sqlstate"]
+    """Return the termination message of the Job's Pod; empty while no Pod has ended."""
+    for pod in _created(admin, name, "pods"):
+        for container in pod["status"].get("containerStatuses", ()):
+            if terminated := container["state"].get("terminated"):
+                words = json.loads(terminated["message"])
+                return words["result"], words["sqlstate"]
+    return ()
 
 
 def _everything(admin: Administrator, name: str) -> str:
