@@ -15,7 +15,7 @@ from hooks.core.conditions import MIN_RECHECK
 from hooks.core.contract import Request
 from hooks.shared import manifests
 
-WAIT_SECONDS = 2.5
+WAIT_SECONDS = 2.0
 """Enough for the four other workers of Metacontroller to take their turns."""
 STALLED_SECONDS = 15.0
 """For how long no request waits for a lock that one session has held for a whole wait."""
