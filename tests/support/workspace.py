@@ -34,7 +34,8 @@ class LocalPods:
 
     @contextmanager
     def __call__(self, _kubectl, account, _arguments):
-        with TemporaryDirectory() as work, TemporaryDirectory() as mount:
+        # A real Pod ends with its jobs. Here, one that was not cancelled can still write files.
+        with TemporaryDirectory(ignore_cleanup_errors=True) as work, TemporaryDirectory() as mount:
             secret = self._env.get(SECRET, account.secret, account.reference.namespace)
             for key, value in secret["data"].items():
                 Path(mount, key).write_bytes(base64.b64decode(value))
