@@ -74,6 +74,22 @@ def test_path_of_another_tenant_in_another_encoding_does_not_block_an_installati
     assert env.extensions() == {"roads"}
 
 
+@pytest.mark.matrix
+def test_path_keeps_its_characters_in_a_database_of_another_encoding(env):
+    path = 'public, "l\'été"'
+    env.make_tenant()
+    env.annotate(encoding="LATIN1", locale="C")
+    env.settle()
+    env.as_owner(f"ALTER DATABASE {{me}} SET search_path = {path}")
+
+    env.edit(extensions=["roads", "rivers"])
+    env.settle()
+
+    with env.session(env.login()) as session:
+        (default,) = session.execute("SHOW search_path").fetchone()
+    assert default == f"{path}, roads, rivers"
+
+
 @pytest.mark.rotated
 def test_owner_extends_the_databases_path_and_runs_none_of_its_own_code(env):
     path = r'public, pg_catalog, "a\ -c role=é"'

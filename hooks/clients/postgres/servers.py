@@ -215,7 +215,7 @@ class Postgres:
         *,
         require_auth: str,
         is_tenant_database: bool = True,
-        search_path: str | None = SEARCH_PATH,
+        search_path: bytes | None = SEARCH_PATH,
     ) -> PostgresConnection:
         """Connect with the startup options for the version that the server last reported.
 
@@ -245,7 +245,7 @@ class Postgres:
         require_auth: str,
         *,
         is_tenant_database: bool,
-        search_path: str | None = SEARCH_PATH,
+        search_path: bytes | None = SEARCH_PATH,
     ) -> addresses.Open:
         return lambda place, seconds: PostgresConnection.open(
             place,

@@ -106,7 +106,7 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         require_auth: str,
         server_version: int = 0,
         is_tenant_database: bool = False,
-        search_path: str | None = SEARCH_PATH,
+        search_path: bytes | None = SEARCH_PATH,
     ) -> Self:
         """Connect within `seconds`, and verify that there is no pooler in between.
 
@@ -161,7 +161,7 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
     @translating("cannot set the search path")
     def pin_search_path(self) -> None:
         """Resolve the names in later statements only in pg_catalog."""
-        self.rows(f"SET search_path = {SEARCH_PATH}")
+        self.rows(b"SET search_path = " + SEARCH_PATH)
 
     def rows(self, query: QueryNoTemplate, values: Values = ()) -> list[TupleRow]:
         """Run one statement and return its rows; raise OutOfTime if the deadline is too close."""
@@ -266,7 +266,7 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
             (row,) = self.rows(_SESSION_INFO)
         backend, search_path, plan_cache_mode, role, database, extensions, standby = row
         has_options = (
-            search_path == SEARCH_PATH if is_pinned else plan_cache_mode == PLAN_CACHE_MODE
+            search_path.encode() == SEARCH_PATH if is_pinned else plan_cache_mode == PLAN_CACHE_MODE
         )
         if backend != self.pgconn.backend_pid or not has_options:
             raise Misconfigured(SYSTEM, POOLER)

@@ -71,7 +71,7 @@ def conninfo(
     *,
     ca_file: Path | None,
     require_auth: str,
-    options: str,
+    options: bytes,
 ) -> bytes:
     """Return the connection string, with a value for every parameter that a variable could set."""
     if endpoint.verified and ca_file is None:
@@ -99,7 +99,6 @@ def conninfo(
         "target_session_attrs": "any",
         "application_name": "database-hooks",
         "client_encoding": "UTF8",
-        "options": options,
         "keepalives": "1",
         "keepalives_idle": "30",
         "keepalives_interval": "10",
@@ -108,7 +107,10 @@ def conninfo(
     }
     if not all(map(_is_text, ours.values())):
         raise Refused(SYSTEM, INVALID_CHARACTER)
-    return make_conninfo("", **_defaults() | ours).encode()
+    parameters = make_conninfo("", **_defaults() | ours).encode()
+    # The options need not be UTF-8, which psycopg requires. libpq uses a parameter's last value.
+    escaped = re.sub(rb"['\\]", rb"\\\g<0>", options)
+    return parameters + b" options='" + escaped + b"'"
 
 
 def handshake(conninfo: bytes, *, left: Callable[[], float]) -> pq.abc.PGconn:

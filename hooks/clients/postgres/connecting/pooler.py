@@ -76,7 +76,7 @@ def _connect(
     spare = deadline.left() - CONNECT_FLOOR_SECONDS
     for address in resolved:
         target = conninfo(
-            address, credentials, ca_file=ca_file, require_auth="scram-sha-256", options=""
+            address, credentials, ca_file=ca_file, require_auth="scram-sha-256", options=b""
         )
         try:
             return PostgresConnection.wrap(

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-SEARCH_PATH = "pg_catalog,pg_temp"
+SEARCH_PATH = b"pg_catalog,pg_temp"
 PLAN_CACHE_MODE = "force_generic_plan"
 STATEMENT_MILLISECONDS = 4500
 LOCK_MILLISECONDS = 3000
@@ -53,17 +53,23 @@ _SINCE = {140000: "idle_session_timeout=0", 170000: "transaction_timeout=0"}
 
 
 def startup_options(
-    server_version: int, role: str | None, *, is_tenant_database: bool, search_path: str | None
-) -> str:
-    """Return libpq's `options`; a server rejects settings that are newer than it is."""
+    server_version: int, role: str | None, *, is_tenant_database: bool, search_path: bytes | None
+) -> bytes:
+    """Return libpq's `options`; a server rejects settings that are newer than it is.
+
+    The server does not convert them, so `search_path` must be in the encoding of the database.
+    """
     newer = [setting for since, setting in _SINCE.items() if server_version >= since]
     switch = [] if role is None else [f"role={role}"]
     overrides = _IN_TENANT_DATABASES if is_tenant_database else ()
-    path = [] if search_path is None else [f"search_path={search_path}"]
-    settings = (*path, *_ALWAYS, *overrides, *newer, *switch)
-    return " ".join(f"-c {_escaped(setting)}" for setting in settings)
+    path = [] if search_path is None else [b"search_path=" + search_path]
+    others = [setting.encode() for setting in (*_ALWAYS, *overrides, *newer, *switch)]
+    return b" ".join(b"-c " + _escaped(setting) for setting in path + others)
 
 
-def _escaped(setting: str) -> str:
-    """Put a backslash before whitespace and backslashes, so that a value stays one option."""
-    return re.sub(r"[\s\\]", r"\\\g<0>", setting)
+def _escaped(setting: bytes) -> bytes:
+    """Put a backslash before whitespace and backslashes, so that a value stays one option.
+
+    In the server's locale, any byte outside ASCII could be whitespace too.
+    """
+    return re.sub(rb"[\s\\\x80-\xff]", rb"\\\g<0>", setting)

@@ -20,7 +20,7 @@ from hooks.clients.postgres.errors import translating
 
 # The path with which the session started, the one that is stored for all roles in this database,
 # and whether the role has its own, which takes precedence at login. The settings of other roles are
-# not read, because they can be in any encoding.
+# not read, because they can be in any encoding. Paths are returned as the server's own bytes.
 _PATHS = """
     WITH stored AS (
         SELECT setdatabase, setrole, substr(setting, length('search_path=') + 1) AS path
@@ -29,14 +29,16 @@ _PATHS = """
             AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
             AND (setrole = 0 OR pg_get_userbyid(setrole) = session_user)
     )
-    SELECT reset_val,
-        (SELECT path FROM stored WHERE setrole = 0 ORDER BY setdatabase DESC LIMIT 1),
+    SELECT convert_to(reset_val, getdatabaseencoding()),
+        (SELECT convert_to(path, getdatabaseencoding())
+            FROM stored WHERE setrole = 0 ORDER BY setdatabase DESC LIMIT 1),
         EXISTS (SELECT FROM stored WHERE setrole <> 0)
     FROM pg_settings WHERE name = 'search_path'
 """
-_BUILT_IN_PATH = '"$user", public'
+_BUILT_IN_PATH = b'"$user", public'
 _CONFIGURED_PATH = """
-    SELECT setting FROM pg_file_settings WHERE lower(name) = 'search_path' ORDER BY seqno DESC
+    SELECT convert_to(setting, getdatabaseencoding())
+    FROM pg_file_settings WHERE lower(name) = 'search_path' ORDER BY seqno DESC
 """
 
 
@@ -47,7 +49,7 @@ class Installer:
         connect: opens a session that starts with the given path; for None, with its role's usual.
     """
 
-    def __init__(self, connect: Callable[[str | None], PostgresConnection]) -> None:
+    def __init__(self, connect: Callable[[bytes | None], PostgresConnection]) -> None:
         self._connect = connect
         self._has_explicit_path = False
         self.connection = connect(None)
@@ -79,8 +81,8 @@ class Installer:
         self.connection = self._connect(default)
         self._has_explicit_path = True
 
-    def _server_path(self) -> str:
+    def _server_path(self) -> bytes:
         """Return the path that the role's own hides. Only a superuser can read postgresql.conf."""
         is_superuser = self.connection.info.parameter_status("is_superuser") == "on"
         configured = self.connection.rows(_CONFIGURED_PATH) if is_superuser else []
-        return str(configured[0][0]) if configured else _BUILT_IN_PATH
+        return bytes(configured[0][0]) if configured else _BUILT_IN_PATH

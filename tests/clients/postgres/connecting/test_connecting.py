@@ -245,7 +245,7 @@ def test_tenant_database_settings_do_not_affect_admin_session(
 @pytest.mark.parametrize("method", ["log_in", "create_extension"])
 def test_pooler_that_only_drops_the_options_is_detected(env, monkeypatch, method):
     options = "hooks.clients.postgres.connecting.connection.startup_options"
-    monkeypatch.setattr(options, lambda *_, **__: "")
+    monkeypatch.setattr(options, lambda *_, **__: b"")
     connect = getattr(env.bind(), method)
     assert error_of(lambda: connect(env.endpoint, env.login)) == Misconfigured("PostgreSQL", POOLER)
 
