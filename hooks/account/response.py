@@ -11,6 +11,7 @@ from functools import partial
 from hooks.account import status
 from hooks.account.facts import AccountFacts, F, Observed, Provision
 from hooks.account.reasons import INVALID_SPEC
+from hooks.account.rotation import revocation
 from hooks.account.rotation import status as rotation_status
 from hooks.account.rotation.status import ROTATED
 from hooks.account.secret import client_endpoint, projection
@@ -26,13 +27,14 @@ from hooks.core.conditions import (
 )
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Decision, Met, Stuck, Verdict
-from hooks.core.errors import read_or_error
+from hooks.core.errors import EffectError, read_or_error
 from hooks.core.reconcile import ReconcileResult
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 READY_RECHECK = 600
 READY_SPREAD = 120
+_PENDING_REQUEST_RECHECK = 15.0
 
 _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
@@ -90,13 +92,23 @@ class Responder:
         reported = self._status(
             own.fields | status.server(facts) | rotation_fields, decision, others
         )
-        if report.is_result(decision) and not result.busy:
+        is_ready = isinstance(decision.verdict, Met)
+        # An account stays Ready while its credential cannot be read, but a new one may be waiting.
+        is_unverified = is_ready and isinstance(facts.account.credential, EffectError)
+        if report.is_result(decision) and not result.busy and not is_unverified:
             reported = report.acknowledge_sync_request(reported, self.request.parent)
-        if isinstance(decision.verdict, Met):
+        if is_ready:
             recheck = min(_ready_recheck(facts.account, last), own.recheck)
         else:
             recheck = report.seconds_until_recheck(decision, reported, self.services.now)
+        if is_unverified and self._has_pending_request(facts.account):
+            recheck = min(recheck, _PENDING_REQUEST_RECHECK)
         return _response(reported, children, recheck)
+
+    def _has_pending_request(self, facts: AccountFacts) -> bool:
+        """Return whether a user is waiting for a sync or for a revocation."""
+        sync_request = report.pending_sync_request(self.request.parent)
+        return sync_request is not None or revocation.is_pending(facts)
 
     def _status(
         self, fields: Manifest, decision: Decision[Provision], others: Conditions

@@ -85,12 +85,21 @@ def is_result(decision: Decision[A]) -> bool:
             return True
 
 
+def pending_sync_request(parent: Manifest) -> str | None:
+    """Return the value of a sync request that the status does not repeat yet."""
+    request = manifests.annotations(parent).get(SYNC_REQUEST)
+    if not request or len(request) > _MAX_SYNC_REQUEST:
+        return None
+    is_handled = manifests.status(parent).get(HANDLED_SYNC_REQUEST) == request
+    return None if is_handled else request
+
+
 def acknowledge_sync_request(reported: Manifest, parent: Manifest) -> Manifest:
     """Return the status of a sync that reached a result, with the request that the sync saw."""
-    request = manifests.annotations(parent).get(SYNC_REQUEST)
+    request = pending_sync_request(parent)
     # A new object reports some failures as progress at first.
     is_decided = condition({"status": reported}, READY).get("status") != "Unknown"
-    if request and len(request) <= _MAX_SYNC_REQUEST and is_decided:
+    if request and is_decided:
         return {**reported, HANDLED_SYNC_REQUEST: request}
     return reported
 

@@ -43,6 +43,26 @@ def test_request_waits_for_the_secret(env):
     assert (handled(env.sync()), env.secret()["password"]) == ("1", "another")
 
 
+def test_request_waits_until_the_credential_can_be_read(env):
+    env.create_ready_tenant()
+    request(env, "1")
+    env.sync()
+    env.put(username=env.name, password="another")
+    env.openbao.seal()
+    idle = env.sync()
+    request(env, "2")
+    delayed = env.sync()
+    env.openbao.unseal()
+    assert delayed.ready["status"] == "True"
+    assert handled(delayed) == "1"
+    assert delayed.recheck < 60 < idle.recheck
+
+    env.sync()
+    env.project()
+    assert handled(env.sync()) == "2"
+    assert env.secret()["password"] == "another"
+
+
 def test_busy_sync_does_not_handle_the_request(env):
     env.create_ready_tenant()
     env.as_superuser("ALTER ROLE {me} PASSWORD 'changed'")

@@ -105,13 +105,14 @@ def test_why_notes_what_it_could_not_read(env):
     assert document["message"] == "no check failed"
 
 
-def test_delayed_revocation_names_the_error(env):
+def test_delayed_revocation_names_the_error_and_is_retried_soon(env):
     env.create_ready_tenant()
     env.annotate(rotate_now="leak")
     env.openbao.seal()
     response = env.sync()
     env.openbao.unseal()
     assert message(response, "CredentialRotated") == f"the credential cannot be read: {SEALED}"
+    assert response.recheck < 60
 
 
 def test_new_password_that_the_active_node_cannot_confirm_is_a_warning(env):
