@@ -42,8 +42,8 @@ class Result:
         older = "" if _echo(self.manifest) else ", or too old to report syncs"
         return (
             f"timed out before a sync reached a result. The last status is {reported}. If that does"
-            " not explain it, the controller cannot read the vault, or is paused, busy or"
-            f" unreachable{older}"
+            f" not explain it, the controller is paused, busy or unreachable{older}. A sync also"
+            " waits while the vault cannot be read"
         )
 
 
