@@ -24,7 +24,7 @@ APT_INSTALL := flock /run/database-hooks-apt.lock \
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
-.PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-monitoring e2e-node \
+.PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-manual e2e-monitoring e2e-node \
 	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings clean
 
 help: ## Print this help
@@ -72,7 +72,7 @@ format: $(STAMP) ## Format the code
 	@$(BIN)/ruff format --quiet .
 	@$(BIN)/ruff check --quiet --fix .
 
-e2e: e2e-package e2e-postgres e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-node e2e-faults e2e-pooler e2e-monitoring ## Run all end-to-end suites except e2e-gitops and e2e-rotation
+e2e: e2e-package e2e-postgres e2e-apiserver e2e-manual e2e-browser e2e-chart e2e-druid e2e-node e2e-faults e2e-pooler e2e-monitoring ## Run all end-to-end suites except e2e-gitops and e2e-rotation
 
 e2e-package: $(STAMP) image-packages ## Test the installed package, also with the oldest supported dependencies
 	@$(PYTEST) -m e2e tests/e2e/package
@@ -90,6 +90,9 @@ e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL
 
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser
+
+e2e-manual: $(STAMP) ## Follow the guides on a real kube-apiserver, and compare the output that they show
+	@$(PYTEST) -m e2e tests/e2e/manual
 
 e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector in Chromium
 	@$(PYTEST) -m e2e metalocal/tests/browser

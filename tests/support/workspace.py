@@ -10,7 +10,6 @@ from tempfile import TemporaryDirectory
 
 from hooks.plugin.data import interrupts
 from hooks.plugin.data.workspace import Workspace
-from metalocal.cluster.kinds import SECRET
 from tests.support.postgres.fixtures import programs_of
 
 
@@ -21,9 +20,11 @@ class LocalPods:
         transport: a shell script in the place of `kubectl exec`, which runs "$@".
     """
 
-    def __init__(self, env, directory):
+    def __init__(self, read_secret, ca_file, directory):
         self.transport = 'exec "$@"'
-        self._env, self._bin = env, directory / "bin"
+        self._read_secret = read_secret
+        self._ca_file = ca_file
+        self._bin = directory / "bin"
         self._bin.mkdir()
 
     def wrap(self, program, script):
@@ -36,10 +37,10 @@ class LocalPods:
     def __call__(self, _kubectl, account, _arguments):
         # A real Pod ends with its jobs. Here, one that was not cancelled can still write files.
         with TemporaryDirectory(ignore_cleanup_errors=True) as work, TemporaryDirectory() as mount:
-            secret = self._env.get(SECRET, account.secret, account.reference.namespace)
+            secret = self._read_secret(account.secret, account.reference.namespace)
             for key, value in secret["data"].items():
                 Path(mount, key).write_bytes(base64.b64decode(value))
-            shutil.copy(self._env.postgres.ca_file, Path(mount, "ca.crt"))
+            shutil.copy(self._ca_file, Path(mount, "ca.crt"))
             prefix = [
                 *("env", "-i", "-C", work, f"PATH={self._bin}:{programs_of(18)}:/usr/bin:/bin"),
                 *(f"PGHOST={account.host}", f"PGPORT={account.port}", f"SECRET={mount}"),

@@ -4,11 +4,13 @@ import io
 import re
 import shlex
 import subprocess
+from functools import partial
 
 import pytest
 
 from hooks.plugin.__main__ import main
 from hooks.plugin.data import pod
+from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, major_version
 from tests.support.postgres.fixtures import programs_of
 from tests.support.workspace import LocalPods
@@ -93,7 +95,7 @@ class Team:
 @pytest.fixture
 def team(env, kubectl, tmp_path, monkeypatch, capfd):
     programs_of(18)  # if they are missing, skip the test before it starts
-    pods = LocalPods(env, tmp_path)
+    pods = LocalPods(partial(env.get, SECRET), env.postgres.ca_file, tmp_path)
     monkeypatch.setattr(pod, "started", pods)
     monkeypatch.chdir(tmp_path)
     return Team(env, kubectl, pods, capfd)
