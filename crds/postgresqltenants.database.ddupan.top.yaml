@@ -136,8 +136,9 @@ spec:
                 self.spec.instanceRef + '-' + self.metadata.name + '-postgresql'))
               message: >-
                 spec.credential.secretName is immutable once the credential exists (it defaults to
-                <instanceRef>-<name>-postgresql): restore the previous value, or create another
-                PostgreSQLTenant
+                <instanceRef>-<name>-postgresql): restore the previous value, or set
+                spec.deletionPolicy to Retain first, then recreate the PostgreSQLTenant with the
+                new name of the Secret, and adopt its database
               fieldPath: .spec.credential.secretName
           properties:
             apiVersion:
@@ -264,7 +265,9 @@ spec:
                   type: string
                   maxLength: 63
                 databaseOID:
-                  description: OID of the database on the server, for troubleshooting only.
+                  description: >-
+                    OID of the database on the server. The controller does not use the value, but
+                    its presence shows that a database was provisioned.
                   type: integer
                   format: int64
                   minimum: 0

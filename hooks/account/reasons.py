@@ -7,8 +7,8 @@ Existing credentials keep working, and a password change can still proceed.
 """
 IMMUTABLE_FIELD = "ImmutableField"
 """The Instance reference or the database, role or Secret name was changed after the password was
-generated, or an installed extension was removed from the spec. Revert the change. To use another
-name, create a new Tenant and copy the data.
+generated, or an installed extension was removed from the spec. Revert the change. See
+docs/operate/troubleshooting.md#immutablefield.
 """
 DEPENDENCY_UNAVAILABLE = "DependencyUnavailable"
 INSTANCE_NOT_READY = "InstanceNotReady"

@@ -12,7 +12,9 @@ from hooks.core.decision import Stuck, Verdict
 from hooks.core.errors import Remedy
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.steps import (
+    former_row,
     has_credential_of_another_instance,
+    refused_names,
     retained_row,
     with_adoption_advice,
 )
@@ -30,7 +32,7 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
         return registration.register(
             account, conflict=conflict, unmanaged=_unregistered_conflict(account)
         )
-    changes = registration.changed_names(account, database_field="spec.database")
+    changes = registration.changed_names(account)
     if removed := ", ".join(sorted(facts.installed - facts.spec.extensions)):
         changes.append(
             f"spec.extensions: {removed} is installed and cannot be removed; nothing was dropped:"
@@ -65,7 +67,7 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
     """Report a row that claims one of the names. A Tenant of another namespace is not named."""
     if not facts.server.conflicts:
         return None
-    row = facts.server.conflicts[0]
+    row = _blocking_row(facts)
     spec = facts.spec
     problem = "is registered for a previous Tenant of this name"
     instead = "choose another name"
@@ -77,12 +79,21 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
             return Stuck(CONFLICT, message, Remedy.EDIT)
     elif row.state == "unmanaged":
         problem = "was retained by a previous Tenant of this name"
-        if facts.server.database is None:
+        if facts.server.database is None and row.database == spec.database:
             problem = f"{problem}, and dropped since"
     elif facts.previous.provisioned:
         problem = "is now registered for another Tenant of this name, possibly in another cluster"
         instead = "deleting this Tenant drops nothing"
     return spec.recovery.row_lost.conflict(f"{_claimed(spec, row)} {problem}: {instead}; or")
+
+
+def _blocking_row(facts: AccountFacts) -> Row:
+    """Return the conflicting row to resolve first. A third Tenant's would prevent an adoption."""
+    former = former_row(facts)
+    if former and refused_names(facts):
+        return former
+    others = (row for row in facts.server.conflicts if row != former)
+    return next(others, facts.server.conflicts[0])
 
 
 def _claimed(spec: AccountSpec, row: Row) -> str:

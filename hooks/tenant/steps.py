@@ -6,13 +6,13 @@ from dataclasses import fields
 
 from hooks.account.credential import refill
 from hooks.account.facts import AccountFacts
-from hooks.account.ownership import adoption
+from hooks.account.ownership import adoption, names
 from hooks.account.ownership.adoption import StepName
 from hooks.account.secret import gates as secret
 from hooks.account.server import intent
 from hooks.account.spec import Fix, Recovery
 from hooks.clients import Row
-from hooks.core.errors import Remedy
+from hooks.core.errors import EffectError, Remedy
 from hooks.tenant.facts import TenantFacts
 
 
@@ -56,9 +56,60 @@ def with_adoption_advice(tenant: TenantFacts) -> AccountFacts:
         return facts
     command = adoption.command_for(facts, facts.spec.identity.name)
     fix = adoption.advice(steps, command, "Tenant", "database")
-    if former := row_of_another_base_path(facts):
+    if refused := refused_names(facts):
+        fix = Fix(f"adopt the database, whose {'; '.join(refused)}", Remedy.EDIT)
+    elif former := row_of_another_base_path(facts):
         fix = Fix(f"to adopt the database, first {base_path_fix(former)}", Remedy.ADOPT)
     return adoption.with_advice(facts, **{case.name: fix for case in fields(Recovery)})
+
+
+def refused_names(facts: AccountFacts) -> list[str]:
+    """Describe each name that differs from the recorded one, unless an adoption can change it."""
+    former = former_row(facts)
+    if former is None:
+        return []
+    refused = []
+    for field, recorded in names.changed(former, facts.spec).items():
+        problem = f"{field} was {recorded!r}: set it back first"
+        if field == names.INSTANCE:
+            refused.append(f"{problem}, and recreate that PostgreSQLInstance if it was deleted")
+        elif field != names.SECRET:
+            refused.append(problem)
+        elif obstacle := _obstacle_to_new_secret(facts, former):
+            refused.append(f"{problem}, because {obstacle}")
+    return refused
+
+
+def _obstacle_to_new_secret(facts: AccountFacts, former: Row) -> str | None:
+    """Return why the adoption cannot record the Secret name of the spec; None if it can."""
+    steps = required(facts)
+    if "moved" in steps or "lost" in steps:  # both record all names that belong to Kubernetes
+        return None
+    if "retained" not in steps or former.state != "unmanaged":
+        return "the registry does not record the database as retained"
+    for read in (facts.secrets.target, facts.credential_finding):
+        if isinstance(read, EffectError):
+            return f"the new name could not be checked ({read})"
+    if not _is_secret_name_free(facts):
+        return f"the name {facts.spec.secret_name!r} is taken"
+    if not _has_current_password(facts, former):
+        return "OpenBao lacks the current password, which only the previous Secret may have"
+    return None
+
+
+def _is_secret_name_free(facts: AccountFacts) -> bool:
+    wanted = (facts.spec.identity.namespace, facts.spec.secret_name)
+    is_registered = any(
+        (row.namespace, row.secret_name) == wanted for row in facts.server.conflicts
+    )
+    return facts.secrets.target is None and not is_registered
+
+
+def _has_current_password(facts: AccountFacts, former: Row) -> bool:
+    stored = refill.stored(facts.credential_finding)
+    if stored is None or stored.precedes(former.rotation.accepted):
+        return False
+    return refill.usable(stored, former) is not None
 
 
 def former_row(facts: AccountFacts) -> Row | None:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 
 from hooks.account.credential.gates import foreign_credential, is_unused
 from hooks.account.facts import AccountFacts, Provision
+from hooks.account.ownership import names
 from hooks.account.reasons import (
     CONFLICT,
     DEPENDENCY_UNAVAILABLE,
@@ -30,11 +31,11 @@ from hooks.core.reads import Found
 
 def previous_instance(facts: AccountFacts) -> str | None:
     """Return the Instance on which the account was registered, if that is a different one."""
-    name = facts.instance.name
     if facts.server.row is not None:
-        name = facts.server.row.instance_name
-    elif facts.spec.identity.owns(facts.credential):
-        name = facts.credential.owner.get("instance", "")
+        return names.changed(facts.server.row, facts.spec).get(names.INSTANCE)
+    if not facts.spec.identity.owns(facts.credential):
+        return None
+    name = facts.credential.owner.get("instance", "")
     return None if name == facts.instance.name else name
 
 
@@ -128,19 +129,14 @@ def verify(
     return Met()
 
 
-def changed_names(facts: AccountFacts, *, database_field: str) -> list[str]:
+def changed_names(facts: AccountFacts, *, database_field: str = names.DATABASE) -> list[str]:
     """Describe each name in the spec that differs from the row."""
-    row = facts.row
-    spec = facts.spec
+    asset = facts.spec.identity.kind.asset
+    labels = {names.DATABASE: database_field}
     return [
-        f"{path} was {before!r} when the {spec.identity.kind.asset} was provisioned and cannot"
+        f"{labels.get(field, field)} was {recorded!r} when the {asset} was provisioned and cannot"
         " change: set it back"
-        for path, before, now in (
-            (database_field, row.database, spec.database),
-            ("spec.loginRole", row.role, spec.role),
-            ("spec.credential.secretName", row.secret_name, spec.secret_name),
-        )
-        if before != now
+        for field, recorded in names.changed(facts.row, facts.spec).items()
     ]
 
 

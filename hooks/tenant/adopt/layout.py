@@ -19,7 +19,7 @@ from hooks.core import advice
 from hooks.core.instance_options import ALLOWABLE, ALLOWED_ATTRIBUTES, LIMIT_EXCEPTIONS
 from hooks.core.names import IDENTIFIER
 from hooks.core.text import quote
-from hooks.tenant.adopt.model import Findings, Plan
+from hooks.tenant.adopt.model import RECREATE_TENANT, Findings, Plan
 
 
 def problems(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
@@ -95,10 +95,10 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
             f" {_transaction(database, *statements, risk=advice.HAND_OVER_RISK)}"
         )
     elif IDENTIFIER.match(owner.name):
-        yield f"{problem}: recreate the Tenant with spec.loginRole: {owner.name}"
+        yield f"{problem}: {RECREATE_TENANT} with spec.loginRole: {owner.name}"
     elif exists:
         yield (
-            f"{problem}: recreate the Tenant with an unused spec.loginRole, then repeat the dry"
+            f"{problem}: {RECREATE_TENANT} with an unused spec.loginRole, then repeat the dry"
             " run for the SQL that replaces the owner"
         )
     else:

@@ -21,6 +21,8 @@ LoginState = Literal[
 KEEPING_STEPS: frozenset[StepName] = frozenset({"retained", "instance", "restored", "refill"})
 """The steps that keep all data and passwords, and so can be approved for a whole Instance."""
 
+RECREATE_TENANT = "make sure that spec.deletionPolicy is Retain, and then recreate the Tenant"
+
 
 class Target(NamedTuple):
     """A Tenant to adopt, which need not exist."""

@@ -74,15 +74,15 @@ def _draft(facts: AccountFacts, findings: Findings) -> Plan:
     if "lost" in names:
         row = wanted if is_moved else replace(wanted, kv_path=recorded.kv_path)
         return Plan((), described, replace(row, was_lost=True), former)
-    row = replace(recorded, uid=wanted.uid, instance_uid=wanted.instance_uid, state="managed")
+    row = replace(
+        recorded,
+        uid=wanted.uid,
+        instance_uid=wanted.instance_uid,
+        secret_name=wanted.secret_name,
+        state="managed",
+    )
     if is_moved:
-        row = replace(
-            row,
-            namespace=wanted.namespace,
-            name=wanted.name,
-            kv_path=wanted.kv_path,
-            secret_name=wanted.secret_name,
-        )
+        row = replace(row, namespace=wanted.namespace, name=wanted.name, kv_path=wanted.kv_path)
     if role is not None and database is not None:
         row = replace(row, role_oid=role.oid, database_oid=database.oid, was_enabled=True)
     return Plan((), described, row, former)
@@ -103,10 +103,11 @@ def _step_names(facts: AccountFacts, findings: Findings) -> list[StepName]:
 def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     subject = f"database {recorded.database!r}"
     source = f"{recorded.namespace}/{recorded.name}"
+    renaming = _secret_renaming(facts, recorded)
     description = {
         "lost": f"recreate the missing {subject}, empty",
         "moved": f"take over {subject} from Tenant {source}, with a new password",
-        "retained": f"take over {subject} from a previous Tenant of this name",
+        "retained": f"take over {subject} from a previous Tenant of this name{renaming}",
         "instance": f"assign {subject} to the recreated PostgreSQLInstance {facts.instance.name}",
         "imported": f"manage the existing {subject} and role {recorded.role!r}",
         "restored": f"adopt the current {subject}{_replaced(facts.server)}",
@@ -121,6 +122,12 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     if role and role.can_login:
         effect = ", which locks out current clients; --password-stdin keeps theirs instead"
     return Step(name, step.description + effect)
+
+
+def _secret_renaming(facts: AccountFacts, recorded: Row) -> str:
+    if recorded.secret_name == facts.spec.secret_name:
+        return ""
+    return f", and change its Secret from {recorded.secret_name!r} to {facts.spec.secret_name!r}"
 
 
 def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Plan:

@@ -17,7 +17,7 @@ from hooks.core.errors import EffectError
 from hooks.core.text import quote
 from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
-from hooks.tenant.adopt.model import Findings, Plan, another_owner
+from hooks.tenant.adopt.model import RECREATE_TENANT, Findings, Plan, another_owner
 from hooks.tenant.extensions import extensions_available
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import names_allowed, namespace_allowed
@@ -66,19 +66,13 @@ def _has_foreign_credential(facts: AccountFacts, draft: Plan, owner_uids: set[st
 
 
 def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
-    for path, recorded, wanted in (
-        ("spec.database", former.database, facts.spec.database),
-        ("spec.loginRole", former.role, facts.spec.role),
-        ("spec.instanceRef", former.instance_name, facts.spec.instance),
-    ):
-        if recorded != wanted:
-            yield f"{path} was {recorded!r}: set it back first"
+    yield from steps.refused_names(facts)
     if former.state == "deleting":
         yield "the database's deletion has begun: let it finish, or delete its registry row"
     if former.instance_uid != facts.instance.uid and former.instance_uid in instances:
         yield (
             f"the database belongs to PostgreSQLInstance {former.instance_name}, which still"
-            " exists: recreate the Tenant with that spec.instanceRef"
+            f" exists: {RECREATE_TENANT} with that spec.instanceRef"
         )
 
 

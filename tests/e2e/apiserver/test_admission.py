@@ -27,7 +27,9 @@ IMMUTABLE = {
     ),
     "credential.secretName": (
         "spec.credential.secretName is immutable once the credential exists (it defaults to"
-        f" <instanceRef>-<name>-postgresql): {FIX}"
+        " <instanceRef>-<name>-postgresql): restore the previous value, or set spec.deletionPolicy"
+        " to Retain first, then recreate the PostgreSQLTenant with the new name of the Secret, and"
+        " adopt its database"
     ),
 }
 TOO_LONG = (
