@@ -123,7 +123,7 @@ def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
     if not isinstance(server, Snapshot) and _was_never_provisioned(facts):
         return Met()
     if isinstance(server, EffectError):
-        return Wait.on(server, reason=INSTANCE_NOT_READY, subject=subject)
+        return _wait_for_server(server, subject)
     if isinstance(facts.credential, EffectError):
         return Wait.on(facts.credential, reason=DEPENDENCY_UNAVAILABLE)
     if server is UNREAD:
@@ -132,6 +132,14 @@ def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
         return Wait(INSTANCE_NOT_READY, message)
     unregistered = server.row is None and facts.identity.owns(facts.credential)
     return _unregistered(facts) if unregistered else Met()
+
+
+def _wait_for_server(error: EffectError, subject: str) -> Wait:
+    wait = Wait.on(error, reason=INSTANCE_NOT_READY, subject=subject)
+    if wait.reason == RECONCILING:
+        return wait
+    fix = f"if the server is gone for good, remove the finalizer: see {messages.REMOVE_FINALIZER}"
+    return replace(wait, message=f"{wait.message}; {fix}")
 
 
 def _was_never_provisioned(facts: DeletionFacts) -> bool:

@@ -12,6 +12,11 @@ PAUSED = (
     " is false: see docs/operate/operations.md#pause-the-controller"
 )
 
+REMOVE_FINALIZER = "docs/operate/troubleshooting.md#remove-a-finalizer"
+
+EXTERNAL_SECRETS_LOG = "kubectl -n external-secrets logs deployment/external-secrets"
+"""Its log has the cause of a failure, which its Events may omit. The names are the manual's."""
+
 _FEW = 3
 
 

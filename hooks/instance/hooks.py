@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
@@ -174,12 +174,7 @@ class InstanceHooks:
                 " To keep the Instance instead, remove its finalizer, recreate it, and run"
                 f" {messages.adopt_instance_command(name)}"
             )
-        if tenants:
-            return (
-                "PostgreSQLTenants that are being deleted still use this Instance:"
-                f" {messages.few(map(_name, tenants))}. See their status"
-            )
-        return ""
+        return _pending_deletions("PostgreSQLTenants", tenants)
 
 
 def _blocking_logins(name: str, services: Services) -> str:
@@ -190,11 +185,23 @@ def _blocking_logins(name: str, services: Services) -> str:
         if error.code == NOT_INSTALLED:
             return ""
         return f"the PostgreSQLLogins of this Instance cannot be listed: {error}"
-    if not logins:
+    in_use = [_name(login) for login in logins if not manifests.deleting(login)]
+    if in_use:
+        return (
+            "PostgreSQLLogins still have a role on the server of this Instance:"
+            f" {messages.few(in_use)}. Delete them"
+        )
+    return _pending_deletions("PostgreSQLLogins", logins)
+
+
+def _pending_deletions(plural: str, objects: Sequence[Manifest]) -> str:
+    """Describe the objects whose deletion has to finish first, if any."""
+    if not objects:
         return ""
     return (
-        "PostgreSQLLogins still have a role on the server of this Instance:"
-        f" {messages.few(map(_name, logins))}. Delete them"
+        f"{plural} that are being deleted still use this Instance:"
+        f" {messages.few(map(_name, objects))}. See their status. If the server is gone for good,"
+        f" remove their finalizers: see {messages.REMOVE_FINALIZER}"
     )
 
 

@@ -494,7 +494,9 @@ STAYING = (
     f" {ADOPT}"
 )
 LEAVING = (
-    "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. See their status"
+    "PostgreSQLTenants that are being deleted still use this Instance: team-a/two. See their"
+    " status. If the server is gone for good, remove their finalizers: see"
+    " docs/operate/troubleshooting.md#remove-a-finalizer"
 )
 
 

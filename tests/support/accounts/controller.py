@@ -197,9 +197,8 @@ class Controller:
     def sync_instance(self, name: str = "shared") -> Response:
         """Sync the Instance and write its status."""
         parent = self.get(INSTANCES, name)
-        response = sync_or_finalize(
-            self.instances, _request(parent, {}, INSTANCE_FINALIZER), self.services()
-        )
+        request = _request(parent, {}, INSTANCE_FINALIZER, finalizing=manifests.deleting(parent))
+        response = sync_or_finalize(self.instances, request, self.services())
         self._write_status(parent, response)
         return response
 
@@ -265,6 +264,8 @@ class Controller:
         hooks = self.logins if parent["kind"] == LOGINS.kind else self.tenants
         response = sync_or_finalize(hooks, request, services or self.services())
         render(response, kinds=hooks.children, finalizing=deleting)
+        is_gone = response.finalized or "problem" in response.logged  # see `call_hook`
+        assert is_gone or response.recheck > 0, "Metacontroller's own resync is hours away"
         return response
 
     def settle(self, name: str = "", *, calls: int = 12, kind: ApiKind = TENANTS) -> Manifest:
