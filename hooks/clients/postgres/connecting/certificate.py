@@ -13,7 +13,7 @@ import ssl
 import struct
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import cast
 
@@ -23,6 +23,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 
 _SSL_REQUEST = struct.pack("!ii", 8, 80877103)
+_SHUTDOWN_SECONDS = 0.5
 
 _UNTRUSTED = "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE"
 _NO_ROOT = (
@@ -84,8 +85,16 @@ def connect(
             plain.settimeout(left())
             with context.wrap_socket(plain, server_hostname=endpoint.host) as encrypted:
                 yield encrypted
+                _shut_down(encrypted, left())
     except (OSError, ValueError) as error:
         raise _explain(error, context) from error
+
+
+def _shut_down(encrypted: ssl.SSLSocket, seconds: float) -> None:
+    """End the TLS session, or the server logs a reset. A failure does not affect what was read."""
+    encrypted.settimeout(min(seconds, _SHUTDOWN_SECONDS))
+    with suppress(OSError):
+        encrypted.unwrap()
 
 
 def _context(ca_file: Path | None, *, verified: bool) -> ssl.SSLContext:

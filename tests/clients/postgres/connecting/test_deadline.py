@@ -9,6 +9,7 @@ import psycopg
 import pytest
 
 from hooks.clients import Row
+from hooks.clients.postgres.connecting import certificate
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, OutOfTime, StillRunning, Unavailable
 from tests.support.builders import Clock
@@ -52,6 +53,17 @@ def test_unresponsive_server_times_out_in_session(env: ServerEnvironment) -> Non
             clock.now = 18.8
             assert error_of(lambda: admin.tenants.roles.role("postgres")) == STATEMENT
             assert isinstance(error_of(lambda: admin.tenants.roles.role("postgres")), Unavailable)
+
+
+def test_unanswered_tls_shutdown_does_not_fail_or_block_a_probe(env):
+    with Relay(env.server.port) as relay:
+        endpoint = replace(env.endpoint, port=relay.port)
+        clock = Clock()
+        deadline = Deadline(20, clock=clock)
+        with certificate.connect(endpoint, deadline, ca_file=env.server.ca_file) as connection:
+            relay.go_silent()
+            clock.now = 20
+    assert connection.gettimeout() < 0.01
 
 
 def test_no_operation_starts_near_deadline(env: ServerEnvironment) -> None:
