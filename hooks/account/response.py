@@ -34,7 +34,9 @@ from hooks.shared.manifests import Manifest
 
 READY_RECHECK = 600
 READY_SPREAD = 120
-_PENDING_REQUEST_RECHECK = 15.0
+_REVOCATION_RECHECK = 15.0
+_SYNC_REQUEST_RECHECK = 60.0
+"""Longer, because `kubectl hooks sync -A` leaves a request on every object."""
 
 _CHILD_GATES = frozenset({"", *(gate.name for gate in secret.GATES)})
 """If the evaluation reaches one of these, everything that the ExternalSecret needs is verified."""
@@ -101,14 +103,17 @@ class Responder:
             recheck = min(_ready_recheck(facts.account, last), own.recheck)
         else:
             recheck = report.seconds_until_recheck(decision, reported, self.services.now)
-        if is_unverified and self._has_pending_request(facts.account):
-            recheck = min(recheck, _PENDING_REQUEST_RECHECK)
+        if is_unverified:
+            recheck = min(recheck, self._pending_request_recheck(facts.account))
         return _response(reported, children, recheck)
 
-    def _has_pending_request(self, facts: AccountFacts) -> bool:
-        """Return whether a user is waiting for a sync or for a revocation."""
-        sync_request = report.pending_sync_request(self.request.parent)
-        return sync_request is not None or revocation.is_pending(facts)
+    def _pending_request_recheck(self, facts: AccountFacts) -> float:
+        """Return the seconds until the retry of a revocation or sync that a user is waiting for."""
+        if revocation.is_pending(facts):
+            return _REVOCATION_RECHECK
+        if report.pending_sync_request(self.request.parent):
+            return _SYNC_REQUEST_RECHECK
+        return math.inf
 
     def _status(
         self, fields: Manifest, decision: Decision[Provision], others: Conditions

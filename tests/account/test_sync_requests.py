@@ -55,7 +55,8 @@ def test_request_waits_until_the_credential_can_be_read(env):
     env.openbao.unseal()
     assert delayed.ready["status"] == "True"
     assert handled(delayed) == "1"
-    assert delayed.recheck < 60 < idle.recheck
+    assert delayed.recheck == 60
+    assert idle.recheck > 60
 
     env.sync()
     env.project()

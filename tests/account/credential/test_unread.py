@@ -112,7 +112,7 @@ def test_delayed_revocation_names_the_error_and_is_retried_soon(env):
     response = env.sync()
     env.openbao.unseal()
     assert message(response, "CredentialRotated") == f"the credential cannot be read: {SEALED}"
-    assert response.recheck < 60
+    assert response.recheck == 15
 
 
 def test_new_password_that_the_active_node_cannot_confirm_is_a_warning(env):
