@@ -16,9 +16,9 @@ spec:
       updateStrategy:
         method: InPlace
   generateSelector: true
-  # A fallback: a Ready object requests its own resync about every ten minutes. Metacontroller also
-  # resyncs at its --cache-flush-interval, 30 minutes by default.
-  resyncPeriodSeconds: 3600
+  # A fallback: every object requests its own resync, a Ready one about every ten minutes. This
+  # timer queues all objects at once, so it matches the recommended --cache-flush-interval=10h.
+  resyncPeriodSeconds: 36000
   hooks:
     sync:
       version: v2

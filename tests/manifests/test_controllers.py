@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -11,6 +12,7 @@ from hooks.initsql.hooks import InitSqlHooks
 from hooks.instance.hooks import InstanceHooks
 from hooks.login.hooks import LoginHooks
 from hooks.tenant.hooks import TenantHooks
+from tests.support.docs.pages import pages, text
 from tests.support.manifests.contracts import CONTRACTS
 from tests.support.manifests.files import BASE, COMPONENTS, Manifest, load
 
@@ -58,8 +60,8 @@ ANSWERED_BY: dict[str, Any] = {
 
 CALLED = {
     INSTANCES: ("postgresqlinstances", True, 60),
-    TENANTS: ("postgresqltenants", True, 3600),
-    LOGINS: ("postgresqllogins", True, 3600),
+    TENANTS: ("postgresqltenants", True, 36000),
+    LOGINS: ("postgresqllogins", True, 36000),
     INGESTIONS: ("druidingestions", False, 60),  # its status update triggers the submission
     INIT_SQL: ("postgresclusters", False, 60),
 }
@@ -114,6 +116,13 @@ def test_controller_has_expected_parent_and_resync_settings(name: str) -> None:
     quiet = served.get("ignoreStatusChanges", False)
     assert (served["resource"], quiet, spec["resyncPeriodSeconds"]) == CALLED[name]
     assert spec.get("generateSelector", False) is ("parentResource" in spec)
+
+
+@pytest.mark.parametrize("name", [TENANTS, LOGINS])
+def test_resync_period_is_no_shorter_than_the_recommended_cache_flush_interval(name):
+    manual = "".join(map(text, pages()))
+    (hours,) = set(re.findall(r"--cache-flush-interval=(\d+)h", manual))
+    assert CONTROLLERS[name]["spec"]["resyncPeriodSeconds"] >= int(hours) * 3600
 
 
 def test_init_sql_controller_selects_only_labelled_clusters() -> None:

@@ -37,7 +37,7 @@ spec:
       updateStrategy:
         method: InPlace
   generateSelector: true
-  resyncPeriodSeconds: 3600
+  resyncPeriodSeconds: 36000
   hooks:
     sync:
       {{- include "database-hooks.hook" (list . "/tenant/sync") | nindent 6 }}
@@ -63,7 +63,7 @@ spec:
       updateStrategy:
         method: InPlace
   generateSelector: true
-  resyncPeriodSeconds: 3600
+  resyncPeriodSeconds: 36000
   hooks:
     sync:
       {{- include "database-hooks.hook" (list . "/login/sync") | nindent 6 }}

@@ -21,7 +21,8 @@ METACONTROLLER_VERSION = "MetacontrollerVersion"
 METACONTROLLER_FLAGS = "MetacontrollerFlags"
 """It has `--client-go-qps` 100 and `--client-go-burst` 200 or more, a `--zap-log-level` below 6, no
 `--zap-devel`, the default `--apply-strategy`, `--workers` above 0, and `--leader-election` if it
-has several replicas.
+has several replicas. `--cache-flush-interval=10h` is recommended too, but not checked, because it
+also affects other controllers.
 """
 METACONTROLLER_PERMISSIONS = "MetacontrollerPermissions"
 """It may manage the parents and children of our controllers."""

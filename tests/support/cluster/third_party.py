@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 BASE_PATH = "postgresql"
 METACONTROLLER_FLAGS = (
-    *("--client-go-qps=100", "--client-go-burst=200"),
+    *("--client-go-qps=100", "--client-go-burst=200", "--cache-flush-interval=10h"),
     *("--metrics-address=0", "--health-probe-bind-address=0"),
 )
 EXTERNAL_SECRETS_FLAGS = (
