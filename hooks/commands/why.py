@@ -319,7 +319,7 @@ def _with_stall(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> Diag
         if kind.ready(manifest).get("reason")
         else ""
     )
-    return replace(why, details={**why.details, CONTROLLER: state + freshness.NOT_SYNCED})
+    return replace(why, details={**why.details, CONTROLLER: state + freshness.advice([manifest])})
 
 
 def _diagnose_in_pod(

@@ -53,7 +53,7 @@ def show(kubectl: Kubectl, selected: Selection, output: str, controller: str | N
     objects, instances, is_complete = _read(kubectl, selected)
     known = {each.key: each for each in _findings([*instances, *objects])}
     listed = [known[key] for key in map(_key, objects) if key in known]
-    note = controller or _stalled_note(listed)
+    note = controller or _stalled_note(objects)
     failed = sum(each.ready != "True" for each in listed)
     if output == "json":
         entries = [_entry(each, _cause(each, known)) for each in listed]
@@ -67,10 +67,10 @@ def show(kubectl: Kubectl, selected: Selection, output: str, controller: str | N
     return EXIT_FAILURE if failed or controller or not is_complete else 0
 
 
-def _stalled_note(listed: Sequence[Finding]) -> str | None:
+def _stalled_note(objects: Sequence[Manifest]) -> str | None:
     """Return the advice for a missing or outdated status, if any object has one."""
-    is_stalled = any(each.reason in (_NO_STATUS, _OUTDATED) for each in listed)
-    return freshness.NOT_SYNCED if is_stalled else None
+    stalled = [each for each in objects if _ready(each)["reason"] in (_NO_STATUS, _OUTDATED)]
+    return freshness.advice(stalled) if stalled else None
 
 
 def _summary(total: int, *, failed: int, warned: int) -> str:
@@ -166,6 +166,8 @@ def _ready(manifest: Manifest) -> Manifest:
         ready = {"status": statuses.get(reason, "False"), "reason": reason, "message": message}
     elif ready and freshness.is_outdated(manifest):
         message = "the object was not synced since its last change"
+        if warning := manifests.condition(manifest, WARNING).get("message"):
+            message += f"; its last warning: {warning}"
         return {"status": "Unknown", "reason": _OUTDATED, "message": message}
     if not ready.get("reason"):
         return {"status": "Unknown", "reason": _NO_STATUS, "message": "the object has no status"}

@@ -99,6 +99,20 @@ def test_missing_or_outdated_status_points_at_the_controller(kubectl, fields, re
     assert (code, "may be paused or stopped" in note, line.split(": ")[1]) == (1, True, reason)
 
 
+def test_pending_sync_request_keeps_the_warning_and_names_the_vault(kubectl):
+    requested = {"annotations": {"sync-requested-at": "1"}}
+    add(kubectl, "Tenant/a/orders", warning="the token has expired", metadata=requested)
+    note, line, _ = kubectl.plugin("why -n a").stdout
+    assert "the vault is sealed" in note
+    assert line.endswith("the token has expired")
+
+
+def test_outdated_status_without_a_sync_request_does_not_name_the_vault(kubectl):
+    add(kubectl, "Tenant/a/orders", metadata={"generation": 2})
+    note, *_ = kubectl.plugin("why -n a").stdout
+    assert "vault" not in note
+
+
 def test_administrator_is_told_of_a_pause(kubectl):
     add(kubectl, "Tenant/a/orders")
     (deployment,) = kubectl.cluster.list(DEPLOYMENT)
