@@ -72,6 +72,7 @@ def commands(
             f"{here} get secretstore",
             f"{onboard}  # if there is none; prints a script",
             describe_child,
+            messages.EXTERNAL_SECRETS_LOG,
         ],
         Remedy.INSPECT_CHILD: [describe_child],
     }.get(remedy, [f"{here} describe {target}"])

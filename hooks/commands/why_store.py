@@ -50,7 +50,8 @@ def with_store(
         why = replace(why, details={**why.details, **missing})
     if not is_shared:
         return why
-    commands = (f"kubectl describe clustersecretstore {quote(name)}", *_checks(store, settings))
+    describe = f"kubectl describe clustersecretstore {quote(name)}"
+    commands = (describe, messages.EXTERNAL_SECRETS_LOG, *_checks(store, settings))
     return replace(why, remedy=Remedy.INSPECT_CHILD, commands=commands)
 
 

@@ -14,6 +14,7 @@ from tests.support.docs.manual import Manual
 from tests.support.manifests.files import ROOT, load
 
 CRDS = ROOT / "tests" / "support" / "cluster" / "external-secrets-crds.yaml"
+LOG = "kubectl -n external-secrets logs deployment/external-secrets"
 MISSING = "openbao does not exist: see docs/start/openbao.md#secret-stores"
 
 
@@ -47,13 +48,15 @@ def test_missing_secret_store_is_reported(env):
     found = diagnosis(unprojected(env, "SecretStore"))
     assert found["secretStore"] == f"SecretStore {MISSING}"
     assert found["next"][0] == "kubectl -n team-a get secretstore"
+    assert LOG in found["next"]
 
 
 def test_missing_cluster_store_is_reported_with_the_role_of_the_settings(env):
     found = diagnosis(unprojected(env, "ClusterSecretStore"))
     assert found["secretStore"] == f"ClusterSecretStore {MISSING}"
-    assert found["next"][:2] == [
+    assert found["next"][:3] == [
         "kubectl describe clustersecretstore openbao",
+        LOG,
         "bao read auth/kubernetes/role/database-hooks_all-namespaces",
     ]
     assert not any("onboard team-a" in command for command in found["next"])
@@ -80,7 +83,7 @@ def test_commands_show_the_role_and_policy_that_the_store_uses(env):
     spec = {"provider": {"vault": {"auth": {"kubernetes": login}}}}
     env.cluster.create({**store, "metadata": {"name": "openbao"}, "spec": spec})
     found = diagnosis(manual)
-    role, policy, accessor = (manual.follow(each) for each in found["next"][1:4])
+    role, policy, accessor = (manual.follow(each) for each in found["next"][2:5])
     assert "secretStore" not in found
     assert f"[own_all-namespaces@{env.name}]" in role
     assert f"aliases.{accessor.strip()}.metadata" in policy

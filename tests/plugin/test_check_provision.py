@@ -4,12 +4,13 @@ import signal
 
 import pytest
 
+from hooks.plugin.check.diagnosis import explain
 from hooks.plugin.check.provision import Trial
 from hooks.plugin.kubectl import Kubectl
 from hooks.shared import manifests
 from metalocal.cluster.kinds import ApiError
 from tests.support.accounts.controller import TENANTS
-from tests.support.builders import merged
+from tests.support.builders import merged, tenant
 from tests.support.simulated_kubectl import installed
 
 READY = {
@@ -156,3 +157,10 @@ def test_changed_policy_is_not_reported_as_a_cleanup(kubectl):
 
 def test_only_an_instance_can_be_named(kubectl):
     assert kubectl.plugin("check --provision pgtenant/orders").code == 2
+
+
+def test_missing_secret_points_to_the_log_of_external_secrets(kubectl):
+    waiting = tenant(status=READY | {"phase": "ExternalSecretCreated"})
+    with kubectl.patched():
+        lines = explain(Kubectl(), None, waiting)
+    assert "run kubectl -n external-secrets logs deployment/external-secrets" in lines

@@ -22,7 +22,7 @@ from hooks.commands.check.results import (
     passed,
 )
 from hooks.core.errors import EffectError
-from hooks.core.messages import PLUGIN
+from hooks.core.messages import EXTERNAL_SECRETS_LOG, PLUGIN
 from hooks.settings import Settings
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -120,7 +120,8 @@ def _state(settings: Settings, store: Manifest | None, expected: str, fix: str) 
     if ready.get("status") != "True":
         where = f" -n {manifests.namespace(store)}" if manifests.namespace(store) else ""
         cause = f"for the cause, run kubectl{where} describe {title.lower()}"
-        return failed(STORE, f"{title} is not Ready", fix, cause)
+        log = f"if its Events have no details, run {EXTERNAL_SECRETS_LOG}"
+        return failed(STORE, f"{title} is not Ready", fix, cause, log)
     return passed(STORE, f"{title} is Ready")
 
 

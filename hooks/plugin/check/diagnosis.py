@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from hooks.commands import kinds
 from hooks.core.conditions import READY
+from hooks.core.messages import EXTERNAL_SECRETS_LOG
 from hooks.plugin.check import cluster
 from hooks.plugin.controller import Controller
 from hooks.plugin.kubectl import Failure, Kubectl
@@ -46,7 +47,9 @@ def explain(kubectl: Kubectl, pod: Controller | None, tenant: Manifest) -> list[
     if {"name": "NamespaceAllowed", "state": "holds"} in why.get("gates", ()):
         return [*lines, _NAMESPACE]
     # The Tenant is about to be deleted, so commands that name it would fail.
-    steps = (each for each in why.get("next", ()) if manifests.name(tenant) not in each)
+    steps = [each for each in why.get("next", ()) if manifests.name(tenant) not in each]
+    if not why and manifests.status(tenant).get("phase") == "ExternalSecretCreated":
+        steps.append(EXTERNAL_SECRETS_LOG)
     for step in steps:
         verb = "see" if step.startswith("docs/") else "run"
         lines.append(f"{verb} {step}")
