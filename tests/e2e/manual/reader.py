@@ -47,7 +47,7 @@ class Reader:
         """Run a shell block, and return both of its output streams, as a terminal shows them."""
         admin = self.operation.administrator
         result = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", script],
+            ["/bin/bash", "-euo", "pipefail", "-c", script],
             env={**admin.environment, "PYTHONUNBUFFERED": "1"},
             cwd=admin.checkout,
             stdin=subprocess.DEVNULL,
