@@ -131,7 +131,7 @@ def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
         message = f"{subject} does not exist, so nothing can be dropped on its server: {fix.text}"
         return Wait(INSTANCE_NOT_READY, message)
     unregistered = server.row is None and facts.identity.owns(facts.credential)
-    return _unregistered(facts) if unregistered else Met()
+    return _report_missing_row(facts) if unregistered else Met()
 
 
 def _wait_for_server(error: EffectError, subject: str) -> Wait:
@@ -155,7 +155,7 @@ def _was_never_provisioned(facts: DeletionFacts) -> bool:
     return facts.server is UNREAD or not facts.begun  # once begun, only the row may be left
 
 
-def _unregistered(facts: DeletionFacts) -> Stuck:
+def _report_missing_row(facts: DeletionFacts) -> Stuck:
     kind = facts.identity.kind
     return facts.manual_fix.conflict(
         f"OpenBao holds a credential of this {kind.noun} at {facts.kv_path}, but the registry has"
@@ -179,13 +179,13 @@ def recorded(facts: DeletionFacts, *, instance_replaced: Fix, message: str) -> V
         foreign = f"the credential at {facts.kv_path} has another owner: nothing was deleted"
         return Stuck(CONFLICT, foreign)
     if row.state == "deleting":
-        return _renamed(facts) or Met()
+        return _check_not_renamed(facts) or Met()
     if not facts.begun:
         return Wait(RECONCILING, message, recheck=1.0)
     return Act(MarkDeleting(row.uid), PROVISIONING_FAILED, "recording the deletion")
 
 
-def _renamed(facts: DeletionFacts) -> Stuck | None:
+def _check_not_renamed(facts: DeletionFacts) -> Stuck | None:
     server = facts.server
     assert isinstance(server, Snapshot)  # noqa: S101  there is a row
     for what, name in (("role", server.renamed_role), ("database", server.renamed_database)):

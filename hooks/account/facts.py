@@ -83,7 +83,7 @@ class AccountFacts(ServerFacts):
     def has_unverified_version(self) -> bool:
         """Whether the credential is not the published one, and is not known to work."""
         credential = self.credential
-        is_other = isinstance(credential, StoredCredential) and credential.differs_from(
+        is_other = isinstance(credential, StoredCredential) and credential.has_displaced(
             self.published_stamp
         )
         return is_other and not self.is_accepted

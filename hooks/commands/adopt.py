@@ -226,7 +226,8 @@ def _adopt_each(
     plans, tenants = [], []
     for target in targets:
         plan = adopter.adopt([target], by_name=by_name)[target]
-        tenant = Describer(approved, adopter.services().credentials.named).tenant(target, plan)
+        reword = adopter.services().credentials.detect_product_and_reword
+        tenant = Describer(approved, reword).tenant(target, plan)
         problems = _problems(tenant, is_dry_run=not approved, by_name=by_name)
         print_errors(*(f"{target.namespace}/{target.name}: {text}" for text in problems))
         if is_text:

@@ -66,19 +66,19 @@ def id_free(facts: Facts) -> Verdict[Action]:
 def others_ended(facts: Facts) -> Verdict[Action]:
     """All previous tasks and supervisors of this object have stopped."""
     if facts.is_batch_suspended and facts.current is None:
-        return _suspended(facts)
+        return _report_suspension(facts)
     if facts.obsolete and facts.druid_error:
         return Wait.on(facts.druid_error, subject=facts.obsolete[0].id)
-    return _stop(facts.obsolete[0], facts) if facts.obsolete else Met()
+    return _stop_obsolete_run(facts.obsolete[0], facts) if facts.obsolete else Met()
 
 
-def _suspended(facts: Facts) -> Wait:
+def _report_suspension(facts: Facts) -> Wait:
     running = facts.obsolete
     note = f"; the previous task {running[0].id} is still running" if running else ""
     return Wait(reasons.SUSPENDED, f"spec.suspend is true, so nothing is submitted{note}")
 
 
-def _stop(run: Run, facts: Facts) -> Verdict[Action]:
+def _stop_obsolete_run(run: Run, facts: Facts) -> Verdict[Action]:
     """Return the next step in stopping an obsolete run."""
     kind = "supervisor" if run.type in STREAMING else "task"
     age = seconds_since(run.stopping_at, facts.now)
@@ -121,15 +121,15 @@ def submitted(facts: Facts) -> Verdict[Action]:
         return Met()
     if run.state == "Submitting":
         if facts.is_batch_suspended:
-            return _suspended(facts)
+            return _report_suspension(facts)
         return Act(Submit(run.id), "", f"submitting {run.id}")
     if facts.previous_spec and not facts.resubmit_error:
         return Act(PutBack(run.id), "", f"restoring supervisor {run.id}")
     change = suspension(facts)  # spec.suspend also applies to a supervisor whose update failed
-    return change if isinstance(change, Act) else _rejection(run, facts)
+    return change if isinstance(change, Act) else _report_rejection(run, facts)
 
 
-def _rejection(run: Run, facts: Facts) -> Wait | Stuck:
+def _report_rejection(run: Run, facts: Facts) -> Wait | Stuck:
     """Explain why Druid did not accept a submission."""
     cause = f"Druid: {run.error}"
     if fault := permanent_failure(run.error):
@@ -138,7 +138,7 @@ def _rejection(run: Run, facts: Facts) -> Wait | Stuck:
         note = (
             "; the previous supervisor is not running"
             if facts.previous_spec
-            else _still_running(facts)
+            else _describe_running_supervisor(facts)
         )
         text = f"the submission failed and will be retried{note}. {cause}"
         delay = max(IMMEDIATE_RECHECK, retry_delay(run.submitted_at, run.tried_at, facts.now))
@@ -146,7 +146,7 @@ def _rejection(run: Run, facts: Facts) -> Wait | Stuck:
     if facts.previous_spec:
         lost = f"supervisor {run.id} stopped and could not be restored"
         return Stuck(reasons.SUPERVISOR_LOST, f"{lost} after Druid rejected the update. {cause}")
-    running = _still_running(facts)
+    running = _describe_running_supervisor(facts)
     is_update = run.type in STREAMING and run.number > 1
     if is_update and not running:
         lost = f"supervisor {run.id} was terminated outside Kubernetes"
@@ -165,7 +165,7 @@ def _rejection(run: Run, facts: Facts) -> Wait | Stuck:
     )
 
 
-def _still_running(facts: Facts) -> str:
+def _describe_running_supervisor(facts: Facts) -> str:
     """Return a clause that names the supervisor that outlived a rejected update, if any."""
     if facts.supervisor is None:
         return ""

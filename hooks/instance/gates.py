@@ -41,7 +41,7 @@ _ALL_TABLES = "GRANT ALL ON ALL TABLES IN SCHEMA {} TO <admin role>"
 """Grants the admin role the registry's tables."""
 
 
-def _reason(error: EffectError) -> str:
+def _connection_failure_reason(error: EffectError) -> str:
     """Return the condition reason for a failed connection."""
     if isinstance(error, Refused):
         return AUTHENTICATION_FAILED
@@ -63,11 +63,11 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
     certificate = facts.certificate
     endpoint = facts.spec.endpoint
     if isinstance(certificate, EffectError):
-        failed = Wait.on(certificate, reason=_reason(certificate))
+        failed = Wait.on(certificate, reason=_connection_failure_reason(certificate))
         return replace(failed, remedy=Remedy.INSPECT_CERTIFICATE)
     if endpoint.ssl_mode != "verify-full" or certificate is None:
         return Met()
-    missing = _uncovered(certificate, endpoint.host, endpoint.hostaddr)
+    missing = _names_missing_from_certificate(certificate, endpoint.host, endpoint.hostaddr)
     if missing:
         managed = 'on a managed server set spec.endpoint.hostaddr to "0.0.0.0"; on your own '
         alternative = managed if certificate.covers_host else ""
@@ -81,7 +81,9 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
     return Met()
 
 
-def _uncovered(certificate: CertificateNames, host: str, hostaddr: str) -> list[str]:
+def _names_missing_from_certificate(
+    certificate: CertificateNames, host: str, hostaddr: str
+) -> list[str]:
     missing = [] if certificate.covers_host else [f"DNS name {host}"]
     return missing if certificate.covers_hostaddr else [*missing, f"IP address {hostaddr}"]
 
@@ -93,16 +95,16 @@ def logged_in(facts: Facts) -> Verdict[Action]:
         return Stuck(INVALID_SPEC, f"spec.endpoint: {server.detail}")
     if isinstance(server, EffectError):
         if server.code == LOGIN_REJECTED:
-            return _rejected(facts, server)
+            return _report_rejected_login(facts, server)
         if isinstance(server, NotByPassword):
-            return _not_by_password(facts, server)
-        return Wait.on(server, reason=_reason(server))
+            return _report_external_authentication(facts, server)
+        return Wait.on(server, reason=_connection_failure_reason(server))
     if server is None:
         return Wait(RECONCILING, "the server was not contacted", evidence=Evidence.NONE)
-    return _server_state(server)
+    return _check_server_is_usable(server)
 
 
-def _rejected(facts: Facts, error: EffectError) -> Wait:
+def _report_rejected_login(facts: Facts, error: EffectError) -> Wait:
     """Report a rejected login, and a trailing newline that an editor or echo may have added."""
     text = f"spec.adminCredentialRef: {error}"
     if isinstance(facts.credentials, Credentials):
@@ -114,7 +116,7 @@ def _rejected(facts: Facts, error: EffectError) -> Wait:
     return Wait(AUTHENTICATION_FAILED, text, evidence=Evidence.OBSTACLE, remedy=remedy)
 
 
-def _not_by_password(facts: Facts, error: EffectError) -> Wait:
+def _report_external_authentication(facts: Facts, error: EffectError) -> Wait:
     """Report external authentication, and its cause on Amazon RDS."""
     alternative = (
         "" if facts.spec.endpoint.ssl_mode == "verify-full" else ", or sslMode to verify-full"
@@ -127,7 +129,7 @@ def _not_by_password(facts: Facts, error: EffectError) -> Wait:
     )
 
 
-def _server_state(server: ServerInfo) -> Verdict[Action]:
+def _check_server_is_usable(server: ServerInfo) -> Verdict[Action]:
     if server.standby:
         message = "the server is a standby: point spec.endpoint at the primary"
         return Wait(DEPENDENCY_UNAVAILABLE, message, remedy=Remedy.EDIT)
@@ -148,7 +150,10 @@ def privileges_sufficient(facts: Facts) -> Verdict[Action]:
     assert isinstance(server, ServerInfo)  # noqa: S101  guaranteed by the order of the gates
     if server.superuser:
         return Met()
-    missing = [*_missing_attributes(server), *_missing_grants(server, facts.spec.endpoint.database)]
+    missing = [
+        *_statements_for_missing_attributes(server),
+        *_statements_for_missing_grants(server, facts.spec.endpoint.database),
+    ]
     if missing:
         statements = "; ".join(missing)
         if server.registry_schema and not server.registry_creatable:
@@ -159,7 +164,7 @@ def privileges_sufficient(facts: Facts) -> Verdict[Action]:
     return Met()
 
 
-def _missing_attributes(server: ServerInfo) -> list[str]:
+def _statements_for_missing_attributes(server: ServerInfo) -> list[str]:
     inherits = server.inherit or server.version_num >= ROLE_MEMBERSHIP_OPTIONS
     lacking = [
         attribute
@@ -173,7 +178,7 @@ def _missing_attributes(server: ServerInfo) -> list[str]:
     return [f"ALTER ROLE <admin role> {' '.join(lacking)}"] if lacking else []
 
 
-def _missing_grants(server: ServerInfo, database: str) -> list[str]:
+def _statements_for_missing_grants(server: ServerInfo, database: str) -> list[str]:
     if server.registry_creatable:
         return []
     schema = server.registry_schema

@@ -100,7 +100,7 @@ def _keeps_role(facts: LoginDeletion) -> bool:
     )
 
 
-def _removable(facts: LoginDeletion) -> DeletionFacts:
+def _without_kept_role(facts: LoginDeletion) -> DeletionFacts:
     """Hide a role that must stay, and its row. It is disabled, and its deletion is recorded."""
     return replace(facts.account, server=UNREAD) if _keeps_role(facts) else facts.account
 
@@ -111,6 +111,6 @@ DELETION_GATES: tuple[Gate[LoginDeletion, Removal], ...] = (
     Gate("DeletionRecorded", deletion_recorded, reasons=REASONS),
     *(gate.on(attrgetter("account")) for gate in DISABLE),
     Gate("PrivilegesRevoked", privileges_revoked, reasons=REASONS),
-    *(gate.on(_removable) for gate in REMOVE),
+    *(gate.on(_without_kept_role) for gate in REMOVE),
 )
 KEEPS_CHILD = frozenset({KNOWN, "RoleVerified", "DeletionRecorded"})

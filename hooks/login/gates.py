@@ -38,7 +38,7 @@ def tenant_found(facts: LoginFacts) -> Verdict[Provision]:
         return Wait.on(facts.tenant, reason=DEPENDENCY_UNAVAILABLE)
     if facts.tenant is not None and not manifests.deleting(facts.tenant):
         return Met()
-    return _not_ready(
+    return _wait_for_tenant(
         f"PostgreSQLTenant {facts.spec.tenant} does not exist in this namespace, or is being"
         " deleted: create it, or recreate this PostgreSQLLogin if spec.tenantRef is wrong",
         grace=instance_gate.APPLY_SECONDS,
@@ -63,12 +63,12 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     if facts.tenant_row is ABSENT or not facts.owner.was_enabled or facts.owner.state != "managed":
         failed = isinstance(facts.tenant, dict) and report.has_failed(facts.tenant)
         grace = 0 if failed else instance_gate.PROGRESS_SECONDS
-        return _not_ready(f"{tenant} has no database yet: see its status", grace=grace)
+        return _wait_for_tenant(f"{tenant} has no database yet: see its status", grace=grace)
     database = facts.account.server.database
     if database is None:
-        return _not_ready(f"the database of {tenant} was dropped or renamed: see its status")
+        return _wait_for_tenant(f"the database of {tenant} was dropped or renamed: see its status")
     if (database.oid, database.owner_oid) != (facts.owner.database_oid, facts.owner.role_oid):
-        return _not_ready(f"the database of {tenant} is not the recorded one: see its status")
+        return _wait_for_tenant(f"the database of {tenant} is not the recorded one: see its status")
     return Met()
 
 
@@ -79,7 +79,7 @@ def owns_database(facts: LoginFacts) -> bool:
     )
 
 
-def _not_ready(message: str, *, grace: float = 0) -> Wait:
+def _wait_for_tenant(message: str, *, grace: float = 0) -> Wait:
     return Wait(
         TENANT_NOT_READY,
         f"{message}. An existing Secret is kept",

@@ -83,7 +83,7 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
     """The registry has a row for this PostgreSQLLogin, and it matches the spec."""
     server = facts.server
     credential = facts.credential
-    conflict = _conflict(facts)
+    conflict = _report_conflicting_row(facts)
     before = registration.previous_instance(facts)
     if before is not None:
         moved = f"the role is on PostgreSQLInstance {before}, and the Tenant is on another one now:"
@@ -108,7 +108,7 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
     )
 
 
-def _conflict(facts: AccountFacts) -> Stuck | None:
+def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     for row in facts.server.conflicts:
         visible = row.namespace == facts.spec.identity.namespace
         who = f"PostgreSQLLogin {row.name}" if visible else "another PostgreSQLLogin"

@@ -38,15 +38,15 @@ def urgent(facts: LoginFacts) -> Iterator[Act[Provision]]:
     """Yield the password change and the revocations, which no other problem may delay."""
     yield from role.password_change(facts)
     if facts.is_verified:
-        yield from _revocations(facts)
+        yield from _revoke_excess(facts)
 
 
-def _revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
-    yield from _membership_revocations(facts)
-    yield from _privilege_revocations(facts)
+def _revoke_excess(facts: LoginFacts) -> Iterator[Act[Provision]]:
+    yield from _revoke_memberships(facts)
+    yield from _revoke_privileges(facts)
 
 
-def _membership_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
+def _revoke_memberships(facts: LoginFacts) -> Iterator[Act[Provision]]:
     """Yield the actions that keep the Tenant's role from inheriting the login's."""
     if isinstance(facts.inherited, EffectError):
         return
@@ -57,7 +57,7 @@ def _membership_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
             yield Act(RevokeMembership(each, owner), PROVISIONING_FAILED, message)
 
 
-def _privilege_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
+def _revoke_privileges(facts: LoginFacts) -> Iterator[Act[Provision]]:
     """Yield the action that revokes what exceeds the spec, if one is needed."""
     row = facts.account.row
     owner = facts.owner
@@ -69,7 +69,7 @@ def _privilege_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
         yield _set_access(facts)
     # ReadWrite includes every privilege of a list, except those on functions.
     elif access.is_authoritative or (access.manages_functions and is_new_level):
-        default, existing = _pending(facts, plan.revoke_excess())
+        default, existing = _first_pending_statements(facts, plan.revoke_excess())
         if default or existing:
             is_change = bool(default) or is_new_level
             revoke = RevokeUnlisted(row, access, owner, default or existing, is_change)
@@ -78,7 +78,7 @@ def _privilege_revocations(facts: LoginFacts) -> Iterator[Act[Provision]]:
         yield Act(NarrowPrivileges(row.role, access, owner), PROVISIONING_FAILED, message)
 
 
-def _pending(facts: LoginFacts, planner: plan.Planner) -> tuple[str, str]:
+def _first_pending_statements(facts: LoginFacts, planner: plan.Planner) -> tuple[str, str]:
     """Return the first statement for default privileges and for existing objects, if any."""
     privileges = facts.privileges
     if not isinstance(privileges, Privileges):
@@ -93,16 +93,16 @@ def _first_statement(steps: Iterator[plan.Step]) -> str:
 
 
 def _set_access(facts: LoginFacts) -> Act[Provision]:
-    return _granting(facts, GiveRights(facts.account.row, facts.access, facts.owner))
+    return _request_grant(facts, GiveRights(facts.account.row, facts.access, facts.owner))
 
 
-def _granting(facts: LoginFacts, action: Provision) -> Act[Provision]:
+def _request_grant(facts: LoginFacts, action: Provision) -> Act[Provision]:
     row = facts.account.row
     message = f"granting role {row.role!r} its privileges in database {row.database!r}"
     return Act(action, PROVISIONING_FAILED, message)
 
 
-def _records(facts: LoginFacts) -> Iterator[Act[Provision]]:
+def _record_function_grants(facts: LoginFacts) -> Iterator[Act[Provision]]:
     """Yield what the registry must have before a function is granted."""
     row = facts.account.row
     if facts.access.manages_functions and not row.had_function_grants:
@@ -114,17 +114,17 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     """The privileges of spec.access were granted, and the default privileges are no wider."""
     row = facts.account.row
     access = facts.access
-    for action in (*_revocations(facts), *_records(facts)):
+    for action in (*_revoke_excess(facts), *_record_function_grants(facts)):
         return action
     is_recorded = row.access == access.name and row.rights_in == facts.owner.database_oid
     if not (row.was_enabled and is_recorded):
         return _set_access(facts)
     if access.is_authoritative:
-        default, existing = _pending(facts, plan.grant_missing())
+        default, existing = _first_pending_statements(facts, plan.grant_missing())
         if default:  # open transactions do not see a new default, and must be waited for
             return _set_access(facts)
         if existing:
-            return _granting(facts, GrantListed(row.role, access, facts.owner, existing))
+            return _request_grant(facts, GrantListed(row.role, access, facts.owner, existing))
     # The token is the row's revision, which the action changes. So a request is handled once, even
     # if the annotation stays or the status is lost.
     if facts.revision and facts.spec.options.reapply_privileges == facts.revision:

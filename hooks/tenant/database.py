@@ -29,7 +29,7 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
     row = account.row
     database = account.server.database
     if database is None:
-        return _missing(account, facts.spec.options.database_locale)
+        return _create_or_report_missing_database(account, facts.spec.options.database_locale)
     is_recorded = database.oid == row.database_oid
     is_owned = database.owner_oid == row.role_oid
     if is_recorded and not is_owned:
@@ -42,10 +42,14 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
             f"database {row.database!r} is not the one that was created for this Tenant, or has"
             f" another owner{', and PUBLIC can connect to it' if is_open else ''}:"
         )
-    return _state(database, row) or _open(facts) or _contents(facts, database)
+    return (
+        _check_database_flags(database, row)
+        or _enable_owner_login(facts)
+        or _check_contents(facts, database)
+    )
 
 
-def _contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:
+def _check_contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:
     """Create schemas first: extensions are installed in public, which may be one of them."""
     verdict = missing_schemas(facts) or extensions_installed(facts)
     if isinstance(verdict, Met):
@@ -60,7 +64,9 @@ def _contents(facts: TenantFacts, database: Database) -> Verdict[Provision]:
     return Met("; ".join(filter(None, (note, verdict.note))))
 
 
-def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
+def _create_or_report_missing_database(
+    facts: AccountFacts, locale: locales.Locale
+) -> Verdict[Provision]:
     name = facts.row.database
     renamed = facts.server.renamed_database
     if facts.row.database_oid is None:
@@ -72,7 +78,7 @@ def _missing(facts: AccountFacts, locale: locales.Locale) -> Verdict[Provision]:
     return facts.spec.recovery.data_lost.conflict(f"database {name!r} was dropped: restore it; or")
 
 
-def _state(database: Database, row: Row) -> Verdict[Provision] | None:
+def _check_database_flags(database: Database, row: Row) -> Verdict[Provision] | None:
     name = row.database
     if database.connection_limit == _INVALID:
         problem = f"database {name!r} is invalid after an interrupted DROP DATABASE"
@@ -93,7 +99,7 @@ def _state(database: Database, row: Row) -> Verdict[Provision] | None:
     return None
 
 
-def _open(facts: TenantFacts) -> Verdict[Provision] | None:
+def _enable_owner_login(facts: TenantFacts) -> Verdict[Provision] | None:
     """Grant LOGIN last: once the owner can log in, the admin role must stay out of the database."""
     row = facts.account.row
     if row.was_enabled:

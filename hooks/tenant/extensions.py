@@ -63,14 +63,14 @@ def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
         return Wait.on(error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
     present = row.extensions if probe is UNREAD else probe.extensions
     if not wanted <= present:
-        return _install(facts, present)
+        return _install_missing_extensions(facts, present)
     if wanted != row.extensions:
         record = RecordExtensions(row.uid, wanted)
         return Act(record, PROVISIONING_FAILED, "recording the installed extensions")
     return Met()
 
 
-def _install(facts: TenantFacts, present: frozenset[str]) -> Verdict[Provision]:
+def _install_missing_extensions(facts: TenantFacts, present: frozenset[str]) -> Verdict[Provision]:
     """Install what the owner can, and then report the first extension that needs a superuser."""
     database = facts.account.row.database
     missing = [name for name in facts.spec.extensions_in_order if name not in present]

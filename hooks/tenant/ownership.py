@@ -24,13 +24,13 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
     """The registry has a row for this Tenant, and it matches the spec."""
     account = with_adoption_advice(facts)
     before = registration.previous_instance(account)
-    conflict = _conflict(account)
+    conflict = _report_conflicting_row(account)
     if before is not None:
         problem = f"spec.instanceRef was {before!r} when the names were recorded and cannot change"
         return Stuck(IMMUTABLE_FIELD, f"{problem}: set it back")
     if account.server.row is None:
         return registration.register(
-            account, conflict=conflict, unmanaged=_unregistered_conflict(account)
+            account, conflict=conflict, unmanaged=_report_unmanaged_objects(account)
         )
     changes = registration.changed_names(account)
     if removed := ", ".join(sorted(facts.installed - facts.spec.extensions)):
@@ -63,7 +63,7 @@ def owns_database(facts: TenantFacts) -> bool:
     )
 
 
-def _conflict(facts: AccountFacts) -> Stuck | None:
+def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     """Report a row that claims one of the names. A Tenant of another namespace is not named."""
     if not facts.server.conflicts:
         return None
@@ -75,7 +75,7 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
         who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
         problem = f"is registered for {who}"
         if row != retained_row(facts):
-            message = f"{_claimed(spec, row)} {problem}: choose another name"
+            message = f"{_describe_claimed_name(spec, row)} {problem}: choose another name"
             return Stuck(CONFLICT, message, Remedy.EDIT)
     elif row.state == "unmanaged":
         problem = "was retained by a previous Tenant of this name"
@@ -84,7 +84,9 @@ def _conflict(facts: AccountFacts) -> Stuck | None:
     elif facts.previous.provisioned:
         problem = "is now registered for another Tenant of this name, possibly in another cluster"
         instead = "deleting this Tenant drops nothing"
-    return spec.recovery.row_lost.conflict(f"{_claimed(spec, row)} {problem}: {instead}; or")
+    return spec.recovery.row_lost.conflict(
+        f"{_describe_claimed_name(spec, row)} {problem}: {instead}; or"
+    )
 
 
 def _blocking_row(facts: AccountFacts) -> Row:
@@ -96,7 +98,7 @@ def _blocking_row(facts: AccountFacts) -> Row:
     return next(others, facts.server.conflicts[0])
 
 
-def _claimed(spec: AccountSpec, row: Row) -> str:
+def _describe_claimed_name(spec: AccountSpec, row: Row) -> str:
     if row.role == spec.role and row.database != spec.database:
         return f"role {row.role!r}"
     if row.secret_name == spec.secret_name and row.database != spec.database:
@@ -104,7 +106,7 @@ def _claimed(spec: AccountSpec, row: Row) -> str:
     return f"database {row.database!r}"
 
 
-def _unregistered_conflict(facts: AccountFacts) -> Stuck | None:
+def _report_unmanaged_objects(facts: AccountFacts) -> Stuck | None:
     if facts.server.database is None and facts.server.role is None:
         return None
     what = "role" if facts.server.database is None else "database"

@@ -36,7 +36,7 @@ def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
         return Met()
     if isinstance(schemas, Found):
         foreign = [name for name, is_own in schemas.value.items() if not is_own]
-        return Met(_other_owner(account, foreign))
+        return Met(_warn_of_other_owner(account, foreign))
     # The application may be using all connections of its limit.
     is_published = account.previous.was_published or account.secrets.stamp
     if is_published and (schemas is UNREAD or isinstance(schemas, LimitReached)):
@@ -47,7 +47,7 @@ def schemas_verified(facts: TenantFacts) -> Verdict[Provision]:
     return Wait(RECONCILING, "the schemas have not been read yet")
 
 
-def _other_owner(facts: AccountFacts, names: list[str]) -> str:
+def _warn_of_other_owner(facts: AccountFacts, names: list[str]) -> str:
     if not names:
         return ""
     role = quote(facts.row.role)

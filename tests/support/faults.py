@@ -60,7 +60,7 @@ READS = frozenset(
         "explaining_connection_limits",
         "needs_no_preparation",
         "read",
-        "named",
+        "detect_product_and_reword",
         # Druid
         "task",
         "payload",

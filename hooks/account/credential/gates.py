@@ -28,14 +28,14 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
     credential = facts.credential
     row = facts.row
     if isinstance(credential, EffectError):
-        return _unread(facts, credential)
+        return _check_unread_credential(facts, credential)
     if credential is None:
         if row.role_oid is not None:
-            return _lost(facts, "was not found")
+            return _report_lost_credential(facts, "was not found")
         reserve = ReserveCredential(row.kv_path, row.instance_name, row.instance_uid)
         return Act(reserve, DEPENDENCY_UNAVAILABLE, "reserving the credential's path")
     if facts.spec.identity.owns(credential):
-        return _content(facts, credential)
+        return _check_stored_version(facts, credential)
     if row.role_oid is not None or not is_unused(facts, credential):
         return foreign_credential(facts)
     before = credential.owner["tenant-uid"]
@@ -43,9 +43,9 @@ def credential_stored(facts: AccountFacts) -> Verdict[Provision]:
     return Act(take, DEPENDENCY_UNAVAILABLE, "taking over the credential")
 
 
-def _unread(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
+def _check_unread_credential(facts: AccountFacts, error: EffectError) -> Verdict[Provision]:
     if isinstance(facts.credential_finding, Outdated):
-        return _outdated(facts)
+        return _report_restored_vault(facts)
     if isinstance(error, Misconfigured) or not is_serving(facts):
         return Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
     # An outage may end by itself, so it is a warning only if a new password is known to wait.
@@ -59,7 +59,7 @@ def unreadable(error: EffectError) -> str:
     return f"the credential cannot be read: {error}"
 
 
-def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provision]:
+def _check_stored_version(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provision]:
     row = facts.row
     accepted = (row.role,) if row.role_oid is None else row.usernames
     if credential.credentials is not None and credential.credentials.username in accepted:
@@ -72,7 +72,7 @@ def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provi
         store = StoreCredential(row.kv_path, row.role, credential.version)
         return Act(store, DEPENDENCY_UNAVAILABLE, "storing the credential")
     if credential.lost or credential.version == 0:
-        return _lost(facts, "was deleted or destroyed")
+        return _report_lost_credential(facts, "was deleted or destroyed")
     return Stuck(
         CONFLICT,
         f"the credential at {row.kv_path} was overwritten: it must hold username {row.role!r} and a"
@@ -80,12 +80,12 @@ def _content(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provi
     )
 
 
-def _lost(facts: AccountFacts, what: str) -> Stuck:
+def _report_lost_credential(facts: AccountFacts, what: str) -> Stuck:
     problem = f"the credential at {facts.row.kv_path} {what}: restore it in OpenBao; or"
     return facts.spec.recovery.credential_lost.conflict(problem)
 
 
-def _outdated(facts: AccountFacts) -> Stuck:
+def _report_restored_vault(facts: AccountFacts) -> Stuck:
     path = facts.spec.kv_path
     problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
     # A locked role rejects the current password too.
@@ -162,7 +162,7 @@ class TakeOverCredential:
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         owner = facts.spec.identity.owner(self.instance, self.instance_uid)
         session.services.credentials.reassign(self.path, owner, was=self.old)
-        return _with_stored(facts, session.services.credentials.read(self.path))
+        return _with_stored_credential(facts, session.services.credentials.read(self.path))
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,7 +175,9 @@ class ReserveCredential:
 
     def __call__(self, facts: AccountFacts, session: AccountSession) -> AccountFacts:
         owner = facts.spec.identity.owner(self.instance, self.instance_uid)
-        return _with_stored(facts, session.services.credentials.reserve(self.path, owner))
+        return _with_stored_credential(
+            facts, session.services.credentials.reserve(self.path, owner)
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,10 +192,10 @@ class StoreCredential:
         store = session.services.credentials
         written = store.store(self.path, generate(self.username), after=self.after)
         owner = facts.credential.owner if isinstance(facts.credential, StoredCredential) else {}
-        return _with_stored(facts, replace(written, owner=owner))
+        return _with_stored_credential(facts, replace(written, owner=owner))
 
 
-def _with_stored(facts: AccountFacts, stored: StoredCredential | None) -> AccountFacts:
+def _with_stored_credential(facts: AccountFacts, stored: StoredCredential | None) -> AccountFacts:
     return replace(facts, vault=replace(facts.vault, newest=stored))
 
 

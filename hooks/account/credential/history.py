@@ -66,7 +66,7 @@ def read_history(
 def _is_revoked(current: StoredCredential, row: Row, store: CredentialStore) -> bool:
     """Return whether a version has a password from before the last revocation."""
     stamp = row.rotation.revoked_before
-    if current.credentials is None or not current.differs_from(stamp):
+    if current.credentials is None or not current.has_displaced(stamp):
         return False
     return any(
         each.password == current.credentials.password

@@ -69,7 +69,7 @@ def register(
     for row in facts.server.conflicts:
         if identity.has_name_of(row) and row.role_oid is None and row.database_oid is None:
             return Act(DiscardRow(row.uid), PROVISIONING_FAILED, "removing an unused registry row")
-    return conflict or _credential_conflict(facts) or unmanaged or insert(facts)
+    return conflict or _check_vault_path_is_free(facts) or unmanaged or insert(facts)
 
 
 def insert(facts: AccountFacts) -> Verdict[Provision]:
@@ -86,7 +86,7 @@ def insert(facts: AccountFacts) -> Verdict[Provision]:
     return obstacle or Act(action, PROVISIONING_FAILED, "recording the names in the registry")
 
 
-def _credential_conflict(facts: AccountFacts) -> Stuck | Wait | None:
+def _check_vault_path_is_free(facts: AccountFacts) -> Stuck | Wait | None:
     credential = facts.credential
     spec = facts.spec
     if isinstance(credential, EffectError):
@@ -122,7 +122,7 @@ def verify(
             " restore the previous OPENBAO_BASE_PATH",
         )
     if changes:
-        return _edited(facts, conflict, changes)
+        return _record_or_refuse_new_names(facts, conflict, changes)
     if row.state == "unmanaged":
         doing = "marking the registry row as managed"
         return deleted(facts) or Act(ReviveRow(row.uid), PROVISIONING_FAILED, doing)
@@ -140,7 +140,7 @@ def changed_names(facts: AccountFacts, *, database_field: str = names.DATABASE) 
     ]
 
 
-def _edited(
+def _record_or_refuse_new_names(
     facts: AccountFacts, conflict: Stuck | None, changes: Sequence[str]
 ) -> Verdict[Provision]:
     created = (facts.row.role_oid, facts.credential, facts.server.role, facts.secrets.external)

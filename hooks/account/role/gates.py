@@ -42,7 +42,7 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
     role = facts.server.role
     spec = facts.spec
     if role is None:
-        return _missing(facts)
+        return _create_or_report_missing_role(facts)
     if role.oid != row.role_oid:
         return spec.recovery.role_replaced.conflict(
             f"role {row.role!r} is not the one that was created for this {spec.identity.kind.noun}:"
@@ -52,12 +52,12 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
         return spec.recovery.role_replaced.conflict(
             f"role {facts.username!r} is not the one that was created for rotation:"
         )
-    faults = (_fault(facts, name, each) for name, each in roles.items())
+    faults = (_check_role_attributes(facts, name, each) for name, each in roles.items())
     fault = next(filter(None, faults), None)
-    return fault or limits.before_first_login(facts) or _password(facts, role, row)
+    return fault or limits.before_first_login(facts) or _check_password(facts, role, row)
 
 
-def _missing(facts: AccountFacts) -> Verdict[Provision]:
+def _create_or_report_missing_role(facts: AccountFacts) -> Verdict[Provision]:
     name = facts.row.role
     renamed = facts.server.renamed_role
     if facts.row.role_oid is None:
@@ -68,23 +68,25 @@ def _missing(facts: AccountFacts) -> Verdict[Provision]:
     return facts.spec.recovery.data_lost.conflict(f"role {name!r} was dropped: restore it; or")
 
 
-def _fault(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
+def _check_role_attributes(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
     alter = f'ALTER ROLE "{name}"'
     if disallowed := role.attributes - _allowed_attributes(facts):
         names = sorted(disallowed)
         cause = f"has the disallowed attribute {' and '.join(names)}"
-        fix = _run(f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES)
+        fix = _advise_statement(
+            f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES
+        )
     elif role.memberships:
         cause, fix = describe_memberships(role.memberships, name)
     elif not role.can_login and facts.row.was_enabled and name == facts.username:
         cause = "is set to NOLOGIN"
-        fix = _run(f"{alter} LOGIN")
+        fix = _advise_statement(f"{alter} LOGIN")
     elif role.expired:
         cause = "has expired (VALID UNTIL)"
-        fix = _run(f"{alter} VALID UNTIL 'infinity'")
+        fix = _advise_statement(f"{alter} VALID UNTIL 'infinity'")
     elif role.connection_limit == 0:
         cause = "has CONNECTION LIMIT 0"
-        fix = _run(_unlock(facts))
+        fix = _advise_statement(_unlock_statements(facts))
     else:
         return None
     return Stuck(PROVISIONING_FAILED, f"role {name!r} {cause}: {fix}")
@@ -99,7 +101,7 @@ def _allowed_attributes(facts: AccountFacts) -> frozenset[str]:
     return options.allowed_attributes(facts.row.role)
 
 
-def _unlock(facts: AccountFacts) -> str:
+def _unlock_statements(facts: AccountFacts) -> str:
     """Return the statements that lift a limit of 0 from the original role and its slots."""
     current = facts.server.role.connection_limit if facts.server.role else 0
     limit = limits.limit_of(facts) or current or -1
@@ -116,10 +118,12 @@ def describe_memberships(memberships: frozenset[Membership], member: str) -> tup
         for each in shown
     }
     statements = "; ".join(sorted({each.revoke(member) for each in shown}))
-    return f"is a member of {messages.few(names)}", _run(statements, by_admin=bool(revocable))
+    return f"is a member of {messages.few(names)}", _advise_statement(
+        statements, by_admin=bool(revocable)
+    )
 
 
-def _run(statement: str, *, by_admin: bool = True) -> str:
+def _advise_statement(statement: str, *, by_admin: bool = True) -> str:
     return f"{'as the admin role,' if by_admin else 'have a superuser'} run {statement}"
 
 
@@ -144,11 +148,11 @@ def password_changed(done: Iterable[object], after: Observed) -> Event | None:
     return Event(events.PASSWORD_CHANGED, f"Set the stored password on role {role!r}")
 
 
-def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
+def _check_password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     if not role.administered:
         return Act(AdministerRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
     if not isinstance(facts.probes.direct, Refused):
-        return Met(_ineffective_lock(facts))
+        return Met(_warn_of_ineffective_lock(facts))
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
         return Wait.on(
             facts.probes.direct, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}"
@@ -156,7 +160,7 @@ def _password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     return _set_password(facts.username)
 
 
-def _ineffective_lock(facts: AccountFacts) -> str:
+def _warn_of_ineffective_lock(facts: AccountFacts) -> str:
     """Return the warning for NOLOGIN on an original role while applications use a slot."""
     name = facts.row.role
     if facts.username == name or not facts.members.original.is_locked:

@@ -63,7 +63,7 @@ def settings_applied(facts: Observed) -> Verdict[Provision]:
     problems = refusals(account, on_server)
     is_invalid = problems or "role_settings" in options.invalid
     wanted = recorded if is_invalid else options.role_settings or {}
-    changes = _changes(wanted, recorded, on_server)
+    changes = _plan_setting_changes(wanted, recorded, on_server)
     record = wanted if wanted != recorded and on_server.can_record else None
     if changes or record is not None:
         message = f"applying the settings of role {account.row.role!r}"
@@ -72,7 +72,7 @@ def settings_applied(facts: Observed) -> Verdict[Provision]:
     return Met("; ".join(problems if on_server.can_record else [*problems, _NOT_RECORDED]))
 
 
-def _changes(
+def _plan_setting_changes(
     wanted: Settings, recorded: Settings, on_server: FoundSettings
 ) -> dict[str, SettingValue | None]:
     """Return the values to set, and None for each parameter to reset."""

@@ -71,18 +71,20 @@ def repairs(facts: AccountFacts) -> Iterator[Act[Provision]]:
     # An outdated record would retire the role as soon as the credential names another.
     is_listed = name in facts.row.rotation.retired
     if name not in facts.members:  # the server was restored from before the slot existed
-        yield _act(CreateSlot(name), f"creating role {name!r}")
+        yield _request_action(CreateSlot(name), f"creating role {name!r}")
     elif (is_listed or facts.members[name].is_retired) and not revocation.is_pending(facts):
-        yield _act(EnableRole(name), f"enabling role {name!r}, which the credential names")
+        yield _request_action(
+            EnableRole(name), f"enabling role {name!r}, which the credential names"
+        )
     for name, slot in facts.members.slots.items():
         # A limit of 0 is an administrator's lock.
         limit = 0 if slot.role.connection_limit == 0 else original.connection_limit
         linked = slot.is_member and slot.sets_role and slot.role.administered
         if not linked or limit != slot.role.connection_limit:
-            yield _act(LinkSlot(name, limit), f"updating role {name!r}")
+            yield _request_action(LinkSlot(name, limit), f"updating role {name!r}")
 
 
-def _act(action: Provision, message: str) -> Act[Provision]:
+def _request_action(action: Provision, message: str) -> Act[Provision]:
     return Act(action, PROVISIONING_FAILED, message)
 
 
@@ -96,7 +98,7 @@ def _next_username(facts: AccountFacts) -> str | None:
     return second if facts.username == first else first
 
 
-def _previous(facts: AccountFacts) -> dict[str, Member]:
+def _roles_to_retire(facts: AccountFacts) -> dict[str, Member]:
     """Return the roles whose password is no longer published, and not retired yet."""
     staged = stored(facts).staged
     return facts.members.previous(facts.username, staged.username if staged else None)
@@ -122,7 +124,9 @@ def interval_recorded(facts: AccountFacts) -> Verdict[Provision]:
         stamp = version.stamp
     if (since, stamp, interval) == (state.since, state.stamp, state.interval):
         return Met()
-    return _act(RecordInterval(since, stamp, interval), "recording the start of the interval")
+    return _request_action(
+        RecordInterval(since, stamp, interval), "recording the start of the interval"
+    )
 
 
 def slots_usable(facts: AccountFacts) -> Verdict[Provision]:
@@ -147,10 +151,10 @@ def slots_usable(facts: AccountFacts) -> Verdict[Provision]:
 
 def settings_copied(facts: AccountFacts) -> Verdict[Provision]:
     """The slots have the settings of the original role before one of them is published."""
-    return Met() if schedule(facts) is None else _settings(facts)
+    return Met() if schedule(facts) is None else _check_slot_settings(facts)
 
 
-def _settings(facts: AccountFacts) -> Verdict[Provision]:
+def _check_slot_settings(facts: AccountFacts) -> Verdict[Provision]:
     for name, member in facts.members.recorded.items():
         if member.settings is None:
             problem = f"the settings of role {name!r} exceed {MAX_SETTINGS} bytes or are not UTF-8"
@@ -158,7 +162,7 @@ def _settings(facts: AccountFacts) -> Verdict[Provision]:
     role = facts.row.role
     wanted = facts.members.original.settings
     if any(slot.settings != wanted for slot in facts.members.slots.values()):
-        return _act(CopySettings(role), f"copying the settings of {role!r} to its slots")
+        return _request_action(CopySettings(role), f"copying the settings of {role!r} to its slots")
     return Met()
 
 
@@ -166,7 +170,7 @@ def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
     """The previous password is retired after one interval, once no client uses it."""
     if not is_due(facts):
         return Met()
-    for name, member in _previous(facts).items():
+    for name, member in _roles_to_retire(facts).items():
         if name == facts.row.role and schedule(facts) is None:
             continue  # it is about to be published again, and its clients can stay connected
         if member.has_sessions:
@@ -175,7 +179,7 @@ def previous_retired(facts: AccountFacts) -> Verdict[Provision]:
                 f"the previous role {name!r} still has connections: restart the clients that use"
                 " it, so that they reload the Secret",
             )
-        return _act(RetireRole(name), f"retiring role {name!r}")
+        return _request_action(RetireRole(name), f"retiring role {name!r}")
     return Met()
 
 
@@ -206,7 +210,7 @@ def next_role_ready(facts: AccountFacts) -> Verdict[Provision]:
         return Met()
     member = facts.members.get(name)
     if member is None:
-        return _act(CreateSlot(name), f"creating role {name!r}")
+        return _request_action(CreateSlot(name), f"creating role {name!r}")
     if member.is_locked:
         fix = f'if that lock is no longer needed, run ALTER ROLE "{name}" LOGIN'
         return Stuck(BLOCKED, f"an administrator has set role {name!r} to NOLOGIN: {fix}")
@@ -219,11 +223,11 @@ def next_role_ready(facts: AccountFacts) -> Verdict[Provision]:
 def original_republished(facts: AccountFacts) -> Verdict[Provision]:
     """Without a schedule, a password that the original role still has is reused or outlived."""
     role = facts.row.role
-    if schedule(facts) is not None or role not in _previous(facts):
+    if schedule(facts) is not None or role not in _roles_to_retire(facts):
         return Met()
     password = facts.history.original_password
     if isinstance(password, Credentials):
-        return _act(RepublishCredential(role), f"returning to role {role!r}")
+        return _request_action(RepublishCredential(role), f"returning to role {role!r}")
     if is_due(facts):
         return Met()
     waiting = f"returning to role {role!r} when the current interval ends"
@@ -237,15 +241,15 @@ def published(facts: AccountFacts) -> Verdict[Provision]:
     staged = stored(facts).staged
     staged_name = staged.username if staged else None
     if name != staged_name:
-        return _act(StageCredential(name), "staging the next credential")
+        return _request_action(StageCredential(name), "staging the next credential")
     if name is None:
         return Met()
     postponed = client_endpoint.rotation_wait(facts, BLOCKED) if schedule(facts) else None
-    publish = _act(PublishCredential(name), f"rotating to role {name!r}")
-    return _separate_reads(facts) or postponed or publish
+    publish = _request_action(PublishCredential(name), f"rotating to role {name!r}")
+    return _check_credentials_are_read_together(facts) or postponed or publish
 
 
-def _separate_reads(facts: AccountFacts) -> Wait | Stuck | None:
+def _check_credentials_are_read_together(facts: AccountFacts) -> Wait | Stuck | None:
     """Report an ExternalSecret that could combine the username and password of two versions."""
     child = facts.secrets.external
     source = child["spec"] if isinstance(child, dict) else {}
@@ -266,12 +270,12 @@ def slots_dropped(facts: AccountFacts) -> Verdict[Provision]:
     """Without a schedule, the slots are dropped once they are retired."""
     if schedule(facts) is not None:
         return Met()
-    if _previous(facts):
+    if _roles_to_retire(facts):
         return Wait(RECONCILING, "retiring the previous role when the current interval ends")
     slots = facts.members.slots
     unused = tuple(name for name, slot in slots.items() if not slot.is_used_elsewhere)
     if unused or not slots:
-        return _act(DropSlots(unused), "dropping the roles that rotation used")
+        return _request_action(DropSlots(unused), "dropping the roles that rotation used")
     return Stuck(
         BLOCKED,
         f"rotation is off, but {messages.few(map(repr, slots))} cannot be dropped and stays"
@@ -298,6 +302,6 @@ def next_step(facts: AccountFacts) -> Decision[Provision]:
     step = decide(GATES, facts)
     is_waiting = step.action is None and not step.inconclusive and not facts.instance.deleting
     has_clients = any(slot.role.can_login for slot in facts.members.slots.values())
-    if is_waiting and has_clients and isinstance(copy := _settings(facts), Act):
+    if is_waiting and has_clients and isinstance(copy := _check_slot_settings(facts), Act):
         return Decision("", "SettingsCopied", copy)
     return step

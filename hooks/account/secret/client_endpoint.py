@@ -63,7 +63,7 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
         return Met()
     subject = f"annotation {PREFIX}client-endpoint of PostgreSQLInstance {instance.name}"
     if isinstance(probe, Postponed):
-        return _postponed(
+        return _report_postponed_login(
             facts, f"{subject}: {probe.detail}", is_direct=endpoint == instance.endpoint
         )
     reason = DEPENDENCY_UNAVAILABLE
@@ -81,7 +81,9 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
     return Wait(reason, problem, evidence=Evidence.NONE)
 
 
-def _postponed(facts: AccountFacts, message: str, *, is_direct: bool) -> Verdict[Provision]:
+def _report_postponed_login(
+    facts: AccountFacts, message: str, *, is_direct: bool
+) -> Verdict[Provision]:
     """Keep the result of the last login through the pooler, or wait for the first one."""
     before = facts.previous.ready
     has_failed = (before.get("status"), before.get("reason")) == ("False", DEPENDENCY_UNAVAILABLE)

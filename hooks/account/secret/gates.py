@@ -47,11 +47,13 @@ def observed(facts: AccountFacts) -> Verdict[Provision]:
         return Wait.on(facts.secrets.store, reason=DEPENDENCY_UNAVAILABLE)
     if facts.secrets.external is not None:
         return Met()
-    creating = _in_progress(f"creating ExternalSecret {facts.spec.external_secret_name}")
+    creating = _wait_for_external_secrets(
+        f"creating ExternalSecret {facts.spec.external_secret_name}"
+    )
     return replace(creating, overdue=CREDENTIAL_PROJECTION_FAILED)
 
 
-def _in_progress(message: str) -> Wait:
+def _wait_for_external_secrets(message: str) -> Wait:
     return Wait(RECONCILING, message, recheck=GRACE_SECONDS, remedy=Remedy.INSPECT_STORE)
 
 
@@ -132,15 +134,15 @@ def projected(facts: AccountFacts) -> Verdict[Provision]:
         return Wait.on(secret, reason=DEPENDENCY_UNAVAILABLE)
     if facts.has_unverified_version:  # it is not projected, so the login is what fails
         return login_works(facts)
-    fault = _sync_fault(facts, external) or _secret_fault(facts, external, secret)
+    fault = _find_sync_fault(facts, external) or _find_secret_fault(facts, external, secret)
     if fault is None:
         return Met()
     if _is_in_grace_period(facts, external):
-        return _in_progress(fault)
+        return _wait_for_external_secrets(fault)
     return Wait(CREDENTIAL_PROJECTION_FAILED, fault)
 
 
-def _sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
+def _find_sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
     ready = manifests.condition(external, "Ready")
     name = f"ExternalSecret {facts.spec.external_secret_name}"
     store_name = (
@@ -165,7 +167,9 @@ def _sync_fault(facts: AccountFacts, external: Manifest) -> str | None:
     return None
 
 
-def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None) -> str | None:
+def _find_secret_fault(
+    facts: AccountFacts, external: Manifest, secret: Secret | None
+) -> str | None:
     name = f"Secret {facts.spec.secret_name}"
     if secret is None:
         return f"{name} does not exist: External Secrets has not written it"
@@ -175,7 +179,7 @@ def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None
         facts.credential.credentials if isinstance(facts.credential, StoredCredential) else None
     )
     held = secret_credentials(secret)
-    if held is None or (stored is not None and not _is_same(held, stored)):
+    if held is None or (stored is not None and not _is_same_credential(held, stored)):
         return f"{name} does not hold the current credential: waiting for a refresh"
     expected = expected_values(facts.spec, client_endpoint.for_secret(facts), held)
     if any(secret.data.get(key) != value.encode() for key, value in expected.items()):
@@ -183,7 +187,7 @@ def _secret_fault(facts: AccountFacts, external: Manifest, secret: Secret | None
     return None
 
 
-def _is_same(one: Credentials, other: Credentials) -> bool:
+def _is_same_credential(one: Credentials, other: Credentials) -> bool:
     same_password = hmac.compare_digest(one.password.encode(), other.password.encode())
     return same_password and one.username == other.username
 
@@ -228,7 +232,7 @@ def is_serving(facts: AccountFacts) -> bool:
         return False
     if manifests.controller_uid(external) != facts.spec.identity.uid:
         return False
-    fault = _sync_fault(facts, external) or _secret_fault(facts, external, secret)
+    fault = _find_sync_fault(facts, external) or _find_secret_fault(facts, external, secret)
     return not fault and isinstance(facts.probes.direct, SessionInfo | LimitReached)
 
 

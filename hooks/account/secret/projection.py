@@ -106,7 +106,7 @@ def keep(
 
 def _held_back(child: Manifest, credential: StoredCredential) -> Manifest:
     stamp = external_secret.stamp_of(child)
-    if credential.differs_from(stamp):
+    if credential.has_displaced(stamp):
         return external_secret.pinned(child, stamp, credential)
     return child
 

@@ -69,10 +69,11 @@ class StoredCredential:
         """Identify this version; the time is included because a recreated path restarts at 1."""
         return f"v{self.version} {self.created}".strip()
 
-    def differs_from(self, stamp: str) -> bool:
+    def has_displaced(self, stamp: str) -> bool:
         """Return whether this version has taken the place of the stamp's; False for any other text.
 
-        A first version that is not older starts a recreated path, which only an adoption writes.
+        A later write displaces a version, and so does the restore of an earlier one. A first
+        version that is not older starts a recreated path instead, which only an adoption writes.
         """
         if self.version == 1:
             return self.precedes(stamp)
@@ -112,9 +113,9 @@ class CredentialStore:
         self._destroyed: set[str] = set()
         self._reassigned: dict[str, Mapping[str, str]] = {}
 
-    def named(self, text: str) -> str:
-        """Adapt a message to the product that the server runs: OpenBao or Vault."""
-        return self._transport.named(text, self._deadline)
+    def detect_product_and_reword(self, text: str) -> str:
+        """Adapt a message to OpenBao or Vault. Detecting which one runs can take a request."""
+        return self._transport.detect_product_and_reword(text, self._deadline)
 
     def read(self, path: str, *, confirmed: bool = False) -> StoredCredential | None:
         """Read the current version, with one request if it exists and three to confirm absence.

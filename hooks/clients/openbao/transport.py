@@ -122,7 +122,7 @@ class Transport:
         health = self._health = Health.of(body(self.send(request, deadline)))
         return health
 
-    def named(self, text: str, deadline: Deadline) -> str:
+    def detect_product_and_reword(self, text: str, deadline: Deadline) -> str:
         """Replace the product name and CLI command in a message if the server is Vault.
 
         A server that has not responded yet is assumed to be OpenBao.

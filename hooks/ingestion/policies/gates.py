@@ -16,7 +16,7 @@ def policies_written(facts: Facts) -> Verdict[Action]:
     """Changes to retention rules and compaction have been sent to Druid."""
     pending = facts.pending_write
     if pending is None and facts.spec is None:  # a deletion has no later gate to report these
-        return _unresolved(facts) or Met()
+        return _report_unresolved_findings(facts) or Met()
     if pending is None:
         return Met()
     verb = "writing" if pending.hash else "removing"
@@ -31,10 +31,10 @@ def policies_in_sync(facts: Facts) -> Verdict[Action]:
             rules = refusal.kind == "rules"
             reason = reasons.RULES_REJECTED if rules else reasons.COMPACTION_REJECTED
             return Stuck(reason, f"spec.ingestion.{refusal.kind} was rejected: {refusal.error}")
-    return _transient_failure(facts) or _unresolved(facts) or Met()
+    return _wait_for_write_retry(facts) or _report_unresolved_findings(facts) or Met()
 
 
-def _unresolved(facts: Facts) -> Wait | Stuck | None:
+def _report_unresolved_findings(facts: Facts) -> Wait | Stuck | None:
     """Report rules or a compaction config that are not in effect, or a failure to read them."""
     for finding in facts.findings:
         if isinstance(finding, EffectError):
@@ -59,7 +59,7 @@ def _unresolved(facts: Facts) -> Wait | Stuck | None:
     return None
 
 
-def _transient_failure(facts: Facts) -> Wait | None:
+def _wait_for_write_retry(facts: Facts) -> Wait | None:
     """Wait for the retry of a write that failed transiently."""
     refusal = next((refusal for refusal in facts.applied.refusals if refusal.tried_at), None)
     if refusal is None:

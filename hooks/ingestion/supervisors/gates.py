@@ -84,7 +84,7 @@ def healthy(facts: Facts) -> Verdict[Action]:
         return Met() if run.suspended else starting
     if supervisor.suspended:
         return Met()
-    if conflict := _offsets_conflict(facts):
+    if conflict := _report_offsets_conflict(facts):
         return conflict
     if supervisor.has_invalid_spec:
         return Stuck(
@@ -93,14 +93,14 @@ def healthy(facts: Facts) -> Verdict[Action]:
             " status.supervisor.errors, and correct the ingestion spec",
             Remedy.EDIT,
         )
-    if problem := _health_problem(supervisor):
+    if problem := _describe_health_problem(supervisor):
         return Wait(
             reasons.SUPERVISOR_UNHEALTHY, f"supervisor {supervisor.id} {problem}", recheck=30.0
         )
     return starting if supervisor.is_starting else Met()
 
 
-def _health_problem(supervisor: Supervisor) -> str:
+def _describe_health_problem(supervisor: Supervisor) -> str:
     if supervisor.healthy is not False and not (supervisor.is_starting and supervisor.errors):
         return ""
     if streams.lacks_sequence_number(supervisor):
@@ -116,7 +116,7 @@ def _health_problem(supervisor: Supervisor) -> str:
     )
 
 
-def _offsets_conflict(facts: Facts) -> Stuck | Wait | None:
+def _report_offsets_conflict(facts: Facts) -> Stuck | Wait | None:
     """Return the verdict if tasks fail on stored offsets. A failed read does not end the report."""
     offsets = facts.offsets
     if isinstance(offsets, EffectError) and facts.had_offsets_conflict:
@@ -127,7 +127,7 @@ def _offsets_conflict(facts: Facts) -> Stuck | Wait | None:
     return Stuck(
         reasons.OFFSETS_CONFLICT,
         f"supervisor {facts.run.id} cannot publish its rows, because Druid stores the offsets of"
-        f" its previous stream {offsets.stream!r}: {_offsets_fix(facts)}",
+        f" its previous stream {offsets.stream!r}: {_advise_on_offsets(facts)}",
     )
 
 
@@ -150,10 +150,10 @@ def offsets_warning(facts: Facts) -> str:
         )
     if facts.supervisor is not None and not facts.supervisor.topics:
         return f"{cause}, they may conflict with its topics, which it has not found yet"
-    return f"{cause}, its tasks will fail to publish: {_offsets_fix(facts)}"
+    return f"{cause}, its tasks will fail to publish: {_advise_on_offsets(facts)}"
 
 
-def _offsets_fix(facts: Facts) -> str:
+def _advise_on_offsets(facts: Facts) -> str:
     reset = f"/druid/indexer/v1/supervisor/{path_segment(facts.run.id)}/reset"
     return (
         f"return to that stream, or delete the offsets with POST {reset} on the Router. After a"

@@ -30,8 +30,8 @@ def problems(
     facts = tenant.account
     former = draft.former
     if former is not None:
-        yield from _registry(facts, former, instances)
-        yield from _base_path(facts, former, findings)
+        yield from _check_former_row(facts, former, instances)
+        yield from _check_base_path(facts, former, findings)
     owners = {facts.spec.identity.uid, former.uid if former else ""}
     conflicts = [row for row in facts.server.conflicts if row.uid not in owners]
     for row in conflicts:
@@ -42,12 +42,12 @@ def problems(
     if conflicts:  # do not advise changes to another Tenant's role or database
         return
     if draft.steps:
-        yield from _spec(tenant, draft)
+        yield from _check_spec(tenant, draft)
         if isinstance(names_allowed(tenant), Stuck):  # nor to the admin role or its database
             return
-    yield from _renamed(facts) or layout.problems(facts, draft, findings)
-    yield from _password(facts, draft, findings)
-    yield from _extensions(tenant, findings)
+    yield from _check_not_renamed(facts) or layout.problems(facts, draft, findings)
+    yield from _check_password(facts, draft, findings)
+    yield from _check_extensions(tenant, findings)
     yield from access.problems(findings)
     if draft.has_step("imported") and findings.verified and not findings.can_record_salt:
         yield "the registry must be migrated first: see the status of the PostgreSQLInstance"
@@ -65,7 +65,7 @@ def _has_foreign_credential(facts: AccountFacts, draft: Plan, owner_uids: set[st
     return not (draft.has_step("lost") and is_unused(facts, credential))
 
 
-def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
+def _check_former_row(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
     yield from steps.refused_names(facts)
     if former.state == "deleting":
         yield "the database's deletion has begun: let it finish, or delete its registry row"
@@ -76,7 +76,7 @@ def _registry(facts: AccountFacts, former: Row, instances: frozenset[str]) -> It
         )
 
 
-def _base_path(facts: AccountFacts, former: Row, findings: Findings) -> Iterator[str]:
+def _check_base_path(facts: AccountFacts, former: Row, findings: Findings) -> Iterator[str]:
     """Check that the controller can reach the recorded path, which the adoption writes."""
     is_unread = isinstance(findings.previous_credential, EffectError)
     is_elsewhere = former.kv_path != facts.spec.config.kv_path(former.namespace, former.name)
@@ -89,7 +89,7 @@ def _base_path(facts: AccountFacts, former: Row, findings: Findings) -> Iterator
         yield f"the credential at {former.kv_path} was not read: {findings.previous_credential}"
 
 
-def _renamed(facts: AccountFacts) -> list[str]:
+def _check_not_renamed(facts: AccountFacts) -> list[str]:
     """Report a recorded object that was renamed, unless another one has taken its name."""
     spec = facts.spec
     server = facts.server
@@ -104,7 +104,7 @@ def _renamed(facts: AccountFacts) -> list[str]:
     ]
 
 
-def _spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
+def _check_spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
     """Evaluate the gates that a sync passes before it registers a Tenant."""
     verdicts: list[object] = [names_allowed(tenant), extensions_available(tenant)]
     if draft.has_step("imported", "moved"):  # the database is new to this Tenant's name
@@ -114,7 +114,7 @@ def _spec(tenant: TenantFacts, draft: Plan) -> Iterator[str]:
     return (each.message for each in verdicts if isinstance(each, Stuck | Wait))
 
 
-def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
+def _check_password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[str]:
     """Check that the controller can log in, with the supplied password if there is one."""
     name = facts.spec.role
     supplied = findings.choices.password
@@ -126,7 +126,7 @@ def _password(facts: AccountFacts, draft: Plan, findings: Findings) -> Iterator[
     elif challenge is None:
         return
     elif supplied:
-        yield from _supplied_password(name, challenge, findings)
+        yield from _check_supplied_password(name, challenge, findings)
     elif challenge.method == "md5" and not draft.has_step("imported"):  # an import replaces it
         yield _md5_problem(name)
 
@@ -138,7 +138,7 @@ def _stored_password(facts: AccountFacts) -> str | None:
     return None
 
 
-def _supplied_password(name: str, challenge: Challenge, findings: Findings) -> Iterator[str]:
+def _check_supplied_password(name: str, challenge: Challenge, findings: Findings) -> Iterator[str]:
     """Yield why the password from --password-stdin was not verified for this role."""
     probe = findings.probe
     if findings.owner and not findings.owner.can_login:
@@ -171,7 +171,7 @@ def _scram_fix(name: str) -> str:
     )
 
 
-def _extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
+def _check_extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
     """Report missing extensions that the owner cannot install; the admin role never connects."""
     if isinstance(findings.probe, SessionInfo) and isinstance(tenant.available, tuple):
         for each in tenant.available:

@@ -81,8 +81,9 @@ def test_messages_name_vault_once_detected(
     fronted: CredentialStore, proxy: HttpServer, path: str
 ) -> None:
     advice = "OpenBao: restore it there: run bao kv rollback"
-    assert fronted.named(advice) == advice
+    assert fronted.detect_product_and_reword(advice) == advice
     proxy.faults.append(Fault(path="/data/", status=503))
     with pytest.raises(Unavailable):
         fronted.read(path)
-    assert fronted.named(advice) == "Vault: restore it there: run vault kv rollback"
+    reworded = fronted.detect_product_and_reword(advice)
+    assert reworded == "Vault: restore it there: run vault kv rollback"
