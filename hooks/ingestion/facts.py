@@ -112,9 +112,14 @@ class Facts:
     written: frozenset[PendingWrite] = frozenset()
 
     @property
+    def is_deleting(self) -> bool:
+        """Whether the object is being deleted, so that nothing is desired any more."""
+        return self.spec is None
+
+    @property
     def current(self) -> Run | None:
         """The run that has the spec's content; None if a new run is needed."""
-        return current(self.runs, self.spec) if self.spec else None
+        return None if self.is_deleting else current(self.runs, self.desired)
 
     @property
     def desired(self) -> Spec:
@@ -132,11 +137,11 @@ class Facts:
     def changed_immutable_field(self) -> str:
         """The immutable field that changed since the first submission; empty for none."""
         for run in self.runs:
-            if self.spec is None or run.state in ("Held", "Rejected"):
+            if self.is_deleting or run.state in ("Held", "Rejected"):
                 continue
-            if run.cluster not in ("", self.spec.connection.druid_cluster):
+            if run.cluster not in ("", self.desired.connection.druid_cluster):
                 return "spec.druidCluster"
-            if run.type not in ("", self.spec.type):
+            if run.type not in ("", self.desired.type):
                 return "spec.ingestion.type"
         return ""
 
@@ -149,15 +154,15 @@ class Facts:
     @property
     def is_batch_suspended(self) -> bool:
         """Whether spec.suspend prevents a batch from being submitted."""
-        return self.spec is not None and self.spec.suspend and not self.spec.streaming
+        return not self.is_deleting and self.desired.suspend and not self.desired.streaming
 
     @property
     def retry_in(self) -> float | None:
         """The seconds until a failed batch is retried; None if it is not."""
         run = self.current
-        if run is None or self.spec is None or self.spec.streaming or self.is_batch_suspended:
+        if run is None or self.is_deleting or self.desired.streaming or self.is_batch_suspended:
             return None
-        return retry_in(run, self.spec, self.now)
+        return retry_in(run, self.desired, self.now)
 
     def should_resubmit(self, run: Run) -> bool:
         """Return whether a rejected run is due for a retry, or its fingerprint has changed."""
@@ -168,7 +173,7 @@ class Facts:
     @property
     def fingerprint(self) -> str:
         """A digest of what, besides the content, could change the outcome of a rejected write."""
-        generation = self.spec.generation if self.spec else 0
+        generation = 0 if self.is_deleting else self.desired.generation
         return (
             self.connection.fingerprint(generation)
             if isinstance(self.connection, ResolvedConnection)
@@ -184,7 +189,7 @@ class Facts:
     def manages_policies(self) -> bool:
         """Whether rules and compaction are reconciled, which needs an accepted run."""
         run = self.current
-        if self.spec is not None and (run is None or not run.accepted):
+        if not self.is_deleting and (run is None or not run.accepted):
             return False
         return is_managed(self.spec, self.applied)
 
@@ -210,5 +215,5 @@ class Facts:
         """Return a Druid message without secrets, truncated for the status."""
         if isinstance(self.connection, ResolvedConnection) and self.connection.credentials:
             text = text.replace(self.connection.credentials.password, MASK)
-        text = hide(text, self.spec.document) if self.spec else text
+        text = text if self.is_deleting else hide(text, self.desired.document)
         return text.encode(errors="replace")[:MAX_MESSAGE_BYTES].decode(errors="ignore")

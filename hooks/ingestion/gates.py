@@ -30,7 +30,7 @@ _STREAM_CHANGE_ERRORS = ("Update of the input source stream", "Cannot update sup
 
 def no_other_controller(facts: Facts) -> Verdict[Action]:
     """No other controller manages this object."""
-    if facts.spec is None or not facts.spec.is_operator_managed:
+    if facts.is_deleting or not facts.desired.is_operator_managed:
         return Met()
     return Stuck(
         reasons.OTHER_CONTROLLER,
@@ -209,9 +209,9 @@ DELETION: tuple[Gate[Facts, Action], ...] = (
 
 def of(facts: Facts) -> tuple[Gate[Facts, Action], ...]:
     """Return the gates that apply to this object."""
-    if facts.spec is None:
+    if facts.is_deleting:
         return DELETION
-    return STREAM if facts.spec.streaming else BATCH
+    return STREAM if facts.desired.streaming else BATCH
 
 
 def evaluate(facts: Facts) -> Decision[Action]:

@@ -163,7 +163,7 @@ def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Respons
     decision = result.decision
     updated = status.build(facts, decision, parent)
     if isinstance(decision.verdict, Met):
-        return Response(updated, finalized=facts.spec is None)
+        return Response(updated, finalized=facts.is_deleting)
     return Response(updated, recheck=seconds_until_recheck(decision, updated, facts.now))
 
 

@@ -160,7 +160,7 @@ class Reader:
         if target is None:
             return Fault(INVALID_SPEC, "spec.druidCluster, spec.auth or spec.tls is invalid")
         clusters = [run.cluster for run in facts.obsolete if run.cluster]
-        if facts.spec is None and clusters:
+        if facts.is_deleting and clusters:
             target = target.model_copy(update={"druid_cluster": clusters[0]})
         related = self.request.related
         kubernetes = self.services.kubernetes
@@ -170,7 +170,7 @@ class Reader:
         """Read the Namespace if an appending batch has yet to be submitted, and RBAC allows it."""
         run = facts.current
         is_submitted = run is not None and run.accepted
-        if facts.spec is None or not facts.spec.appends or is_submitted:
+        if facts.is_deleting or not facts.desired.appends or is_submitted:
             return None
         try:
             return self.services.kubernetes.get(NAMESPACES, facts.owner.namespace)
@@ -180,10 +180,10 @@ class Reader:
 
 def read_druid(facts: Facts, druid: Cluster) -> Facts:
     """Read the object's tasks or supervisors; a failure is returned in `druid_error`."""
-    if facts.spec is None:
+    if facts.is_deleting:
         is_supervisor = any(run.type in STREAMING for run in facts.runs)
     else:
-        is_supervisor = facts.spec.streaming
+        is_supervisor = facts.desired.streaming
     observe = supervisors.observe if is_supervisor else tasks.observe
     cleared = replace(
         facts,
@@ -212,17 +212,16 @@ def is_generation_submitted(parent: Manifest) -> bool:
 
 def _is_blocked(facts: Facts) -> bool:
     """Return whether another controller manages the object, or an immutable field changed."""
-    has_other_controller = facts.spec is not None and facts.spec.is_operator_managed
+    has_other_controller = not facts.is_deleting and facts.desired.is_operator_managed
     return has_other_controller or bool(facts.changed_immutable_field)
 
 
 def _is_idle(facts: Facts) -> bool:
     """Return whether nothing can have changed in Druid and nothing is due to be sent."""
-    spec = facts.spec
     run = facts.current
-    if spec is None:
+    if facts.is_deleting:
         return not facts.obsolete and not facts.manages_policies
-    if spec.streaming or not facts.has_history or facts.obsolete:
+    if facts.desired.streaming or not facts.has_history or facts.obsolete:
         return False
     if run is None:
         return facts.is_batch_suspended

@@ -58,7 +58,7 @@ def build(facts: Facts, decision: Decision[Action], parent: Manifest) -> Manifes
         status["history"] = to_status(facts.runs)
     status["applied"] = facts.applied.to_status() or None
     status |= facts.applied.contents
-    if facts.spec is None:
+    if facts.is_deleting:
         return _complete(status, _deletion_conditions(decision, parent), parent, facts.now)
     status["task"] = _task(facts, previous)
     status[offsets.FIELD] = facts.stored_offsets.to_status()
@@ -84,11 +84,11 @@ def invalid(problem: Invalid, parent: Manifest, now: datetime) -> Manifest:
 def _state(facts: Facts) -> str:
     """Return status.state, the one-word summary for display."""
     run = facts.current or next(iter(facts.runs), None)
-    if facts.spec is None:
+    if facts.is_deleting:
         return "Stopping"
     running = run is not None and run.state == "Running"
     # A suspended supervisor still exists in Druid, whereas a suspended batch has no task.
-    if _is_suspended(facts) and running == facts.spec.streaming:
+    if _is_suspended(facts) and running == facts.desired.streaming:
         return "Suspended"
     if run is not None and run.tried_at:
         return "Submitting"
@@ -98,7 +98,7 @@ def _state(facts: Facts) -> str:
 def _is_suspended(facts: Facts) -> bool | None:
     """Return whether the ingestion is suspended; None if that is unknown."""
     run = facts.current
-    if facts.spec is None or not facts.spec.streaming:
+    if facts.is_deleting or not facts.desired.streaming:
         return facts.is_batch_suspended and (run is None or not run.accepted)
     if facts.supervisor is not None:
         return facts.supervisor.suspended
@@ -110,7 +110,7 @@ def _task(facts: Facts, previous: Manifest) -> Manifest | None:
     run = facts.current
     task = facts.task
     stored = previous.get("task")
-    if facts.spec is None or facts.spec.streaming:
+    if facts.is_deleting or facts.desired.streaming:
         return None
     if run is None or run.state not in _TASK_STATES:
         return stored if isinstance(stored, dict) else None
@@ -220,7 +220,7 @@ def _unchanged(type_: str, parent: Manifest) -> Condition:
 
 def _suspended_condition(facts: Facts, parent: Manifest) -> Condition:
     suspended = _is_suspended(facts)
-    streaming = facts.spec is not None and facts.spec.streaming
+    streaming = not facts.is_deleting and facts.desired.streaming
     if suspended is None:
         return _unchanged(SUSPENSION, parent)
     if suspended:

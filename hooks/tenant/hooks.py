@@ -7,6 +7,7 @@ from functools import partial
 
 from hooks import diagnosis
 from hooks.account.explain import diagnose
+from hooks.account.facts import Provision
 from hooks.account.finalize import Finalizer
 from hooks.account.lock import own_lock
 from hooks.account.reasons import INVALID_SPEC
@@ -19,7 +20,7 @@ from hooks.clients import INSTANCES, TENANTS, Services
 from hooks.clients.parents import live
 from hooks.core import contract
 from hooks.core.contract import Request, Response
-from hooks.core.decision import Stuck, decide
+from hooks.core.decision import Decision, Stuck, decide
 from hooks.core.reconcile import ReconcileResult
 from hooks.diagnosis import Diagnosis
 from hooks.shared import manifests
@@ -75,15 +76,15 @@ class TenantHooks:
             return self._sync.responder(request, services).to_invalid_spec(spec)
         with connect(TENANT, self._config, services) as session:
             is_unfinished = previous.phase in _WITHOUT_DATABASE
-            new = facts.gather_server(spec, previous, session) if is_unfinished else None
-            # A team can apply hundreds of Tenants that are refused, and other teams wait for them.
-            if new and new.row_if_read is None:
-                decision = decide(ADMISSION_GATES, new)
-                if isinstance(decision.verdict, Stuck):
-                    return self._sync.respond(request, ReconcileResult(new, decision), services)
+            on_server = facts.gather_server(spec, previous, session) if is_unfinished else None
+            if on_server is not None and (refusal := _refuse_admission(on_server)):
+                return self._sync.respond(request, ReconcileResult(on_server, refusal), services)
+            can_provision = on_server is not None
             gather = partial(facts.gather, spec, previous, session)
             lock = own_lock(request.parent, session)
-            return self._sync.run(request, session, gather, lock=lock, writes_expected=bool(new))
+            return self._sync.run(
+                request, session, gather, lock=lock, writes_expected=can_provision
+            )
 
     def finalize(self, request: Request, services: Services) -> Response:
         """Apply the deletion policy. A deletion that has begun continues if the policy changes."""
@@ -112,3 +113,14 @@ class TenantHooks:
                 return diagnosis.invalid(INVALID_SPEC, spec)
             observed = facts.gather(spec, status.previous(tenant), session)
             return diagnose(self._sync, observed, tenant, services)
+
+
+def _refuse_admission(on_server: facts.TenantFacts) -> Decision[Provision] | None:
+    """Refuse an unregistered Tenant that the server alone rules out, without a lock or OpenBao.
+
+    A team can apply hundreds of Tenants that are refused, and other teams wait for them.
+    """
+    if on_server.row_if_read is not None:
+        return None
+    decision = decide(ADMISSION_GATES, on_server)
+    return decision if isinstance(decision.verdict, Stuck) else None

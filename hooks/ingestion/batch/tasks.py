@@ -29,16 +29,16 @@ def observe(facts: Facts, druid: Cluster) -> Facts:
     Raises:
         EffectError: a read from Druid failed.
     """
-    spec = facts.spec
     for run in facts.runs:
-        if run.state in ("Held", "Rejected") and spec and not spec.has_hash(run.hash):
+        is_outdated = not facts.is_deleting and not facts.desired.has_hash(run.hash)
+        if is_outdated and run.state in ("Held", "Rejected"):
             facts = facts.with_run(run, None)  # the spec was edited since, and it never ran
     for run in facts.runs:
         if run.is_active:
             facts = _observe_run(run, facts, druid)
     if not facts.generation_submitted or not facts.has_history:
         facts = _find_unrecorded_runs(facts, druid)
-    return facts if spec is None or facts.conflict else _select_run(facts, druid)
+    return facts if facts.is_deleting or facts.conflict else _select_run(facts, druid)
 
 
 def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
@@ -107,7 +107,7 @@ def _without_cause(run: Run) -> str:
 
 def _is_export(facts: Facts) -> bool:
     """Return whether a statement without a datasource writes files, rather than being a SELECT."""
-    query = facts.spec.document.get("query") if facts.spec else None
+    query = None if facts.is_deleting else facts.desired.document.get("query")
     return isinstance(query, str) and first_word(query) in {"INSERT", "REPLACE"}
 
 
@@ -129,7 +129,7 @@ def _find_unrecorded_runs(facts: Facts, druid: Cluster) -> Facts:
     newest = facts.runs[0] if facts.runs else None
     if newest is not None and newest.state == "Submitting":
         return facts
-    template = next_run(facts.runs, facts.spec, facts.now) if facts.spec else newest
+    template = newest if facts.is_deleting else next_run(facts.runs, facts.desired, facts.now)
     if template is None:
         return facts
     first = next_number(facts.runs)

@@ -100,11 +100,10 @@ def previous_fields(status: Manifest) -> dict[str, str]:
 def status_fields(facts: Facts, previous: Manifest, decision: Decision[object]) -> Manifest:
     """Return druid-operator's status fields; the two that the CRD requires are always present."""
     run = facts.current
-    spec = facts.spec
     sent = facts.sent
     verb = "Update" if previous.get("taskId") else "Create"
-    if run is not None and run.accepted and spec is not None:
-        required = {"taskId": run.id, CURRENT_SPEC: _spec_for_status(spec)}
+    if run is not None and run.accepted and not facts.is_deleting:
+        required = {"taskId": run.id, CURRENT_SPEC: _spec_for_status(facts.desired)}
     else:
         required = previous_fields(previous)
     if sent is not None and sent.verb == "ShutDown":

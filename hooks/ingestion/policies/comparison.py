@@ -88,7 +88,7 @@ Finding = PendingWrite | Drift | Unverified | InvalidCompaction | EffectError
 
 def is_managed(spec: Spec | None, applied: Applied) -> bool:
     """Return whether there are rules or a compaction config to apply, verify or remove."""
-    if spec is None:
+    if spec is None:  # the object is being deleted
         return bool(applied.compaction)
     is_specified = bool(spec.datasource and (spec.rules or spec.compaction))
     return bool(applied.to_status()) or is_specified

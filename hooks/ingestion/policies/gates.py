@@ -15,7 +15,7 @@ from hooks.ingestion.writes import Action, WritePolicy
 def policies_written(facts: Facts) -> Verdict[Action]:
     """Changes to retention rules and compaction have been sent to Druid."""
     pending = facts.pending_write
-    if pending is None and facts.spec is None:  # a deletion has no later gate to report these
+    if pending is None and facts.is_deleting:  # a deletion has no later gate to report these
         return _report_unresolved_findings(facts) or Met()
     if pending is None:
         return Met()

@@ -21,9 +21,9 @@ def detect_drift(run: Run, copy: Document, facts: Facts) -> Facts:
     Druid adds defaults and reformats values (PT30M becomes PT1800S), so the user's spec cannot be
     compared directly. Only the fields that it sets count, and an added field goes unnoticed.
     """
-    if run.state != "Running" or facts.spec is None:
+    if run.state != "Running" or facts.is_deleting:
         return facts
-    document = facts.spec.document
+    document = facts.desired.document
     specified = {
         key: value for key, value in document.items() if key not in ("suspended", "context")
     }

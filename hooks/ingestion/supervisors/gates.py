@@ -50,8 +50,10 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
     An edit of spec.suspend is applied, whereas a change that was made in Druid is drift.
     """
     supervisor = facts.supervisor
-    spec = facts.spec
-    if supervisor is None or spec is None or supervisor.suspended in (None, spec.suspend):
+    if supervisor is None or facts.is_deleting:
+        return None
+    spec = facts.desired
+    if supervisor.suspended in (None, spec.suspend):
         return None
     change: Action = Suspend(supervisor.id) if spec.suspend else Resume(supervisor.id)
     applied = next((run.suspended for run in facts.runs if run.id == supervisor.id), None)

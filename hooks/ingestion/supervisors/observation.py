@@ -28,7 +28,7 @@ def observe(facts: Facts, druid: Cluster) -> Facts:
     Raises:
         EffectError: a read from Druid failed.
     """
-    if facts.spec is not None:
+    if not facts.is_deleting:
         facts = _observe_current(facts, druid)
         if facts.conflict:
             return facts
@@ -191,7 +191,7 @@ def _leftover_tasks(run: Run, facts: Facts, druid: Cluster) -> Iterator[str]:
         ownership = Ownership.of(druid.payload(id_))
         if ownership is None or ownership.uid != facts.owner.uid:
             continue
-        if facts.spec is None or not facts.spec.has_hash(ownership.hash):
+        if facts.is_deleting or not facts.desired.has_hash(ownership.hash):
             yield id_
 
 
