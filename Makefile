@@ -5,6 +5,10 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.requirements-dev
+# The manual's site has its own environment, which the demo and the tests do not need.
+SITE_VENV ?= $(VENV)/site
+SITE_STAMP := $(SITE_VENV)/.requirements-site
+MKDOCS := NO_MKDOCS_2_WARNING=1 $(SITE_VENV)/bin/python -m mkdocs
 
 # tests/support/workers.py derives the number from the available cores and memory.
 WORKERS ?= auto
@@ -25,7 +29,7 @@ CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 
 .PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-manual e2e-monitoring e2e-node \
-	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings clean
+	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings site site-check clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -67,6 +71,19 @@ check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
 
 docs: $(STAMP) ## Regenerate docs/reference and the other generated files
 	@$(BIN)/python -m docgen
+
+$(SITE_STAMP): requirements-site.txt $(STAMP)
+	@echo "Installing MkDocs into $(SITE_VENV)"
+	@$(BIN)/python -m venv --without-pip $(SITE_VENV)
+	@$(BIN)/python -m pip --python $(SITE_VENV)/bin/python install --quiet --no-compile \
+		--disable-pip-version-check --require-hashes --no-deps -r $<
+	@touch $@
+
+site: $(SITE_STAMP) ## Serve the manual, with navigation and search, at http://127.0.0.1:8000
+	@$(MKDOCS) serve
+
+site-check: $(SITE_STAMP) ## Build the manual into build/site; a broken link or anchor fails
+	@$(MKDOCS) build --strict
 
 format: $(STAMP) ## Format the code
 	@$(BIN)/ruff format --quiet .
