@@ -22,16 +22,16 @@ from hooks.plugin.data import (
 )
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
-from hooks.plugin.data.entries import DATABASE_OWNER, PUBLIC, Entry, summary
+from hooks.plugin.data.entries import DATABASE_OWNER, PUBLIC, Entry, plain, summary
 from hooks.plugin.data.exclusions import Dependencies
 from hooks.plugin.data.ownership import Selection
 
 _GUIDE = "docs/guides/dump-restore.md"
 _ACLS = ("ACL", "DEFAULT ACL")
 _NOT_ROLES = frozenset({"", PUBLIC, DATABASE_OWNER})
-_CITEXT_EFFECT = (
-    "; on citext, JOIN USING, NULLIF, IS DISTINCT FROM and the functions of generated columns"
-    " become case-sensitive, so views, policies, triggers and stored values can change"
+_CITEXT_LOSS = (
+    "the case-insensitivity of citext in JOIN USING, NULLIF, IS DISTINCT FROM and the functions of"
+    " generated columns, so views, policies, triggers and stored values can change"
 )
 
 
@@ -199,16 +199,23 @@ def _choose_search_path(
     plan: Plan, kept: Sequence[Entry], wanted: Sequence[extensions.Extension], target: Database
 ) -> None:
     path = search_path.for_restore(kept, wanted, target)
-    overloads = search_path.overloads(path, kept, target)
-    if not overloads:
+    in_archive, in_target = search_path.overloads(path, kept, target)
+    if not in_archive and not in_target:
         plan.search_path = path
         return
-    has_citext = any(each.name == "citext" for each in wanted)
-    effect = _CITEXT_EFFECT if has_citext else ""
+    names = [plain(f"{each.schema}.{each.name}") for each in in_archive]
     plan.warnings.append(
-        f"restoring with an empty search path, because {summary(overloads)} could replace a"
-        f" built-in function or operator{effect}; for the effects, see {_GUIDE}#search-path"
+        f"restoring with an empty search path, because {summary([*names, *in_target])} could"
+        f" replace a built-in function or operator; for the effects, see {_GUIDE}#search-path"
     )
+    if any(each.name == "citext" for each in wanted):
+        fixes = [f"have {summary(in_target)} renamed in this database"] if in_target else []
+        if in_archive:
+            fixes.append(
+                f"rename {summary(names)} in the source, or {plan.dependencies.advice(in_archive)}"
+                " and create the excluded objects afterwards"
+            )
+        plan.losses.append(f"{_CITEXT_LOSS}: {'; '.join(fixes)}")
 
 
 def _count_locks(plan: Plan, selection: Selection, target: Database) -> None:

@@ -113,6 +113,7 @@ def assess(
     if not changed:
         return Assessment()
     causes = list(_causes(changed, objects, roles))
+    causes += _advise_on_superuser(changed, roles)
     known_conflicts = path_conflicts(roles.successors)
     for proposed in _proposals(accesses, named, roles):
         if path_conflicts(proposed.successors) - known_conflicts:
@@ -202,6 +203,26 @@ def _keeps_rows(access: _Access, roles: Roles, forced: Collection[str]) -> bool:
     if access.is_session and before == _EXEMPT:
         return roles.becomes_tenant(access.role)
     return before == access.after(roles, forced)
+
+
+def _advise_on_superuser(changed: Sequence[_Access], roles: Roles) -> Iterator[str]:
+    """A database's owner is often a superuser, which an archive does not record."""
+    owner = roles.database_owner
+    remaining = [each for each in changed if not _is_harmless_if_superuser(each, roles)]
+    premise = f"If {owner} was a superuser, no policy applied to it"
+    if not remaining:
+        yield f"{premise}: the flag alone is enough, so skip the following, which can hide rows."
+    elif len(remaining) < len(changed):
+        tables = dict.fromkeys(str(each.table.entry) for each in remaining)
+        yield f"{premise}: the following is needed only for {', '.join(tables)}."
+
+
+def _is_harmless_if_superuser(access: _Access, roles: Roles) -> bool:
+    if access.role != roles.database_owner:
+        return False
+    if access.is_session:
+        return roles.becomes_tenant(access.role)
+    return access.after(roles) == _EXEMPT
 
 
 def _advise_mapping(given: Roles, proposed: Roles) -> Iterator[str]:

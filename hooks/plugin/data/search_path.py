@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
@@ -14,6 +14,10 @@ from hooks.plugin.data.extensions import Extension
 
 _USER = "$user"
 _DEFAULT = (_USER, "public")
+_KEEP_DECLARED = (
+    "keep the declared path if the source had it too, and the flag then loses nothing here;"
+    " otherwise declare the source's path"
+)
 _OVERLOADABLE = (*ROUTINES, "OPERATOR")
 _CATALOGS = {
     **dict.fromkeys((*RELATIONS, "SEQUENCE", "TYPE", "DOMAIN"), "pg_type"),
@@ -44,16 +48,22 @@ def for_restore(
     return [each for each in schemas if each in existing and each != "pg_catalog"]
 
 
-def overloads(path: Sequence[str], kept: Sequence[Entry], target: Database) -> list[str]:
-    """Return the objects on a path that could capture a built-in name, which is never qualified."""
-    created = ([each.schema, each.name] for each in kept if each.kind in _OVERLOADABLE)
+def overloads(
+    path: Sequence[str], kept: Sequence[Entry], target: Database
+) -> tuple[list[Entry], list[str]]:
+    """Return the objects on a path that could capture a built-in name, which is never qualified.
+
+    The first list has those of the archive, and the second those of the target.
+    """
     searched = set(map(plain, path))
     built_in = set(target.built_in)
-    return [
-        plain(f"{schema}.{name}")
-        for schema, name in (*created, *target.routines)
-        if plain(schema) in searched and name.partition("(")[0] in built_in
-    ]
+
+    def is_overload(schema: str, name: str) -> bool:
+        return plain(schema) in searched and name.partition("(")[0] in built_in
+
+    in_archive = [e for e in kept if e.kind in _OVERLOADABLE and is_overload(e.schema, e.name)]
+    in_target = [plain(".".join(each)) for each in target.routines if is_overload(*each)]
+    return in_archive, in_target
 
 
 def losses(
@@ -62,7 +72,17 @@ def losses(
     """Yield what each role would resolve differently, given the new name of each old role."""
     names = _Names(archive.entries, extensions)
     for new, paths in sorted(_old_paths(archive, extensions, target, roles).items()):
-        yield from _compare(names, paths, new, _configured(target, new))
+        difference = names.difference(paths, _expanded(_configured(target, new), new))
+        if not difference:
+            continue
+        assumed = {old: path for old, path in paths.items() if not _recorded(archive, old)}
+        remedy = _remedy(names, paths, assumed, new, target)
+        if assumed:
+            remedy += (
+                f". It is only assumed that {_describe(assumed)}, because an archive lacks a"
+                " path that is set for all databases"
+            )
+        yield f"{difference} on the search path of {new}: {remedy}"
 
 
 def conflicts(
@@ -127,21 +147,31 @@ class _Names:
         return visible
 
 
-def _compare(
-    names: _Names, old_paths: Mapping[str, list[str]], role: str, configured: Sequence[str]
-) -> Iterator[str]:
-    """Yield what a role loses of its predecessors' paths, with a path that loses nothing."""
-    difference = names.difference(old_paths, _expanded(configured, role))
-    if not difference:
-        return
-    loss = f"{difference} on the search path of {role}"
+def _remedy(
+    names: _Names,
+    old_paths: Mapping[str, list[str]],
+    assumed: Collection[str],
+    role: str,
+    target: Database,
+) -> str:
+    """Advise a path. An assumed one can extend what the user has declared, but not reorder it."""
+    configured = _configured(target, role)
     path = _common_path(names, old_paths, role, configured)
+    if path is not None and assumed and "search_path" in target.settings_of(role):
+        path = list(dict.fromkeys([*configured, *path]))
+        if names.difference(old_paths, _expanded(path, role)):
+            recorded = {old: each for old, each in old_paths.items() if old not in assumed}
+            if not names.difference(recorded, _expanded(configured, role)):
+                return _KEEP_DECLARED
+            path = _common_path(names, recorded, role, configured)
     if path is None:
-        former = (f"{old} searched {', '.join(schemas)}" for old, schemas in old_paths.items())
-        yield f"{loss}: its predecessors' paths conflict, and need a review ({'; '.join(former)})"
-    else:
-        value = json.dumps(path, ensure_ascii=False)
-        yield f"{loss}: add search_path: {value} to the annotation role-settings"
+        return f"its predecessors' paths conflict, and need a review ({_describe(old_paths)})"
+    value = json.dumps(path, ensure_ascii=False)
+    return f"add search_path: {value} to the annotation role-settings"
+
+
+def _describe(old_paths: Mapping[str, list[str]]) -> str:
+    return "; ".join(f"{old} searched {', '.join(path)}" for old, path in old_paths.items())
 
 
 def _common_path(

@@ -72,9 +72,16 @@ def commit(workspace: Workspace, plan: Plan, archive: Archive) -> None:
 
 
 def remedies(plan: Plan, sql: str, error: str) -> Iterator[str]:
-    """Yield what to do about a failed statement, if its object is the cause."""
+    """Yield what to do about a failed statement, if the archive is the cause."""
     parsed = _ERROR.match(error)
     if not parsed or parsed["state"].startswith(_OF_SERVER):
+        return
+    if parsed["message"] == 'unrecognized parameter "pg_attver"':
+        yield (
+            "The archive's pg_dump was released before the source server, and copied this internal"
+            " option. Dump again with the pg_dump of the source's major and minor version; for"
+            " kubectl hooks dump, select it with --image."
+        )
         return
     statement = next(iter(parse_script(f"{sql};")[0][""]), "")
     entry = _object_of(statement, [*plan.objects, *plan.last])

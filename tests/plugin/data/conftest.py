@@ -72,6 +72,10 @@ class Team:
     def comparable(self, database):
         """Return the lines of a dump, without the Tenant's name."""
         text = self.pg_dump(database, "--restrict-key=a").replace(database, "NAME")
+        # PostgreSQL 15.20 gives each column this option, whose value differs between databases.
+        text = re.sub(
+            r'(?m)^ALTER TABLE ONLY (?:"[^"]*"|[^";])* SET \(pg_attver=\d+\);\n', "", text
+        )
         # pg_dump lists a policy's roles in the physical order of pg_authid.
         return sorted(text.replace("TO NAME_reader, NAME ", "TO NAME, NAME_reader ").splitlines())
 

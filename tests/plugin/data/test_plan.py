@@ -288,9 +288,23 @@ def test_restore_searches_the_roles_path_and_the_needed_extensions(entries, targ
 
 
 @rows("entries", {"with citext": [*CITEXT], "without": []})
-def test_warning_of_an_empty_path_has_the_effect_on_citext(entries):
-    (warning,) = of(*entries, single("FUNCTION", "format(text)")).warnings
-    assert ("case-sensitive" in warning) is bool(entries)
+def test_empty_path_needs_the_flag_only_with_citext(entries):
+    losses = of(*entries, single("FUNCTION", "format(text)")).losses
+    assert bool(losses) is bool(entries)
+
+
+def test_overload_in_the_target_gets_no_option():
+    (loss,) = of(*CITEXT, routines=[["public", "format(text)"]]).losses
+    assert loss.endswith(": have public.format(text) renamed in this database")
+
+
+@rows(
+    ("entries", "is_assumed"),
+    {"assumed": ([], True), "recorded": ([setting("search_path TO 'ext'")], False)},
+)
+def test_advice_says_whether_the_sources_path_is_assumed(entries, is_assumed):
+    (loss,) = of(*CITEXT, COLUMN, *entries).losses
+    assert ("only assumed" in loss) is is_assumed
 
 
 @rows(
@@ -318,10 +332,25 @@ def test_warning_of_an_empty_path_has_the_effect_on_citext(entries):
             searching("public, app"),
             'meaning of rate on the search path of new: add search_path: ["app", "public"]',
         ),
-        "hidden by a new schema": (RATES, searching("app, public"), '["public", "app"]'),
+        "hidden by a new schema": (RATES, searching("app, public"), "keep the declared"),
+        "declared order is extended": (
+            [APP, *CITEXT, COLUMN],
+            searching("app, public"),
+            'search_path: ["app", "public", "ext"]',
+        ),
+        "recorded beside an assumed path": (
+            [*RATES, schema("eu"), setting("search_path TO 'eu'", "web")],
+            {"mapped": {"web": "new"}, **searching("app, public")},
+            'search_path: ["eu", "app", "public"]',
+        ),
         "new schema hides nothing": ([APP, RATE], searching("app, public"), None),
         "new overload": (
-            [APP, RATE, single("FUNCTION", "rate(integer)", schema="app")],
+            [
+                APP,
+                RATE,
+                single("FUNCTION", "rate(integer)", schema="app"),
+                setting("search_path TO 'public'"),
+            ],
             searching("public, app"),
             'search_path: ["public"]',
         ),
@@ -457,6 +486,15 @@ def test_long_list_of_harmless_omissions_is_summarized():
 def test_failed_statement_gets_an_option_only_for_its_object(statement, state, has_option):
     advice = transaction.remedies(of(TABLE, POLICY), statement, f"ERROR:  {state}: failed")
     assert ("--exclude" in "".join(advice)) is has_option
+
+
+def test_column_option_of_a_newer_minor_release_advises_another_image():
+    statement = "ALTER TABLE ONLY s.t ALTER COLUMN a SET (pg_attver=22161880)"
+    error = 'ERROR:  22023: unrecognized parameter "pg_attver"'
+    table = replace(TABLE, statements=(statement,))
+    advice = "\n".join(transaction.remedies(of(table), statement, error))
+    assert "--image" in advice
+    assert "--exclude" not in advice
 
 
 def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():

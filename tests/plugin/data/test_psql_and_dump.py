@@ -7,6 +7,7 @@ import pytest
 from hooks.core import advice
 from hooks.plugin.data.psql import reads_input
 from tests.support.docs.pages import commands
+from tests.support.postgres.fixtures import programs_of
 from tests.support.workspace import exported
 
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
@@ -96,6 +97,15 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
     assert "would lack rows" in ended.stderr
     assert advice.CONNECT in ended.stderr
     assert list(Path().glob("*dump*")) == []
+
+
+@pytest.mark.exhaustive
+@pytest.mark.postgresql(since=14)
+@pytest.mark.usefixtures("psql")
+def test_dump_of_a_newer_server_advises_another_image(team):
+    team.pods.wrap("pg_dump", f'{programs_of(13)}/pg_dump "$@"')
+    ended = team.dump()
+    assert "--image" in ended.stderr
 
 
 @pytest.mark.parametrize(

@@ -15,8 +15,8 @@ from hooks.plugin.kubectl import Failure
 from hooks.plugin.objects import Reference
 from tests.support.postgres.random_databases import DROP, SESSIONS, RandomDatabase
 
-ATTEMPTS = 3
-"""Another mapping can need another search path."""
+ATTEMPTS = 5
+"""Another mapping can need another search path, and a wrongly declared one takes two more steps."""
 IN_CI = range(10)
 IN_RELEASE = [range(start, start + 38) for start in range(10, 200, 38)]
 
@@ -93,6 +93,8 @@ class User:
     def _follow(self, refusal):
         for name, value in re.findall(r"path of (\w+): add search_path: (.*) to the", refusal):
             self._target.set_path(name, ", ".join(map(quote, json.loads(value))))
+        for name in re.findall(r"path of (\w+): keep the declared path", refusal):
+            self._target.set_path(name, "DEFAULT")  # these archives record any other path
         for role, name in self._source.roles.items():
             if f"--role {name}={self._target.name}" in refusal:
                 self._mapped[role] = "tenant"

@@ -82,6 +82,15 @@ def test_view_whose_owner_has_a_policy_keeps_its_rows_after_the_remedies(team, e
     assert team.rows("TABLE api") == [(True,)] * 3
 
 
+@pytest.mark.exhaustive
+def test_flag_alone_keeps_the_owners_rows_if_a_superuser_owned_the_database(team):
+    team.bring(*NOTES, "ALTER TABLE notes OWNER TO {me}; ALTER DATABASE {me} OWNER TO postgres")
+    refused = team.restore()
+    team.restore(FLAG)
+    assert re.search("(?s)postgres was a superuser.*flag alone is enough.*FORCE", refused.stderr)
+    assert team.rows("SELECT count(*) FROM notes") == [(6,)]
+
+
 TABLE = Entry("1", "TABLE", "", statements=("CREATE TABLE s.t ()",), owner="app")
 FORCED = replace(TABLE, statements=("ALTER TABLE ONLY s.t FORCE ROW LEVEL SECURITY",))
 VIEW = Entry("2", "VIEW", "", ("1",), owner="api")
@@ -155,3 +164,23 @@ def test_bypass_needs_a_role_other_than_the_tables_owner(entries, is_bypassed):
 def test_remedy_is_printed_only_if_it_keeps_the_rows(entries, mapped, remedy):
     printed = "\n".join(lines(entries, **mapped))
     assert re.findall(r"\w+=\w+|FORCE|review", printed) == remedy
+
+
+OF_ANOTHER_ROLE = replace(TABLE, owner="x")
+OWNERS_VIEW = replace(VIEW, owner="app")
+
+
+@rows(
+    ("entries", "mapped", "expected"),
+    {
+        "its sessions": ([OF_ANOTHER_ROLE], {}, ["flag alone"]),
+        "its view": ([OF_ANOTHER_ROLE, OWNERS_VIEW], {}, ["flag alone"]),
+        "also another role's view": ([OF_ANOTHER_ROLE, VIEW], {}, ["needed only"]),
+        "its view is bound": ([FORCED, OWNERS_VIEW, policy("x")], {"x": "new"}, ["needed only"]),
+        "only another role's view": ([TABLE, VIEW], {}, []),
+        "it becomes a login": ([TABLE], {"app": "web"}, []),
+    },
+)
+def test_flag_alone_is_advised_only_if_a_superuser_explains_each_change(entries, mapped, expected):
+    printed = "\n".join(lines(entries, **mapped))
+    assert re.findall("flag alone|needed only", printed) == expected

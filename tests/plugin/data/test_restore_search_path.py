@@ -102,3 +102,33 @@ def test_function_finds_an_extension_once_the_tenant_searches_its_schema(team, e
     ended = team.restore()
     assert "add that schema to search_path" in failed.stderr
     assert ended.returncode == 0, ended.stderr
+
+
+@pytest.mark.exhaustive
+def test_declared_path_is_kept_if_the_archive_records_none(team, env):
+    team.prepare(
+        "ALTER ROLE {me} SET search_path = shop, public; CREATE SCHEMA shop",
+        "CREATE TABLE shop.items AS SELECT 'current'; CREATE TABLE public.items AS SELECT 'old'",
+    )
+    env.annotate(role_settings="search_path: [shop, public]")
+    env.settle()
+    refused = team.restore()
+    team.restore("--skip-unrestorable")
+    assert "keep the declared path" in refused.stderr
+    assert team.rows("TABLE items") == [("current",)]
+
+
+@pytest.mark.exhaustive
+def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team, env):
+    procedure = "CREATE PROCEDURE log(text, text) LANGUAGE sql AS 'SELECT 1'"
+    team.prepare(
+        procedure,
+        "CREATE EXTENSION citext; CREATE TABLE a AS SELECT 'X'::citext AS name",
+        "CREATE TABLE b AS SELECT 'x'::citext AS name",
+        "CREATE VIEW joined AS SELECT name FROM a JOIN b USING (name)",
+    )
+    refused = team.restore()
+    team.restore(" ".join(re.findall("--exclude '[^']*'", refused.stderr)))
+    assert refused.returncode == 1
+    env.as_owner(procedure)
+    assert team.rows("TABLE joined") == [("X",)]
