@@ -7,10 +7,11 @@ share one Router Service. Referenced Secrets are generated unless the user's fil
 
 from __future__ import annotations
 
+import base64
 import secrets
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Self
 from urllib.parse import urlsplit
@@ -71,11 +72,7 @@ class LocalDruids:
         """Return the Services and Secrets that the DruidIngestions among the objects lack."""
         objects = list(objects)
         existing = {_identity(manifest) for manifest in objects}
-        ingestions = [
-            (manifests.namespace(manifest), manifest["spec"])
-            for manifest in objects
-            if manifest.get("kind") == INGESTION and isinstance(manifest.get("spec"), dict)
-        ]
+        ingestions = _ingestions(objects)
         secured = {
             (namespace, _cluster(spec)) for namespace, spec in ingestions if self._needs_tls(spec)
         }
@@ -88,22 +85,46 @@ class LocalDruids:
             }
         return [each for identity, each in generated.items() if identity not in existing]
 
+    def adopt_secrets(self, objects: list[Manifest]) -> None:
+        """Make the Secrets among the objects work with the simulator.
+
+        It accepts their credentials from now on. Their certificates belong to other servers, so
+        they are replaced in place. A missing key stays missing, for the hooks to report.
+        """
+        given = {_identity(manifest): manifest for manifest in objects}
+        for namespace, spec in _ingestions(objects):
+            auth = _part(spec, "auth")
+            reference = (_secret_namespace(auth, namespace), _name(auth, "secretRef"))
+            secret = given.get(("Secret", *reference), {})
+            username, password = (_text(secret, key) for key in _credential_keys(auth))
+            if username and password:
+                self._accept(username, password)
+            for generated in self._tls_secrets(namespace, _part(spec, "tls")):
+                _replace_values(given.get(_identity(generated), {}), generated)
+
+    def _accept(self, username: str, password: str) -> None:
+        users = self.secured.behaviour.users
+        user = users.get(username, User(password))
+        users[username] = replace(user, other_passwords=user.other_passwords | {password})
+
     def _needs_tls(self, spec: Manifest) -> bool:
         """Return whether an object needs TLS, as credentials for an ExternalName Service do."""
         secret_name = _name(_part(spec, "auth"), "secretRef")
         return bool(_part(spec, "tls")) or (bool(secret_name) and self.simulator is not None)
 
     def _secrets(self, namespace: str, spec: Manifest) -> Iterator[Manifest]:
-        tls, auth = _part(spec, "tls"), _part(spec, "auth")
-        allowed = {ALLOWED: namespace}
+        auth = _part(spec, "auth")
         name = _name(auth, "secretRef")
         if name:
-            credentials = {
-                str(auth.get("usernameKey") or "OperatorUserName"): USER,
-                str(auth.get("passwordKey") or "OperatorPassword"): self._password,
-            }
-            secret_namespace = str(_part(auth, "secretRef").get("namespace") or namespace)
+            username_key, password_key = _credential_keys(auth)
+            credentials = {username_key: USER, password_key: self._password}
+            secret_namespace = _secret_namespace(auth, namespace)
+            allowed = {ALLOWED: namespace}
             yield opaque_secret(secret_namespace, name, credentials, annotations=allowed)
+        yield from self._tls_secrets(namespace, _part(spec, "tls"))
+
+    def _tls_secrets(self, namespace: str, tls: Manifest) -> Iterator[Manifest]:
+        allowed = {ALLOWED: namespace}
         name = _name(tls, "caSecretRef")
         if name:
             key = str(_part(tls, "caSecretRef").get("key") or "ca.crt")
@@ -136,6 +157,45 @@ class LocalDruids:
                 "ports": [{"name": url.scheme, "port": port}],
             },
         }
+
+
+def _ingestions(objects: Iterable[Manifest]) -> list[tuple[str, Manifest]]:
+    """Return the namespace and the spec of each DruidIngestion."""
+    return [
+        (manifests.namespace(manifest), manifest["spec"])
+        for manifest in objects
+        if manifest.get("kind") == INGESTION and isinstance(manifest.get("spec"), dict)
+    ]
+
+
+def _secret_namespace(auth: Manifest, default: str) -> str:
+    return str(_part(auth, "secretRef").get("namespace") or default)
+
+
+def _credential_keys(auth: Manifest) -> tuple[str, str]:
+    username_key = str(auth.get("usernameKey") or "OperatorUserName")
+    password_key = str(auth.get("passwordKey") or "OperatorPassword")
+    return username_key, password_key
+
+
+def _text(secret: Manifest, key: str) -> str:
+    """Return a value of a Secret as the hooks send it; empty if it is missing or invalid."""
+    text = _part(secret, "stringData").get(key)
+    if text is None:
+        try:
+            text = base64.b64decode(_part(secret, "data").get(key, "")).decode()
+        except (TypeError, ValueError):
+            return ""
+    return str(text).removesuffix("\n").removesuffix("\r")
+
+
+def _replace_values(secret: Manifest, generated: Manifest) -> None:
+    """Copy the values of a generated Secret to the keys that both have."""
+    for key, encoded in generated["data"].items():
+        if key in _part(secret, "data"):
+            secret["data"][key] = encoded
+        if key in _part(secret, "stringData"):
+            secret["stringData"][key] = base64.b64decode(encoded).decode()
 
 
 def _cluster(spec: Manifest) -> str:

@@ -30,7 +30,7 @@ def authenticate(users: Mapping[str, User], header: str) -> User | None:
     user = users.get(name)
     if user is None:
         raise ErrorResponse(page(401, "Unauthorized"))
-    if user.password != password:
+    if password not in {user.password, *user.other_passwords}:
         raise ErrorResponse(page(401, "User authentication failed."))
     return user
 

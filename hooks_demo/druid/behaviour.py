@@ -31,6 +31,7 @@ class User:
         external: may read the sources of EXTERN.
         config: may change the automatic compaction config.
         state: may query the leader.
+        other_passwords: also accepted, because the demo's one simulator stands for many clusters.
     """
 
     password: str = field(repr=False)
@@ -39,6 +40,7 @@ class User:
     external: bool = True
     config: bool = True
     state: bool = True
+    other_passwords: frozenset[str] = field(default=frozenset(), repr=False)
 
     def may(self, action: Literal["read", "write"], datasource: str) -> bool:
         """Return whether the user may read or write a datasource."""

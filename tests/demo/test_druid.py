@@ -14,6 +14,7 @@ import requests
 
 from hooks_demo.druid.server import Behaviour, DruidServer, User
 from hooks_demo.druids import USER, LocalDruids
+from hooks_demo.samples import opaque_secret
 from hooks_demo.servers.certificates import Authority
 from tests.support.druid.contract import kafka, native, noop, sql
 from tests.support.druid.recordings import recording
@@ -224,3 +225,21 @@ def test_ingestions_with_and_without_auth_share_router(tmp_path: Path) -> None:
         url = f"https://localhost:{port['port']}/status"
         responses = [requests.get(url, auth=login, verify=ca_file, timeout=9) for login in logins]
     assert [response.status_code for response in responses] == [200, 401]
+
+
+def test_simulator_accepts_the_password_of_each_secret_for_one_username(tmp_path):
+    objects = []
+    for name in ("first", "second"):
+        user = ingestion("druid")
+        user["spec"]["auth"] = {"secretRef": {"name": name, "namespace": "secrets"}}
+        values = {"OperatorUserName": "admin", "OperatorPassword": f"{name}\n"}
+        objects += [user, opaque_secret("secrets", name, values)]
+    with ExitStack() as stack:
+        druids = LocalDruids.start(Authority(tmp_path), "", stack)
+        druids.adopt_secrets(objects)
+        url = f"{druids.secured.url}/status"
+        responses = [
+            requests.get(url, auth=("admin", password), verify=str(druids.ca_file), timeout=9)
+            for password in ("first", "second", "third")
+        ]
+    assert [response.status_code for response in responses] == [200, 200, 401]
