@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from rich.console import Console
@@ -24,17 +24,19 @@ from rich.markup import escape
 
 from hooks import shipped
 from hooks_demo import sandbox
+from hooks_demo.progress import is_in_progress
 from hooks_demo.sandbox import Choices, Sandbox
 from hooks_demo.screen import Screen
+from hooks_demo.selection import GROUPS, select
 from hooks_demo.servers.programs import NotDownloaded
-from hooks_demo.session import TENANT, Demo, Line, is_retrying
+from hooks_demo.session import TENANT, Demo, Line
 from metalocal.files import Files
 from metalocal.processes import ServerFailed, interruptible
 from metalocal.remote.control_plane import NoControlPlane
 
 POLL_SECONDS = 0.2
 QUIET_SECONDS = 3.0
-"""With --once, a failure is final after this long without a change."""
+"""With --once, a failure is final after this long without a change, if no work is in progress."""
 ONCE_SECONDS = 120.0
 """With --once, the limit for everything else, including a dependency that is unavailable."""
 LASTING_SECONDS = 20.0
@@ -80,10 +82,10 @@ def main(arguments: argparse.Namespace) -> int:
     files = Files(tuple(arguments.paths), arguments.recursive)
     for each in files.skipped_entries():
         console.print(str(each))
-    if not any(files.manifests()):
-        console.print("no manifests found")
-        if arguments.once:
-            return 2
+    print_once = _once_printer(console)
+    code = _check_files(files, print_once, has_node=not arguments.api_server)
+    if code and arguments.once:
+        return code
     choices = Choices(
         installed=True, api_server=arguments.api_server, druid_url=arguments.druid_url
     )
@@ -97,7 +99,8 @@ def main(arguments: argparse.Namespace) -> int:
                 _print_overview(running, console)
                 if not arguments.once:  # it deletes these files when it exits
                     _print_usage(running, console)
-                view = View(Demo.of(running, files, _supply_printer(console)), console)
+                demo = Demo.of(running, files, partial(_print_supplied, print_once), print_once)
+                view = View(demo, console)
                 try:
                     return view.watch(stopped, once=arguments.once)
                 finally:
@@ -105,6 +108,23 @@ def main(arguments: argparse.Namespace) -> int:
         except (NoControlPlane, NotDownloaded, ServerFailed) as error:
             console.print(escape(str(error)))
             return 2
+
+
+def _check_files(files: Files, report: Callable[[str], None], *, has_node: bool) -> int:
+    """Report the skipped objects; return 0, or the exit code if nothing is left to reconcile."""
+    found, problems = files.manifests()
+    selection = select((each.manifest for each in found), has_node=has_node)
+    for message in selection.skipped:
+        report(message)
+    if any(each["kind"] in GROUPS for each in selection.objects):
+        return 0
+    errors = selection.errors(problems)
+    for name, problem in errors.items():
+        report(f"{name} {problem}")
+    if errors:
+        return 1
+    report(f"nothing to apply of the kinds {', '.join(GROUPS)}" if found else "no manifests found")
+    return 2
 
 
 def _print_overview(running: Sandbox, console: Console) -> None:
@@ -126,12 +146,16 @@ def _print_overview(running: Sandbox, console: Console) -> None:
     console.print("All Instances use the local PostgreSQL.")
 
 
-def _supply_printer(console: Console) -> Callable[[str], None]:
-    @cache  # the Instance is supplied again after every edit
-    def print_once(name: str) -> None:
-        console.print(f"The files have no PostgreSQLInstance, so the demo supplies '{name}'.")
+def _once_printer(console: Console) -> Callable[[str], None]:
+    @cache  # objects are skipped and supplied again after every edit
+    def print_once(text: str) -> None:
+        console.print(text, markup=False, emoji=False)
 
     return print_once
+
+
+def _print_supplied(report: Callable[[str], None], name: str) -> None:
+    report(f"The files have no PostgreSQLInstance, so the demo supplies '{name}'.")
 
 
 def _print_usage(running: Sandbox, console: Console) -> None:
@@ -151,7 +175,7 @@ class View:
     _lines: dict[tuple[str, str], Line] = field(default_factory=dict)
     _unexplained_since: dict[tuple[str, str], float] = field(default_factory=dict)
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
-    _is_retrying: bool = False
+    _is_in_progress: bool = False
 
     def watch(self, stopped: threading.Event, *, once: bool) -> int:
         """Display changes until stopped, or with `once` until settled; return the exit code."""
@@ -165,12 +189,12 @@ class View:
                 # Decide on what the step saw, which is what it has collected the logins of.
                 states = {line.ready for line in self._lines.values()}
                 if self.demo.session.complete and states <= {"True"}:
-                    return self._verify_logins()
+                    return self._finish(is_ready=True)
                 now = time.monotonic()
                 has_failed = self.demo.session.refused or "False" in states
-                settled = has_failed and not self._is_retrying and now - changed_at > QUIET_SECONDS
-                if settled or now - started > ONCE_SECONDS:
-                    return self._print_failures()
+                is_quiet = not self._is_in_progress and now - changed_at > QUIET_SECONDS
+                if (has_failed and is_quiet) or now - started > ONCE_SECONDS:
+                    return self._finish(is_ready=False)
         return 1 if once else 0
 
     @contextmanager
@@ -193,7 +217,7 @@ class View:
         moved = [new for key, new in lines.items() if _state(self._lines.get(key)) != _state(new)]
         deleted = self._lines.keys() - lines.keys()
         self._lines = lines
-        self._is_retrying = is_retrying(objects)
+        self._is_in_progress = is_in_progress(objects)
         logins = {(line.kind, line.name): command for line, command in self.demo.logins(objects)}
         known = self._logins | logins
         self._logins = {key: command for key, command in known.items() if key in lines}
@@ -243,32 +267,33 @@ class View:
         logins = (self._logins.get((line.kind, line.name)) for line in lines)
         return Screen(lines, problem, list(filter(None, logins)))
 
-    def _verify_logins(self) -> int:
-        """Log in to every database with its command."""
-        query = "SELECT current_user || ' in database ' || current_database()"
-        for (_, name), command in self._logins.items():
-            result = subprocess.run(
-                [*shlex.split(command), "-XAtwc", query],
-                capture_output=True,
-                text=True,
-                check=False,
-            )
-            if result.returncode != 0:
-                self.console.print(
-                    f"[red]cannot log in[/red] to {name}: {escape(result.stderr.strip())}"
-                )
-                return 1
-            self.console.print(f"[green]logged in[/green] as {escape(result.stdout.strip())}")
-        self.console.print("[green]everything is Ready[/green]")
-        return 0
+    def _finish(self, *, is_ready: bool) -> int:
+        """Log in to every database, print the result, and return the exit code."""
+        logged_in = [self._log_in(name, command) for (_, name), command in self._logins.items()]
+        if is_ready and all(logged_in):
+            self.console.print("[green]everything is Ready[/green]")
+            return 0
+        self._print_failures()
+        return 1
 
-    def _print_failures(self) -> int:
+    def _log_in(self, name: str, command: str) -> bool:
+        query = "SELECT current_user || ' in database ' || current_database()"
+        result = subprocess.run(
+            [*shlex.split(command), "-XAtwc", query], capture_output=True, text=True, check=False
+        )
+        if result.returncode != 0:
+            error = escape(result.stderr.strip())
+            self.console.print(f"[red]cannot log in[/red] to {name}: {error}")
+            return False
+        self.console.print(f"[green]logged in[/green] as {escape(result.stdout.strip())}")
+        return True
+
+    def _print_failures(self) -> None:
         for name, problem in self.demo.session.refused.items():
             self.console.print(f"[red]{escape(name)}[/red] {escape(problem)}")
         for line in self._lines.values():
             if line.ready != "True":
                 self.console.print(f"[red]not Ready[/red] {_explained(line)}")
-        return 1
 
 
 def _is_ready(line: Line) -> bool:

@@ -1,7 +1,7 @@
 """Adapt the user's manifests to the local PostgreSQL server.
 
-Each Instance gets the local address, and its admin Secret is generated. Nothing else changes, so
-the API server and the hooks report the same errors as in a cluster.
+Each Instance gets the local address, and a generated admin Secret in place of any in the files.
+Nothing else changes, so the API server and the hooks report the same errors as in a cluster.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from copy import deepcopy
 from dataclasses import dataclass, field
 
+from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.servers.postgres import PostgresServer
 
@@ -47,7 +48,8 @@ def localized(objects: Iterable[Manifest], server: LocalServer, namespace: str) 
     for manifest in adapted:
         if manifest.get("kind") == INSTANCE:
             admin_secrets += _localize(manifest, server, namespace)
-    return admin_secrets + adapted
+    replaced = {manifests.title(each) for each in admin_secrets}
+    return admin_secrets + [each for each in adapted if manifests.title(each) not in replaced]
 
 
 def _localize(instance: Manifest, server: LocalServer, namespace: str) -> list[Manifest]:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import base64
 import shlex
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from copy import deepcopy
 from dataclasses import dataclass, field
 
-from hooks.account.reasons import TENANT_NOT_READY
-from hooks.core.errors import EffectError
+from hooks.core.options import PREFIX
 from hooks.initsql.status import STATE
 from hooks.initsql.status import ready as init_sql_ready
 from hooks.shared import manifests
@@ -19,13 +19,13 @@ from hooks_demo.local.fixture import lookup
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER, as_stored
 from hooks_demo.samples import INSTANCE, localized
 from hooks_demo.sandbox import NAMESPACE, Sandbox
+from hooks_demo.selection import GROUP, GROUPS, select
 from hooks_demo.wrappers import write_script, write_service
 from metalocal.cluster.interface import Cluster
 from metalocal.cluster.kinds import SECRET, ApiError
 from metalocal.files import Files
-from metalocal.session import Session
+from metalocal.session import Selection, Session, without_server_fields
 
-GROUPS = ("database.ddupan.top", POSTGRES_CLUSTER.group, "druid.apache.org")
 TENANT = "PostgreSQLTenant"
 LOGIN = "PostgreSQLLogin"
 _DISPLAY_ORDER = (TENANT, LOGIN, INSTANCE, POSTGRES_CLUSTER.kind)
@@ -62,20 +62,6 @@ class Line:
         )
 
 
-def is_retrying(objects: Sequence[Manifest]) -> bool:
-    """Return whether an object reports a failure that its next sync may clear."""
-    lines = [Line.of(each) for each in objects]
-    healthy_tenants = {each.name for each in lines if each.kind == TENANT and each.ready != "False"}
-    for manifest, line in zip(objects, lines, strict=True):
-        if line.reason == EffectError.reason:
-            return True
-        if line.reason == TENANT_NOT_READY:  # a login keeps it until it gets its Tenant's lock
-            tenant = f"{manifests.namespace(manifest)}/{manifest['spec']['tenantRef']}"
-            if tenant in healthy_tenants:
-                return True
-    return False
-
-
 def _is_invalid_instance(manifest: Manifest, cluster: Cluster) -> bool:
     """Return whether an Instance is invalid as written; the local address could hide that."""
     if manifest.get("kind") != INSTANCE:
@@ -100,12 +86,19 @@ def _default_instances(objects: list[Manifest], cluster: Cluster) -> list[Manife
     return [each for each in named.values() if not _is_invalid_instance(each, cluster)]
 
 
-def _is_for_other_tools(manifest: Manifest) -> bool:
-    """Return whether this is a Kustomization, or a Job that only a GitOps tool can create."""
-    is_generated = manifests.metadata(manifest).get("generateName") and not manifests.name(manifest)
-    return manifest.get("kind") == "Kustomization" or (
-        manifest.get("kind") == "Job" and bool(is_generated)
-    )
+def _for_local_server(manifest: Manifest) -> Manifest:
+    """Return an Instance, Tenant or login without what refers to another installation.
+
+    That is its status and UID, and a pooler's address, at which the controller would log in.
+    """
+    if GROUPS.get(manifest["kind"]) != GROUP:
+        return manifest
+    adapted = without_server_fields(deepcopy(manifest))
+    adapted.pop("status", None)
+    given = lookup(adapted, "metadata", "annotations")
+    if adapted["kind"] == INSTANCE and isinstance(given, dict):
+        given.pop(f"{PREFIX}client-endpoint", None)
+    return adapted
 
 
 def _display_order(manifest: Manifest) -> tuple[int, str, str]:
@@ -127,17 +120,26 @@ class Demo:
 
     @classmethod
     def of(
-        cls, sandbox: Sandbox, files: Files, on_supply: Callable[[str], None] | None = None
+        cls,
+        sandbox: Sandbox,
+        files: Files,
+        on_supply: Callable[[str], None] | None = None,
+        on_skip: Callable[[str], None] = lambda _: None,
     ) -> Demo:
         """Create the demo for these files, without applying them yet.
 
         With `on_supply`, files without an Instance get default ones, and it receives their names.
+        `on_skip` receives a message for each skipped object, whenever the files are applied.
         """
 
+        def select_and_report(objects: list[Manifest]) -> Selection:
+            selection = select(objects, has_node=sandbox.pods is not None)
+            for message in selection.skipped:
+                on_skip(message)
+            return selection
+
         def adapt(objects: list[Manifest]) -> list[Manifest]:
-            objects = [as_stored(each) for each in objects if not _is_for_other_tools(each)]
-            if sandbox.pods is None:
-                objects = [each for each in objects if each.get("kind") != POSTGRES_CLUSTER.kind]
+            objects = [_for_local_server(as_stored(each)) for each in objects]
             if on_supply:
                 for instance in _default_instances(objects, sandbox.cluster):
                     on_supply(manifests.name(instance))
@@ -145,15 +147,16 @@ class Demo:
             rejected = [each for each in objects if _is_invalid_instance(each, sandbox.cluster)]
             accepted = [each for each in objects if each not in rejected]
             adapted = [*localized(accepted, sandbox.local_server, NAMESPACE), *rejected]
+            sandbox.druids.adopt_secrets(adapted)
             objects = [*adapted, *sandbox.druids.needed(adapted)]
             return sorted(objects, key=lambda each: each.get("kind") == INGESTION)
 
-        return cls(sandbox, Session(sandbox.cluster, files, adapt))
+        return cls(sandbox, Session(sandbox.cluster, files, adapt, select=select_and_report))
 
     def observe(self) -> list[Manifest]:
         """Return the objects: Tenants and logins, then their servers, then the rest."""
         cluster = self.sandbox.cluster
-        kinds = (kind for kind in cluster.kinds if kind.group in GROUPS)
+        kinds = (kind for kind in cluster.kinds if kind.group in GROUPS.values())
         return sorted((each for kind in kinds for each in cluster.list(kind)), key=_display_order)
 
     def logins(self, objects: Iterable[Manifest]) -> Iterator[tuple[Line, str]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from hooks.shared import manifests
@@ -19,7 +19,7 @@ from metalocal.cluster.kinds import (
     kinds_of,
 )
 from metalocal.cluster.memory import MemoryCluster
-from metalocal.files import Files
+from metalocal.files import Files, Problem
 from metalocal.schema.definition import DEFINITION
 
 CONTROLLERS = ("CompositeController", "DecoratorController")
@@ -42,6 +42,25 @@ def without_server_fields(manifest: Manifest) -> Manifest:
     return {**manifest, "metadata": kept}
 
 
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """The objects of the files to apply. The others count as absent from the files.
+
+    Attributes:
+        skipped: a message for each object that is left out without an error.
+        rejected: the error for each of the others, by its title.
+    """
+
+    objects: list[Manifest] = field(default_factory=list)
+    skipped: list[str] = field(default_factory=list)
+    rejected: dict[str, str] = field(default_factory=dict)
+
+    def errors(self, unreadable: Iterable[Problem]) -> dict[str, str]:
+        """Return the message for each unreadable file and each rejected object."""
+        files = {str(problem.path): f"cannot be read: {problem.text}" for problem in unreadable}
+        return files | {title: f"was rejected: {why}" for title, why in self.rejected.items()}
+
+
 @dataclass(slots=True)
 class Session:
     """The objects in the files, and which of them the API server rejected.
@@ -51,6 +70,7 @@ class Session:
     Attributes:
         fit: modifies or adds objects before they are applied.
         namespace: the namespace of the objects that specify none.
+        select: chooses among the objects of the files, before `fit`; by default, all.
         controllers: the controllers in the files, which go to the runner, not to the cluster.
         refused: the error for each rejected object or unreadable file.
         removed: the objects that the last `apply` deleted.
@@ -61,6 +81,7 @@ class Session:
     files: Files
     fit: Callable[[list[Manifest]], list[Manifest]] = lambda objects: objects
     namespace: str = "default"
+    select: Callable[[list[Manifest]], Selection] = Selection
     controllers: list[Manifest] = field(default_factory=list)
     refused: dict[str, str] = field(default_factory=dict)
     removed: list[str] = field(default_factory=list)
@@ -76,8 +97,9 @@ class Session:
             The message for each object that is newly rejected, or rejected for a new reason.
         """
         found, problems = self.files.manifests()
-        refused = {str(problem.path): f"cannot be read: {problem.text}" for problem in problems}
-        objects = [each.manifest for each in found]
+        selection = self.select([each.manifest for each in found])
+        refused = selection.errors(problems)
+        objects = selection.objects
         accepted: list[Manifest] = []
         self.controllers = [each for each in objects if is_controller(each)]
         wanted = self.fit(

@@ -18,11 +18,10 @@ from rich.console import Console
 
 from hooks.__main__ import main
 from hooks_demo.screen import Screen, table
-from hooks_demo.session import Line, is_retrying
+from hooks_demo.session import Line
 from hooks_demo.shipped import ROOT
 from tests.support.docs.pages import blocks
 from tests.support.server.process import children_of, until
-from tests.support.tables import rows
 from tests.support.variables import wrong_variables
 
 pytestmark = pytest.mark.servers
@@ -145,27 +144,6 @@ def test_invalid_hostaddr_is_rejected(files, capsys):
     )
     expected = f'{refused} is invalid: spec.endpoint.hostaddr: Invalid value: "db.example"'
     assert expected in capsys.readouterr().out
-
-
-def reporting(kind, name, ready, reason="", **spec):
-    status = {"conditions": [{"type": "Ready", "status": ready, "reason": reason}]}
-    metadata = {"namespace": "a", "name": name}
-    return {"kind": kind, "metadata": metadata, "spec": spec, "status": status}
-
-
-@rows(
-    ("name", "ready", "expected"),
-    {
-        "Ready": ("orders", "True", True),
-        "in progress": ("orders", "Unknown", True),
-        "failed": ("orders", "False", False),
-        "missing": ("other", "True", False),
-    },
-)
-def test_once_waits_for_a_login_unless_its_tenant_has_failed(name, ready, expected):
-    tenant = reporting("PostgreSQLTenant", name, ready)
-    login = reporting("PostgreSQLLogin", "reader", "False", "TenantNotReady", tenantRef="orders")
-    assert is_retrying([tenant, login]) is expected
 
 
 def test_ready_object_takes_one_row_in_narrow_terminal():

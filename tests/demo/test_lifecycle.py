@@ -151,9 +151,7 @@ def test_demo_once_waits_for_an_unavailable_dependency(monkeypatch, reason, code
     monkeypatch.setattr(ui, "QUIET_SECONDS", 0.0)
     failed = {"type": "Ready", "status": "False", "reason": reason}
     ready = {"type": "Ready", "status": "True", "reason": "Ready"}
-    seen = (
-        [tenant("slow") | {"status": {"conditions": [each]}}] for each in (failed, failed, ready)
-    )
+    seen = ([shared() | {"status": {"conditions": [each]}}] for each in (failed, failed, ready))
     session = SimpleNamespace(
         files=SimpleNamespace(changed=lambda: False), complete=True, refused={}
     )

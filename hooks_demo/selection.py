@@ -1,0 +1,91 @@
+"""Decide which objects of the user's files the demo applies.
+
+The simulated node runs every Job of the cluster as a local process, and the controller connects to
+the address of a Router's Service. Objects are therefore selected by kind: a file can claim any
+name, label or owner.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from difflib import get_close_matches
+
+from hooks.initsql.spec import SERVED
+from hooks.shared import manifests
+from hooks.shared.config_maps import FIELD, FROM, LABEL
+from hooks.shared.manifests import Manifest
+from hooks_demo.local.fixture import INGESTION, INSTANCE, LOGIN, TENANT, lookup
+from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
+from metalocal.session import Selection
+
+GROUP = "database.ddupan.top"
+GROUPS = {
+    INSTANCE: GROUP,
+    TENANT: GROUP,
+    LOGIN: GROUP,
+    POSTGRES_CLUSTER.kind: POSTGRES_CLUSTER.group,
+    INGESTION: "druid.apache.org",
+}
+"""The API group of each kind that the controller reconciles."""
+
+_CORE_KINDS = ("Namespace", "ConfigMap", "Secret")
+_SIMILARITY = 0.9  # matches a typo, but not PostgresUser or another operator's postgresql
+_UNLABELLED = (
+    f"it has init SQL, but is not labelled for it. To run the script, add `{LABEL}: enabled` to"
+    " metadata.labels. Read it first: the demo runs it on this machine, including \\! commands and"
+    " connections to other servers"
+)
+
+
+def select(objects: Iterable[Manifest], *, has_node: bool) -> Selection:
+    """Divide objects into those to apply, to skip and to reject. Init SQL needs a node."""
+    selection = Selection()
+    for manifest in objects:
+        title = manifests.title(manifest)
+        if not manifests.name(manifest):
+            title += str(lookup(manifest, "metadata", "generateName") or "")
+        if problem := _kind_problem(manifest):
+            selection.rejected[title] = problem
+        elif reason := _reason_to_skip(manifest, has_node=has_node):
+            selection.skipped.append(f"{title}: skipped: {reason}")
+        elif _lacks_label(manifest):
+            selection.rejected[title] = _UNLABELLED
+        else:
+            selection.objects.append(manifest)
+    return selection
+
+
+def _kind_problem(manifest: Manifest) -> str:
+    """Return the error if an object was meant for the controller, but has a wrong kind or group."""
+    kind = str(manifest["kind"])
+    version = str(manifest["apiVersion"])
+    group = version.partition("/")[0]
+    if GROUPS.get(kind) == group:
+        return ""
+    kinds = {each.lower(): each for each in GROUPS}
+    meant = [kinds[each] for each in get_close_matches(kind.lower(), kinds, 1, _SIMILARITY)]
+    if not meant and group == GROUP:
+        meant = [INSTANCE, TENANT, LOGIN]
+    if not meant:
+        return ""
+    suggestion = f"{' or '.join(meant)} in the group {GROUPS[meant[0]]}"
+    return f"unknown kind {version} {kind}; did you mean {suggestion}?"
+
+
+def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
+    kind = str(manifest["kind"])
+    is_core = kind in _CORE_KINDS and "/" not in str(manifest["apiVersion"])
+    if kind not in GROUPS and not is_core:
+        return "the demo does not apply this kind"
+    if kind != POSTGRES_CLUSTER.kind:
+        return ""
+    in_spec = lookup(manifest, "spec", FIELD)
+    in_annotation = lookup(manifest, "metadata", "annotations", FROM)
+    if in_spec is None and in_annotation is None:
+        return "it has no init SQL"
+    return "" if has_node else "there is no node to run its init SQL"
+
+
+def _lacks_label(manifest: Manifest) -> bool:
+    label = lookup(manifest, "metadata", "labels", LABEL)
+    return manifest["kind"] == POSTGRES_CLUSTER.kind and label not in SERVED

@@ -1,0 +1,98 @@
+"""Which objects of the user's files the demo applies, skips and rejects."""
+
+import pytest
+import yaml
+
+from hooks.__main__ import main
+from hooks.shared.config_maps import FROM, LABEL
+from hooks_demo.selection import select
+from hooks_demo.shipped import ROOT
+from tests.support.docs.output import assert_shown
+from tests.support.tables import rows
+
+PAGE = ROOT / "docs/reference/demo.md"
+PGO = "postgres-operator.crunchydata.com/v1beta1"
+SCRIPT = {"spec": {"databaseInitSQL": {"name": "sql", "key": "init.sql"}}}
+
+
+def manifest(version_and_kind, **metadata):
+    version, kind = version_and_kind.split()
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": "hippo", **metadata}}
+
+
+def cluster(**metadata):
+    return manifest(f"{PGO} PostgresCluster", **metadata)
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        "batch/v1 Job",
+        "v1 Pod",
+        "v1 Service",
+        "apiextensions.k8s.io/v1 CustomResourceDefinition",
+        "metacontroller.k8s.io/v1alpha1 CompositeController",
+        "external-secrets.io/v1 ExternalSecret",
+        "druid.apache.org/v1alpha1 Druid",
+        "acid.zalan.do/v1 postgresql",
+        "example.com/v1 PostgresUser",
+        "example.com/v1 Secret",
+        f"{PGO} PGAdmin",
+    ],
+)
+def test_other_kind_is_skipped(kind):
+    selection = select([manifest(kind)], has_node=True)
+    assert len(selection.skipped) == 1
+    assert not selection.objects
+    assert not selection.rejected
+
+
+@pytest.mark.parametrize(
+    ("kind", "meant"),
+    [
+        ("database.ddupan.top/v1alpha1 Database", "PostgreSQLInstance or PostgreSQLTenant or"),
+        ("database.ddupan.top/v1alpha1 PostgresTenant", "PostgreSQLTenant in"),
+        ("druid.apache.org/v1alpha1 DruidIngestoin", "DruidIngestion"),
+        (f"{PGO} postgrescluster", "PostgresCluster"),
+        ("example.com/v1 PostgreSQLLogin", "PostgreSQLLogin in the group database.ddupan.top"),
+    ],
+)
+def test_wrong_kind_or_group_is_rejected(kind, meant):
+    selection = select([manifest(kind)], has_node=True)
+    (error,) = selection.rejected.values()
+    assert f"did you mean {meant}" in error
+
+
+@rows(
+    "given",
+    {
+        "field": cluster() | SCRIPT,
+        "annotation": cluster(annotations={FROM: "sql/init.sql"}),
+        "other value": cluster(labels={LABEL: "true"}) | SCRIPT,
+        "malformed labels": cluster(labels=[LABEL]) | SCRIPT,
+    },
+)
+def test_init_sql_without_the_label_fails_before_a_server_starts(given, tmp_path, capsys):
+    (tmp_path / "cluster.yaml").write_text(yaml.safe_dump(given))
+    code = main(["demo", "--once", str(tmp_path)])
+    assert code == 1
+    assert_shown(PAGE, "Init SQL", capsys.readouterr().out)
+
+
+@rows("given", {"unlabelled": cluster(), "labelled": cluster(labels={LABEL: "enabled"})})
+def test_cluster_without_init_sql_is_skipped(given):
+    selection = select([given], has_node=True)
+    assert selection.skipped == ["PostgresCluster hippo: skipped: it has no init SQL"]
+
+
+def test_cluster_is_skipped_without_a_node():
+    selection = select([cluster(labels={LABEL: "enabled"}) | SCRIPT], has_node=False)
+    assert len(selection.skipped) == 1
+
+
+def test_once_starts_no_server_if_nothing_is_left_to_reconcile(tmp_path, capsys):
+    objects = [manifest("batch/v1 Job", name="migrate"), manifest("v1 ConfigMap")]
+    (tmp_path / "app.yaml").write_text(yaml.safe_dump_all(objects))
+    code = main(["demo", "--once", str(tmp_path)])
+    assert code == 2
+    assert_shown(PAGE, "Applied and skipped objects", capsys.readouterr().out)
