@@ -1,7 +1,7 @@
 """How many workers `make test` starts."""
 
 from tests.support.tables import rows
-from tests.support.workers import workers
+from tests.support.workers import pytest_xdist_auto_num_workers, workers
 
 
 @rows(
@@ -21,3 +21,14 @@ def test_workers_follow_cores_and_memory(tmp_path, cores, gibibytes, limits, exp
     for name, text in (limits | {"meminfo": meminfo}).items():
         (tmp_path / name).write_text(text)
     assert workers(cores, tmp_path / "meminfo", tmp_path) == expected
+
+
+def test_installed_memory_applies_without_proc(tmp_path, monkeypatch):
+    six_gibibytes = {"SC_PHYS_PAGES": 6 << 18, "SC_PAGE_SIZE": 4096}
+    monkeypatch.setattr("os.sysconf", six_gibibytes.get)
+    assert workers(16, tmp_path / "meminfo", tmp_path) == 4
+
+
+def test_workers_are_chosen_without_sched_getaffinity(monkeypatch):
+    monkeypatch.delattr("os.sched_getaffinity", raising=False)
+    assert pytest_xdist_auto_num_workers() >= 1
