@@ -1,5 +1,5 @@
 # Targets create a virtual environment from the pinned requirements on first use.
-# Needs Python 3.11 or later and make; hooks_demo/virtualenv.py selects the Python to use.
+# Needs Python 3.10 or later and make; hooks_demo/virtualenv.py selects the Python to use.
 .DEFAULT_GOAL := help
 PYTHON ?= python3
 VENV ?= .venv
@@ -21,22 +21,37 @@ MATRIX := --matrix -m "e2e or matrix"
 unexport PYTHONDONTWRITEBYTECODE
 NODE := tests/e2e/node
 IMAGE_PACKAGES := buildah debian-archive-keyring mmdebstrap
+# From Debian 13, buildah needs netavark, but its package does not install it.
+IMAGE_PACKAGES += $(shell grep -q '^1[3-9]' /etc/debian_version 2>/dev/null && echo netavark)
 NODE_PACKAGES := $(IMAGE_PACKAGES) busybox containerd containernetworking-plugins nftables pgbouncer runc
 # .ci/run runs suites in parallel, and apt-get fails if another one is running.
 APT_INSTALL := flock /run/database-hooks-apt.lock \
 	sh -c 'apt-get update -qq && apt-get install -qq --no-install-recommends "$$@"' sh
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
+USE_CONTAINER := open the checkout in its dev container (.devcontainer/devcontainer.json)
 
-.PHONY: help venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-manual e2e-monitoring e2e-node \
+.PHONY: help platform venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-manual e2e-monitoring e2e-node \
 	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings site site-check clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-$(STAMP): requirements-dev.txt
+platform:
+	@case "$$({ uname -s; ldd --version; } 2>&1)" in \
+		Darwin*) echo "macOS is not supported: if this fails, $(USE_CONTAINER)" >&2 ;; \
+		*musl*) echo "glibc is needed, and this system has musl: $(USE_CONTAINER)" >&2; exit 1 ;; \
+	esac
+
+# Rebuild an environment whose interpreter is gone, or has become another version of Python.
+HAS_PACKAGES := import os, sysconfig; print(os.path.isdir(sysconfig.get_path("purelib")))
+ifneq ($(shell { $(BIN)/python -c '$(HAS_PACKAGES)'; } 2>/dev/null),True)
+.PHONY: $(STAMP)
+endif
+
+$(STAMP): requirements-dev.txt | platform
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 8))' || \
-		{ echo "Python 3.11 or later is needed; set PYTHON=/path/to/python3" >&2; exit 1; }
+		{ echo "Python 3.10 or later is needed; set PYTHON=/path/to/python3" >&2; exit 1; }
 	@$(PYTHON) -m hooks_demo.virtualenv $(VENV)
 	@echo "Installing the pinned requirements into $(VENV)"
 	@$(BIN)/python -m hooks_demo.requirements

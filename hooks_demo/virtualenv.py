@@ -20,6 +20,8 @@ VERSIONS = ("3.13", "3.12", "3.11", "3.14")
 _NEEDED = "Python 3.11 to 3.14, with its module venv"
 # A free-threaded build, which has a flag, lacks wheels too.
 _PROBE = "import sys, venv; print('%d.%d' % sys.version_info[:2] + sys.abiflags)"
+_SITE_PACKAGES = "import sysconfig; print(sysconfig.get_path('purelib'))"
+_OLDEST_FOR_DOWNLOAD = (3, 10)  # py-rattler's requirement
 
 
 def _output(*command: str | Path) -> str | None:
@@ -32,6 +34,13 @@ def _output(*command: str | Path) -> str | None:
 
 def _is_supported(python: str | Path) -> bool:
     return _output(python, "-c", _PROBE) in VERSIONS
+
+
+def _is_usable(environment: Path) -> bool:
+    """Return whether an environment's Python is supported, and is the version that created it."""
+    python = environment / "bin" / "python"
+    packages = _output(python, "-c", _SITE_PACKAGES)
+    return packages is not None and Path(packages).is_dir() and _is_supported(python)
 
 
 def _download() -> Path | None:
@@ -48,11 +57,14 @@ def _download() -> Path | None:
 
 
 def main(path: Path) -> int:
-    """Create the environment unless it has a supported Python, and return the exit code."""
-    if _is_supported(path / "bin" / "python"):
+    """Create the environment unless a usable one exists, and return the exit code."""
+    if _is_usable(path):
         return 0
     candidates = (sys.executable, *(f"python{version}" for version in VERSIONS))
     python: str | Path | None = next(filter(_is_supported, candidates), None)
+    if python is None and sys.version_info < _OLDEST_FOR_DOWNLOAD:
+        sys.stderr.write("Python 3.10 or later is needed; set PYTHON=/path/to/python3\n")
+        return 1
     if python is None:
         print(f"Getting Python {VERSIONS[0]} from conda-forge", flush=True)  # noqa: T201  for make
         python = _download()

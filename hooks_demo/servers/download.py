@@ -1,6 +1,7 @@
 """`download.py PACKAGE PREFIX`: install a conda-forge package, unless the prefix exists.
 
 The prefix appears atomically. Concurrent downloads of the same package wait for a lock.
+hooks_demo.virtualenv also runs this script on Python 3.10, to get a supported version.
 """
 
 from __future__ import annotations
@@ -12,24 +13,23 @@ import shutil
 import signal
 import sys
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from pathlib import Path
 
-CUTOFF = datetime(2026, 12, 1, tzinfo=UTC)
+CUTOFF = datetime(2026, 12, 1, tzinfo=timezone.utc)  # noqa: UP017  for Python 3.10
 """Packages published after this date are ignored, so that every machine gets the same versions."""
 RESPONSE_SECONDS = 15
 DOWNLOAD_SECONDS = 600
 
 
 async def _await_channel() -> None:
-    """Raise TimeoutError if the network drops packets, on which rattler would wait for minutes."""
+    """Return once conda-forge responds, or the connection fails."""
     from rattler import Channel, Client
     from rattler.package_streaming import download_bytes
 
     small_file = f"{Channel('conda-forge').base_url}notices.json"
-    async with asyncio.timeout(RESPONSE_SECONDS):
-        with suppress(Exception):  # any response will do, and the download reports other errors
-            await download_bytes(Client(), small_file)
+    with suppress(Exception):  # any response will do, and the download reports other errors
+        await download_bytes(Client(), small_file)
 
 
 async def _install(package: str, prefix: Path) -> None:
@@ -37,16 +37,20 @@ async def _install(package: str, prefix: Path) -> None:
 
     unfinished = prefix.with_name("unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
-    await _await_channel()
-    async with asyncio.timeout(DOWNLOAD_SECONDS):
-        records = await solve(
-            ["conda-forge"],
-            [package],
-            virtual_packages=VirtualPackage.detect(),
-            exclude_newer=CUTOFF,
-        )
-        await install(records, unfinished, alternative_target_prefix=prefix)
+    records = await solve(
+        ["conda-forge"],
+        [package],
+        virtual_packages=VirtualPackage.detect(),
+        exclude_newer=CUTOFF,
+    )
+    await install(records, unfinished, alternative_target_prefix=prefix)
     unfinished.rename(prefix)
+
+
+async def _install_with_timeouts(package: str, prefix: Path) -> None:
+    # If the network drops packets, rattler itself would wait for minutes.
+    await asyncio.wait_for(_await_channel(), RESPONSE_SECONDS)
+    await asyncio.wait_for(_install(package, prefix), DOWNLOAD_SECONDS)
 
 
 def main(package: str, prefix: Path) -> int:
@@ -62,9 +66,9 @@ def main(package: str, prefix: Path) -> int:
         with prefix.with_name("lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if not prefix.exists():
-                asyncio.run(_install(package, prefix))
-    except (GatewayError, InstallerError, SolverError, OSError) as error:
-        message = "timed out" if isinstance(error, TimeoutError) else str(error)
+                asyncio.run(_install_with_timeouts(package, prefix))
+    except (GatewayError, InstallerError, SolverError, OSError, asyncio.TimeoutError) as error:  # noqa: UP041  a separate class on Python 3.10
+        message = "timed out" if isinstance(error, asyncio.TimeoutError) else str(error)
         print(message.splitlines()[-1].removeprefix("Caused by: "), flush=True)  # noqa: T201  read by the parent
         return 1
     return 0

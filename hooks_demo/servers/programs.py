@@ -45,7 +45,7 @@ def programs(package: str, cache: Path | None = None, python: str | Path = sys.e
 def download(package: str, prefix: Path, python: str | Path) -> str | None:
     """Install a package; return the cause of a failure, or None."""
     # Use a separate process: after an error, rattler can crash the interpreter at exit.
-    command = [str(python), "-P", str(_DOWNLOAD), package, str(prefix)]
+    command = [str(python), str(_DOWNLOAD), package, str(prefix)]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     if result.returncode == -signal.SIGINT:
         raise KeyboardInterrupt

@@ -151,3 +151,45 @@ def test_wheel_with_another_hash_is_not_installed(make, mirror, tmp_path, packag
     output = run(*make, cwd=tmp_path, code=code)
     assert "DO NOT MATCH THE HASHES" in output
     assert installers(tmp_path, package) == []
+
+
+def test_environment_is_rebuilt_if_its_interpreter_is_gone(make, tmp_path):
+    run(*make, cwd=tmp_path)
+    python = tmp_path / ".venv/bin/python"
+    python.unlink()
+    python.symlink_to(tmp_path / "uninstalled")
+    run(*make, cwd=tmp_path)
+    assert python.exists()
+    assert installers(tmp_path, "mirrored") == ["uv"]
+
+
+def test_environment_of_another_python_version_is_rebuilt_once(make, tmp_path):
+    run(*make, cwd=tmp_path)
+    (library,) = tmp_path.glob(".venv/lib/python*")
+    outdated = library.rename(library.with_name("python3.0"))
+    run(*make, cwd=tmp_path)
+    output = run(*make, cwd=tmp_path)
+    assert not outdated.exists()
+    assert output == ""
+
+
+def path_with(directory, program, output):
+    """Return a PATH assignment with which a program prints this output."""
+    (directory / program).write_text(f"#!/bin/sh\necho '{output}'\n")
+    (directory / program).chmod(0o755)
+    return f"PATH={directory}:{os.defpath}"
+
+
+@pytest.mark.parametrize("target", ["demo", "test"])
+def test_musl_stops_make_before_it_installs(make, tmp_path, target):
+    *command, _venv = make
+    path = path_with(tmp_path, "ldd", "musl libc (x86_64)")
+    output = run(*command, target, path, cwd=tmp_path, code=2)
+    assert "dev container" in output
+    assert not (tmp_path / ".venv").exists()
+
+
+def test_macos_gets_advice_and_an_installation(make, tmp_path):
+    output = run(*make, path_with(tmp_path, "uname", "Darwin"), cwd=tmp_path)
+    assert "dev container" in output
+    assert installers(tmp_path, "mirrored") == ["uv"]

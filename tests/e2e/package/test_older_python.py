@@ -1,0 +1,56 @@
+"""The first command on a machine whose only Python is older than the supported ones."""
+
+import shutil
+
+import pytest
+
+from hooks_demo.servers.programs import programs
+from tests.e2e.package.virtualenv import run
+from tests.support.server.process import ROOT
+
+pytestmark = pytest.mark.release
+
+DOWNLOAD = """
+import pathlib
+from hooks_demo import virtualenv
+from hooks_demo.servers import programs
+programs.cache_directory = lambda: pathlib.Path("cache").absolute()
+virtualenv.main(pathlib.Path(".venv"))
+"""
+
+
+@pytest.fixture
+def checkout(python_version, tmp_path, monkeypatch):
+    """The last commit, and a PATH with no other Python."""
+    run("git", "clone", "--quiet", ROOT, tmp_path, cwd=ROOT)
+    path = tmp_path / "bin"
+    path.mkdir()
+    (path / "python3").symlink_to(programs(f"python={python_version}") / "python")
+    for name in ("make", "touch"):
+        (path / name).symlink_to(shutil.which(name))
+    monkeypatch.setenv("PATH", str(path))
+    for name in ("MAKEFLAGS", "MAKELEVEL", "PYTHON", "VENV"):  # of the make that runs the tests
+        monkeypatch.delenv(name, raising=False)
+    return tmp_path
+
+
+@pytest.mark.parametrize("python_version", ["3.10"])
+def test_demo_passes(checkout):
+    output = run("make", "demo", "ONCE=1", cwd=checkout)
+    assert "from conda-forge" in output
+    assert "everything is Ready" in output
+
+
+@pytest.mark.parametrize("python_version", ["3.10"])
+def test_python_is_downloaded_into_an_empty_cache(checkout):
+    """The test above uses the shared cache, which usually has that Python already."""
+    output = run("python3", "-c", DOWNLOAD, cwd=checkout)
+    python = checkout / ".venv/bin/python"
+    assert python.resolve().is_relative_to(checkout / "cache"), output
+
+
+@pytest.mark.parametrize("python_version", ["3.9"])
+def test_too_old_python_gets_one_message(checkout):
+    output = run("make", "demo", cwd=checkout, code=2)
+    message, _of_make = output.splitlines()
+    assert message == "Python 3.10 or later is needed; set PYTHON=/path/to/python3"
