@@ -23,6 +23,7 @@ from hooks_demo.servers.postgres import Credentials, PostgresServer
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import INSTANCES, TENANTS
 from tests.support.accounts.instance import CONTROLLER, SECRET_NAME, InstanceEnvironment
+from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.builders import merged, tenant
 from tests.support.dns import Names
 from tests.support.postgres.relay import Relay
@@ -58,6 +59,7 @@ def test_instance_waits_for_admin_secret(env: InstanceEnvironment) -> None:
     env.make()
     before = env.synced_status()
     env.make_admin()
+    assert_status_shown("The admin Secret is missing", before)
     assert before == (
         "DependencyUnavailable",
         (
@@ -104,6 +106,21 @@ def test_suggested_statements_grant_missing_privileges(
     for statement in statements.split("; "):
         env.superuser(statement.replace("<admin role>", "{}"), name)
     assert (reason, env.synced_status()) == ("InsufficientPrivileges", READY)
+    if admin == "the first":
+        assert_status_shown("InsufficientPrivileges", (reason, message))
+
+
+def test_wrong_admin_password_is_reported(ready):
+    name = ready.make_admin()
+    ready.new_password(name)
+    status = ready.synced_status()
+    assert_status_shown("The server rejects the admin role", status)
+
+
+def test_denied_read_of_admin_secret_is_reported(ready):
+    ready.api.faults.append(Fault(path=f"/secrets/{SECRET_NAME}", times=999, status=403))
+    status = ready.synced_status()
+    assert_status_shown("The Kubernetes API denies a request", status)
 
 
 def run_advice(
@@ -223,19 +240,26 @@ def test_dns_resolved_server_needs_no_ip_address_in_certificate(
     try:
         env.make_admin()
         env.make(host=host)
-        assert env.synced_status() == (
-            "AuthenticationFailed",
-            (
-                "the server's certificate does not cover IP address 127.0.0.1: on a managed"
-                ' server set spec.endpoint.hostaddr to "0.0.0.0"; on your own issue one with both'
-                " host and hostaddr as subject alternative names, or correct spec.endpoint"
-            ),
-        )
+        reason, message = env.synced_status()
+        shown = reason, message.replace("127.0.0.1", "192.0.2.10")
+        assert_status_shown("The controller rejects the server's certificate", shown, 1)
         env.edit(hostaddr="::")
         assert env.synced_status() == READY
     finally:
         own = authority.issue("postgres", dns=["localhost"], ips=["127.0.0.1", "::1"])
         env.server.present(own)
+
+
+def test_certificate_of_another_ca_is_reported(env, authority, tmp_path):
+    names = {"dns": ["localhost"], "ips": ["127.0.0.1", "::1"]}
+    env.make_admin()
+    env.make()
+    env.server.present(Authority(tmp_path / "other").issue("postgres", **names))
+    try:
+        status = env.synced_status()
+    finally:
+        env.server.present(authority.issue("postgres", **names))
+    assert_status_shown("The controller rejects the server's certificate", status)
 
 
 # Concurrent and idle syncs
@@ -294,6 +318,7 @@ def test_condition_observed_generation_advances_only_after_evaluation(
     # Two seconds suffice to read the Instance, but not to log in to its server.
     pending = ("Reconciling", "the edited spec is not reconciled yet")
     assert (ready.synced_status(seconds=2), observed()) == (pending, (2, 1))
+    assert_status_shown("Reconciling", pending)
     assert (ready.synced_status(), observed()) == (READY, (2, 2))
 
 
@@ -519,6 +544,7 @@ def test_instance_is_finalized_after_last_tenant_despite_invalid_spec(
     make_tenant(env, "other", spec={"instanceRef": "another"})
     env.cluster.delete(INSTANCES, None, "shared")
     assert env.synced_status() == ("Reconciling", STAYING)
+    assert_status_shown("The Instance is still in use", ("Reconciling", STAYING))
     remove_tenant(env, "one")
     env.cluster.delete(TENANTS, "team-a", "two")
     assert env.synced_status() == ("Reconciling", LEAVING)

@@ -13,6 +13,7 @@ from hooks_demo.servers.postgres import HBA, PostgresServer
 from metalocal.processes import Process
 from tests.support.accounts.connections import exhaust_connections
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.server.process import until
 
 READ_ONLY = "the server accepts no writes (read-only)"
@@ -70,7 +71,8 @@ def synchronous_standby(env):
 
 def test_read_only_server_is_not_ready_until_it_is_writable_again(env):
     configure(env, "default_transaction_read_only", "on")
-    assert instance_status(env) == ("DependencyUnavailable", READ_ONLY)
+    status = instance_status(env)
+    assert_status_shown("The server is read-only", status)
     configure(env, "default_transaction_read_only", "off")
     assert instance_status(env)[0] == "Ready"
 
@@ -116,7 +118,8 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     reason, message = env.settled_status()
     assert (reason, message.endswith(NO_STANDBY)) == ("DependencyUnavailable", True)
     assert waiting_sessions(env) == 0
-    assert instance_status(env) == ("DependencyUnavailable", NO_STANDBY)
+    status = instance_status(env)
+    assert_status_shown("Commits wait for a synchronous standby", status)
 
     configure(env, "synchronous_standby_names", "")
     assert instance_status(env)[0] == "Ready"

@@ -5,6 +5,8 @@ import json
 import pytest
 
 from hooks.initsql import gates, spec, status
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import TROUBLESHOOTING
 from tests.support.simulated_kubectl import DEPLOYMENT, installed, with_variable
 
 DOWN = "InstanceNotReady", "PostgreSQLInstance shared is not Ready: see its status"
@@ -103,14 +105,15 @@ def test_pending_sync_request_keeps_the_warning_and_names_the_vault(kubectl):
     requested = {"annotations": {"sync-requested-at": "1"}}
     add(kubectl, "Tenant/a/orders", warning="the token has expired", metadata=requested)
     note, line, _ = kubectl.plugin("why -n a").stdout
-    assert "the vault is sealed" in note
+    assert_shown(TROUBLESHOOTING, "A sync request stays pending", note)
     assert line.endswith("the token has expired")
 
 
 def test_outdated_status_without_a_sync_request_does_not_name_the_vault(kubectl):
-    add(kubectl, "Tenant/a/orders", metadata={"generation": 2})
-    note, *_ = kubectl.plugin("why -n a").stdout
-    assert "vault" not in note
+    add(kubectl, "Tenant/team-a/orders", metadata={"generation": 2})
+    printed = "\n".join(kubectl.plugin("why -n team-a").stdout)
+    assert "vault" not in printed
+    assert_shown(TROUBLESHOOTING, "No status, or an old one", printed)
 
 
 def test_administrator_is_told_of_a_pause(kubectl):

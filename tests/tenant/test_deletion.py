@@ -11,6 +11,7 @@ from metalocal.cluster.kinds import SECRET
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.environment import ALL_RESOURCES, BACKING_RESOURCES, TenantEnvironment
+from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.docs.advice import POINTER
 from tests.support.faults import FaultInjector
 from tests.support.tables import rows
@@ -208,6 +209,7 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
             " PREPARED for each of its gids in pg_catalog.pg_prepared_xacts (55006)"
         ),
     )
+    assert_status_shown("What keeps a database", env.current_status())
     assert env.resources() >= {"role", "credential", "row deleting"}
     env.as_superuser("ROLLBACK PREPARED 'half-done'", database=env.name)
     env.settle()

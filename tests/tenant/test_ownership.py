@@ -13,6 +13,7 @@ from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.certificates import Authority
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
 from tests.support.hook_calls import before_each_response
@@ -188,6 +189,8 @@ def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> 
     before, child = env.snapshot(), env.child()
     env.remove_instance()
     env.make_instance()
+    env.settle()
+    assert_status_shown("The Instance was recreated", env.current_status())
     for _ in ("sync", "finalize"):
         assert env.settled_status()[0] == "Conflict"
         assert (env.snapshot(), env.child()) == (before, child)
@@ -217,6 +220,7 @@ def test_dropped_database_is_not_recreated(env: TenantEnvironment) -> None:
         assert env.settled_status() == ("Conflict", DROPPED)
         env.wait(3600)
     assert env.snapshot()["database"] == []
+    assert_status_shown("The database was dropped or replaced", env.current_status())
 
 
 def test_manually_recreated_database_is_conflict_and_not_dropped(
@@ -226,6 +230,7 @@ def test_manually_recreated_database_is_conflict_and_not_dropped(
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me} OWNER {me}")
     theirs = env.snapshot()["database"]
     assert env.settled_status() == ("Conflict", NOT_OURS)
+    assert_status_shown("The database was dropped or replaced", env.current_status(), 1)
     env.delete()
     assert env.settled_status()[0] == "Conflict"
     assert env.snapshot()["database"] == theirs

@@ -23,6 +23,7 @@ from metalocal.http_server import Fault, Response
 from metalocal.processes import free_port
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.environment import NOTHING, TenantEnvironment
+from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.accounts.vault_backup import VaultBackup, restorable_environment
 from tests.support.docs.manual import Manual
 from tests.support.docs.procedure import follow_steps
@@ -53,10 +54,7 @@ def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) 
     env.openbao.seal()
     env.sync()
     env.openbao.unseal()
-    assert env.current_status() == (
-        "DependencyUnavailable",
-        "OpenBao: the server is sealed: unseal it (503)",
-    )
+    assert_status_shown("OpenBao is unavailable", env.current_status())
     with behind_proxy(env, Fault(hangs=True)) as wrap:
         env.sync(wrap=wrap)
     assert env.current_status() == ("DependencyUnavailable", "OpenBao: the request timed out")

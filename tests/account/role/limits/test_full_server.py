@@ -7,6 +7,7 @@ import pytest
 from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.support.accounts.connections import exhaust_connections
 from tests.support.accounts.environment import TenantEnvironment, instance_message, set_policy
+from tests.support.accounts.troubleshooting import assert_status_shown, status_of
 from tests.support.docs.pages import sql_blocks
 
 
@@ -43,8 +44,10 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
     env.restart()
     with ExitStack() as sessions:
         assert exhaust_connections(env, env.login(), sessions) > 10
-        assert f"Tenant team-a/{env.name} (role '{env.name}') has the most" in instance_message(env)
-        assert env.settled_status()[0] == "InstanceNotReady"
+        response = env.sync_instance()
+        assert_status_shown("The server is full", status_of(response))
+        env.settle()
+        assert_status_shown("InstanceNotReady", env.current_status())
 
         find, limit, terminate = (
             block.replace("orders", env.name) for block in sql_blocks("The server is full")
