@@ -74,7 +74,8 @@ def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
 
 @pytest.mark.exhaustive
 def test_documented_statement_ends_a_leaked_session_on_a_replica(env, primary, tmp_path):
-    (recipe,) = fenced(section(page_with_heading("A read replica"), "A read replica"))
+    title = "Connect to a read replica"
+    (recipe,) = fenced(section(page_with_heading(title), title))
     (keys,) = yaml.safe_load(recipe.text).values()
     terminate = sql_blocks("After a leak")[0].replace("orders", env.name)
     account = Account(env)

@@ -9,6 +9,7 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account, assert_lifecycle
 from tests.support.builders import merged
+from tests.support.docs.database_messages import assert_documented
 from tests.support.providers.fixtures import Settle
 from tests.support.providers.servers import AZURE, RDS
 from tests.support.tables import rows
@@ -74,6 +75,7 @@ def test_admin_without_public_schema_ownership_reports_required_grant(
                 ' an administrator run GRANT "azure_pg_admin" TO <admin role>'
             ),
         )
+        assert_documented(azure, "azure_pg_admin owns the schema public", azure.ready())
     finally:
         azure.as_superuser("GRANT azure_pg_admin TO hooks_admin GRANTED BY first_admin")
     assert azure.settled_status()[0] == "Ready"
@@ -109,6 +111,13 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
         env.as_superuser(f"ALTER ROLE aside RENAME TO {role}")
 
 
+def test_manual_shows_the_refusal_of_an_extension(rds: TenantEnvironment) -> None:
+    rds.reset()
+    rds.make_tenant(extensions=["pg_stat_statements"])
+    rds.settle()
+    assert_documented(rds, "The provider does not allow an extension", rds.ready())
+
+
 @pytest.mark.postgresql(since=16)  # before, the admin role can revoke it
 def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds: TenantEnvironment,
@@ -130,6 +139,7 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
         rds.sync_instance()
         ready = manifests.condition(rds.get(INSTANCES, "shared"), "Ready")
         assert (ready["reason"], ready["message"]) == ("AuthenticationFailed", expected + IAM)
+    assert_documented(rds, "rds_iam locks the admin role out", ready)
     rds.as_superuser("REVOKE rds_iam FROM {me}")
     rds.sync_instance()
     assert rds.settled_status()[0] == "Ready"

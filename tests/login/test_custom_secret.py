@@ -68,7 +68,8 @@ def test_any_text_is_either_accepted_or_reported():
 
 
 def test_passwords_are_escaped_as_documented(env):
-    table = [row for row in rows(section(PAGE, "Extra keys")) if "$(password:" in row[0]]
+    placeholders = section(DOCS / "reference" / "secret.md", "Placeholders")
+    table = [row for row in rows(placeholders) if "$(password:" in row[0]]
     env.put(username=env.name, password="a b'c\"d:e\\f")
     Account(env).annotate(secret_keys=json.dumps({"all": " ".join(row[0] for row in table)}))
     assert env.secret()["all"] == " ".join(row[2] for row in table) != ""
@@ -134,7 +135,7 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
 
 @pytest.mark.exhaustive
 def test_documented_replicator_annotations_stay_on_the_secret_until_deletion(env):
-    _, shared = examples(PAGE)
+    (shared,) = (each for each in examples(PAGE) if each["kind"] == "PostgreSQLLogin")
     (wanted,) = shared["metadata"]["annotations"].values()
     env.create_ready_login()
     account = Account(env, "reader")

@@ -33,11 +33,10 @@ from tests.support.docs.advice import advised, follow, psql
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import (
-    DATABASES,
+    DOCS,
     SHARED_SERVERS,
-    TROUBLESHOOTING,
     commands,
-    rows,
+    page_with_heading,
     section,
     sql_blocks,
 )
@@ -81,13 +80,12 @@ class Administrator(Manual):
         self.follow(do.replace("--apply retained", f"--apply {words}"))
 
     def follow_runbook(
-        self, quoted: str, placeholders: Mapping[str, str] = MappingProxyType({})
+        self, title: str, placeholders: Mapping[str, str] = MappingProxyType({})
     ) -> None:
-        """Run the statements that the troubleshooting page has for this message."""
-        table = rows(section(TROUBLESHOOTING, "ProvisioningFailed"))
-        found = (do for expected, do in table if quoted in expected)
+        """Run the statements in the text of a section of Troubleshooting."""
+        remedy = section(page_with_heading(title), title)
         self.placeholders = {"hooks_admin": "sandbox_tenants", **placeholders}
-        for statement in re.findall(r"`((?:ALTER|GRANT) .*?)`", next(found)):
+        for statement in re.findall(r"`((?:ALTER|GRANT) .*?)`", remedy):
             self.env.postgres.sql(self._substitute(statement).encode())
 
     def next_commands(self, kind: str, target: str) -> list[str]:
@@ -313,7 +311,7 @@ def give_secret_another_owner(env: TenantEnvironment) -> None:
     env.cluster.replace(merged(env.get(SECRET, env.target, NAMESPACE), taken))
 
 
-DROPPED = section(DATABASES, "Extensions")
+DROPPED = section(DOCS / "reference" / "extensions.md", "Remove an extension")
 
 PROVISIONING_CASES = [
     # The spec
@@ -405,7 +403,11 @@ PROVISIONING_CASES = [
         lambda admin: admin.env.as_superuser("CREATE EXTENSION dblink", database=admin.env.name),
     ),
     Case("may not act as role", change_the_admin, hand_over),
-    Case("58P01", lock_everybody_out, lambda admin: admin.follow_runbook("58P01")),
+    Case(
+        "58P01",
+        lock_everybody_out,
+        lambda admin: admin.follow_runbook("A parameter makes every connection fail"),
+    ),
     # Ownership
     Case("was retained by a previous Tenant of this name", retain),
     Case("was retained by a previous Tenant of this name, and dropped since", retain_and_drop),
@@ -525,7 +527,7 @@ def test_remediation_for_full_server_restores_controller_access(
             assert administrator.next_commands("pginstance", "shared") == [describe, entry]
         env.as_superuser("ALTER SYSTEM SET reserved_connections = 3")
         env.postgres.restart()
-        administrator.follow_runbook("53300")
+        administrator.follow_runbook("Reserve connections for the controller")
         env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 4")
         with ExitStack() as application:
             connect(env, application)

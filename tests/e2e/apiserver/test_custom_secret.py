@@ -8,11 +8,10 @@ from psycopg.conninfo import conninfo_to_dict
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks_demo.servers.openbao import MOUNT
-from tests.support.accounts.secret_templates import PAGE, random_texts
+from tests.support.accounts.secret_templates import documented_annotations, random_texts
 from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.tenants import create_ready_tenant
 from tests.support.cluster.third_party import BASE_PATH
-from tests.support.docs.examples import examples
 from tests.support.server.process import until
 
 PASSWORD = "".join(map(chr, range(ord(" "), ord("~") + 1))) + "{{ .username }}$(host)"
@@ -21,7 +20,7 @@ DOUBLED_QUOTES = PASSWORD.replace('"', '""')
 
 def example_with(texts):
     """Return the documented annotations, with these texts as further entries."""
-    annotations = examples(PAGE)[0]["metadata"]["annotations"]
+    annotations = documented_annotations()
     keys = {key: text.replace("$(", "$$(") + "{$(username)}" for key, text in texts.items()}
     keys |= {"json": '{"p": $(password:json)}', "libpq": "password=$(password:libpq) port=1"}
     for part, entries in (("annotations", texts), ("keys", keys)):

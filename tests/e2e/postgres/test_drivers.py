@@ -16,11 +16,12 @@ from tests.support.accounts import secret_templates
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.examples import examples
+from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, rows, section
 from tests.support.tools.programs import PYTHON
 
 PAGE = DOCS / "guides" / "connect.md"
-TABLE = {name: cells for name, *cells in rows(section(PAGE, "Drivers"))}
+TABLE = {name: cells for name, *cells in rows(section(PAGE, "Configure your driver"))}
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
 JDBC = "org.postgresql:postgresql:42.7.8"
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy"
@@ -59,7 +60,7 @@ def secrets(env):
     env.create_ready_tenant()
     env.put(username=env.name, password=PRINTABLE)
     (keys,) = examples(PAGE)[1]["metadata"]["annotations"].values()
-    recipes = examples(secret_templates.PAGE)[0]["metadata"]["annotations"]
+    recipes = secret_templates.documented_annotations()
     env.annotate(secret_keys=keys + recipes["database.ddupan.top/secret-keys"])
     found = {}
     for mode in ("disable", "require", "verify-full"):
@@ -143,4 +144,5 @@ def test_password_file_logs_in(secrets, authority, tmp_path):
         (tmp_path / "database" / key).write_text(value)
     (script,) = commands("Password file", PAGE)
     ended = run(["sh", "-ec", script.replace("/etc/", f"{tmp_path}/")], tmp_path)
-    assert (ended.stdout.strip(), ended.stderr) == (secret["username"], "")
+    assert ended.stderr == ""
+    assert_shown(PAGE, "Password file", ended.stdout.replace(secret["username"], "orders"))

@@ -99,7 +99,8 @@ def test_postgis_is_added_later_by_following_the_messages(env):
 
 def test_owner_creates_a_topology_after_the_documented_grants(env):
     env.create_ready_tenant(extensions=["postgis_topology"])
-    grants = re.search("`(GRANT .* topology.*)`", page_with_heading("PostGIS").read_text())[1]
+    page = page_with_heading("Grants for untrusted extensions")
+    grants = re.search("`(GRANT .* topology.*)`", page.read_text())[1]
     statements = (
         "SELECT CreateTopology('roads'); CREATE TABLE streets ()",
         "SELECT AddTopoGeometryColumn('roads', 'public', 'streets', 'shape', 'LINE')",
