@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import yaml
 
-from tests.support.cluster.administrator import KUBECTL_LOG
+from tests.support.cluster.administrator import KUBECTL_LOG, PROGRESS
 from tests.support.cluster.operation import Operation
 from tests.support.docs.output import assert_shown, own_blocks
 
@@ -58,4 +58,4 @@ class Reader:
             timeout=300,
         )
         assert result.returncode in exit_codes, f"{script}\n{result.stdout}"
-        return KUBECTL_LOG.sub("", result.stdout)
+        return PROGRESS.sub("", KUBECTL_LOG.sub("", result.stdout))

@@ -25,7 +25,7 @@ from tests.support.tools.programs import program
 _COPIED = ("charts", "crds", "examples", "metacontroller", "samples")
 KUBECTL_LOG = re.compile(r"^I\d{4} .*\n?", re.MULTILINE)
 """A line of kubectl's own log, in which a successful `wait` may report that its watch ended."""
-_PROGRESS = re.compile(r"^(Waiting for|Replacing) .*\n", re.MULTILINE)
+PROGRESS = re.compile(r"^(Waiting for|Replacing) .*\n", re.MULTILINE)
 """A progress line of `kubectl hooks`."""
 
 
@@ -82,7 +82,7 @@ class Administrator:
 
     def _run_checked(self, args: list[str], stdin: str) -> str:
         result = self._run(args, stdin)
-        errors = _PROGRESS.sub("", KUBECTL_LOG.sub("", result.stderr))
+        errors = PROGRESS.sub("", KUBECTL_LOG.sub("", result.stderr))
         assert (result.returncode, errors) == (0, ""), (args, result.stdout, result.stderr)
         return result.stdout
 
