@@ -58,6 +58,20 @@ JOB_FAILED = "JobFailed"
 _DUPLICATES = frozenset({"23505", "42701", "42710", "42723", "42P04", "42P06", "42P07"})
 """The SQLSTATEs for a duplicate row, column, object, function, database, schema or table."""
 _DUPLICATE_OBJECT = "42710"
+_LIKELY_CAUSES = {
+    "0A000": "an extension that the server's image lacks",
+    "25001": "a statement that cannot run in a transaction or DO block, such as CREATE DATABASE",
+    "42704": "a role or type that has not been created",
+    "42883": "an extension that has not been created in this database, or a wrong argument type",
+    "42P01": "a table in another schema or database (the script starts in the database postgres)",
+    # Before PostgreSQL 15, a missing extension is reported as a missing file.
+    "58P01": "an extension or file that the database container lacks",
+}
+"""Fixed hints by SQLSTATE. The server's message is never shown, because it can quote the script."""
+_SERVER_LOG = (
+    "the server's message is in the primary's PostgreSQL log: see"
+    " docs/operate/troubleshooting-init-sql.md#find-the-error-text"
+)
 FAILURES = frozenset({SQL_FAILED, OUTCOME_UNKNOWN, NOT_EXECUTED, JOB_FAILED})
 """The reasons of a failed attempt, which are reported until another attempt succeeds."""
 
@@ -175,9 +189,17 @@ def failure(job: Job) -> tuple[str, str]:
     reasons = {"again": NOT_EXECUTED, "unknown": OUTCOME_UNKNOWN}
     reason = reasons.get(latest.result, SQL_FAILED) if job.outcome else JOB_FAILED
     if first is None or first == latest:
-        return reason, _describe(latest)
-    retry = _describe(latest, is_retry=True)
-    return reason, f"first failure: {_describe(first)}; latest attempt: {retry}"
+        message = _describe(latest)
+    else:
+        retry = _describe(latest, is_retry=True)
+        message = f"first failure: {_describe(first)}; latest attempt: {retry}"
+    if _is_server_error(first) or _is_server_error(latest):
+        message += f"; {_SERVER_LOG}"
+    return reason, message
+
+
+def _is_server_error(outcome: Outcome | None) -> bool:
+    return outcome is not None and outcome.result == "failed" and bool(outcome.sqlstate)
 
 
 def _outcome(job: Job) -> Outcome:
@@ -203,6 +225,8 @@ def _describe(outcome: Outcome, *, is_retry: bool = False) -> str:
     text = outcome.detail + (f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else "")
     if outcome.result == "unknown":
         return f"{text}; the SQL may have been applied"
+    if cause := _LIKELY_CAUSES.get(outcome.sqlstate):
+        return f"{text}: a likely cause is {cause}"
     if outcome.sqlstate not in _DUPLICATES:
         return text
     if is_retry:

@@ -10,7 +10,7 @@ from hooks.core.decision import Act, Evidence, Met, Stuck, Wait
 from hooks.core.errors import Unavailable
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.facts import Facts
-from hooks.initsql.gates import applied, evaluate
+from hooks.initsql.gates import applied, evaluate, failure
 from hooks.initsql.instances import ObservedInstances
 from hooks.initsql.job import Attempt, Job
 from hooks.initsql.script import MissingKey
@@ -38,7 +38,11 @@ FAILED = Job(
     finished=NOW - timedelta(seconds=4),
     outcome=Outcome("failed", "the statement that ends on line 1 failed: syntax_error", "42601"),
 )
-MESSAGE = "the statement that ends on line 1 failed: syntax_error (SQLSTATE 42601)"
+LOG = (
+    "the server's message is in the primary's PostgreSQL log: see"
+    " docs/operate/troubleshooting-init-sql.md#find-the-error-text"
+)
+MESSAGE = f"the statement that ends on line 1 failed: syntax_error (SQLSTATE 42601); {LOG}"
 RUNS = replace(FAILED, state="unfinished", finished=None, outcome=None)
 COMPLETE = replace(FAILED, state="complete", outcome=None)
 STARTING = "waiting for the Pod of the init SQL Job"
@@ -112,7 +116,7 @@ def tried(times: int, seconds: float) -> Job:
             Wait(
                 "SQLFailed",
                 "line 1 failed (SQLSTATE 42P07): the object already exists: remove the statement"
-                " or make it idempotent",
+                f" or make it idempotent; {LOG}",
                 recheck=6.0,
             ),
         ),
@@ -140,6 +144,19 @@ def tried(times: int, seconds: float) -> Job:
 )
 def test_first_unmet_gate_determines_verdict(changes: dict[str, object], verdict: object) -> None:
     assert evaluate(replace(FACTS, **changes)).verdict == verdict  # type: ignore[arg-type]
+
+
+@rows(
+    ("first", "latest", "mentions"),
+    {
+        "error-of-psql": (None, Outcome("failed", "psql meta-command failed on line 1"), 0),
+        "two-server-errors": (FAILED.outcome, Outcome("failed", "line 1 failed", "42P07"), 1),
+        "only-the-first": (FAILED.outcome, Outcome("again", "the primary moved"), 1),
+    },
+)
+def test_server_log_is_named_once_if_it_has_an_error(first, latest, mentions):
+    _, message = failure(replace(FAILED, first_failure=first, outcome=latest))
+    assert message.count(LOG) == mentions
 
 
 def test_record_takes_precedence_over_completed_job() -> None:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 import psycopg
 import pytest
-import yaml
 from psycopg.conninfo import make_conninfo
 from structlog.testing import capture_logs
 
@@ -27,7 +26,8 @@ from hooks_demo.pods.postgres import MemberServer, PostgresPod
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.shipped import ROOT
 from metalocal.cluster.kinds import CONFIG_MAP
-from tests.support.docs.pages import INIT_SQL, blocks
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, INIT_SQL, blocks
 from tests.support.events import RecordedEvents
 from tests.support.initsql.environment import HIPPO, OURS, SOURCE, TEAM, InitSqlEnvironment
 from tests.support.server.process import until
@@ -119,9 +119,8 @@ def test_retry_keeps_first_failure_as_documented(env: InitSqlEnvironment) -> Non
     env.settle(within=15)
 
     assert "undefined_object" in first
-    assert env.state()[1].startswith(f"first failure: {first}; latest attempt: ")
-    example = yaml.safe_load(blocks(INIT_SQL, "yaml")[-1].text)
-    assert manifests.annotations(example) == manifests.annotations(env.hippo())
+    page = DOCS / "operate" / "troubleshooting-init-sql.md"
+    assert_shown(page, "A retry fails differently", ": ".join(env.state()))
 
     env.write("TABLE missing;")
     env.settle()
@@ -270,6 +269,7 @@ def test_documented_python_example_applies_sql(
         check=False,
     )
     assert (ended.stdout, ended.stderr, rows(server)) == (f"{SOURCE}\n", "", 1)
+    assert_shown(INIT_SQL, "Use it from Python", ended.stdout)
     assert manifests.name(env.cluster.get(CONFIG_MAP, TEAM, SOURCE) or {}) == SOURCE
     assert initsql_job.connect is run_init_sql.connect  # the import that 0.1.0 documented
 

@@ -26,7 +26,7 @@ from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
-from tests.support.docs.pages import INIT_SQL, fenced, section
+from tests.support.docs.pages import DOCS, INIT_SQL, fenced, section
 from tests.support.initsql.container import APPLICATION, LocalContainer, trusting_server
 from tests.support.server.process import until
 
@@ -162,7 +162,7 @@ def test_after_connect_only_the_server_logs_a_failed_statement(db: Database, own
 
 def test_role_setting_keeps_failed_statements_out_of_server_log(db: Database, owner: str) -> None:
     password = uuid.uuid4().hex
-    (recipe,) = fenced(section(INIT_SQL, "What is logged"), "sql")
+    (recipe,) = fenced(section(DOCS / "reference" / "init-sql.md", "What is logged"), "sql")
     failing = f"DO $$BEGIN CREATE ROLE x PASSWORD '{password}'; END$$;"
     script = f"{recipe.text}\n\\c shop shop\n{failing}"
     assert db.fails(script.replace("shop", owner)).endswith("insufficient_privilege (42501)")

@@ -112,7 +112,7 @@ def test_failure_is_reported_and_configmap_fix_retries_immediately(
     pod = env.attempt("lion")
     env.report_exit(pod, FAILED, at="2100-01-01T00:00:00Z")  # no retry during the test
     message = "SQLFailed: the statement that ends on line 2 failed: undefined_table"
-    until(lambda: env.state("lion") == f"{message} (SQLSTATE 42P01)", seconds=60)
+    until(lambda: env.state("lion").startswith(f"{message} (SQLSTATE 42P01): "), seconds=60)
     assert env.record("lion") is None
     program = str(env.directory / "database-hooks.kubeconfig")
     for admin, gates in ((program, False), (env.admin.environment["KUBECONFIG"], True)):

@@ -48,7 +48,7 @@ def test_failure_reports_line_and_sqlstate_until_sql_is_fixed(admin: Administrat
     request_init_sql(admin, "lion", _FAIL)
     until(lambda: _state(admin, "lion").startswith("SQLFailed"), seconds=60)
     message = "the statement that ends on line 2 failed: undefined_table (SQLSTATE 42P01)"
-    assert _state(admin, "lion") == f"SQLFailed: {message}"
+    assert _state(admin, "lion").startswith(f"SQLFailed: {message}: a likely cause is ")
     until(lambda: _termination_message(admin, "lion") == ("failed", "42P01"))  # it is retried
     assert "a secret" not in _everything(admin, "lion")
     request_init_sql(admin, "lion", _RUN)

@@ -121,7 +121,7 @@ def test_failing_script_is_reported_and_runs_once_corrected(hippo):
     hippo.edit_script(record("corrected"))
     hippo.await_state("Applied")
 
-    assert failure.endswith("ends on line 2 failed: undefined_table (SQLSTATE 42P01)")
+    assert "ends on line 2 failed: undefined_table (SQLSTATE 42P01)" in failure
     assert len(runs(hippo, "corrected")) == 1
 
 

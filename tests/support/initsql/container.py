@@ -11,7 +11,10 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from hooks.clients.pods.psql import Container, ExecResult
+from hooks.clients.pods.psql import Container, ExecResult, Psql
+from hooks.core.deadline import Deadline
+from hooks.core.errors import EffectError
+from hooks.initsql.attempt import Outcome
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 
@@ -116,3 +119,14 @@ def trusting_server(authority: Authority, directory: Path) -> Iterator[PostgresS
             directory, authority, settings=settings, hba=["local all all trust"]
         ) as server:
             yield server
+
+
+def run_script(server: PostgresServer, script: str) -> Outcome:
+    """Run a script on a trusting server, and return the outcome that a Job would report."""
+    container = LocalContainer(server, {"PGDATABASE": "postgres"})
+    psql = Psql(container, Deadline(90), application=APPLICATION)
+    try:
+        psql.exec("team-a", "hippo-0", container="database", stdin=script)
+    except EffectError as error:
+        return Outcome.of(error)
+    return Outcome("applied", "the SQL was applied")

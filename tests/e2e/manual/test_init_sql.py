@@ -1,0 +1,81 @@
+"""docs/guides/init-sql.md. No Pod runs, so each test runs the script and reports its outcome."""
+
+import sys
+from dataclasses import replace
+
+import pytest
+import yaml
+
+from tests.e2e.apiserver.init_sql_controllers import running_init_sql
+from tests.e2e.apiserver.init_sql_objects import TEAM
+from tests.support.cluster import control_plane
+from tests.support.docs.output import assert_shown, own_blocks
+from tests.support.docs.pages import INIT_SQL
+from tests.support.initsql.container import run_script, trusting_server
+from tests.support.server.process import until
+
+RUN = "Run a script on a cluster"
+PGO = "With Crunchy PGO"
+FAILURE = "When it fails"
+
+
+@pytest.fixture(scope="module")
+def env(tmp_path_factory, authority):
+    directory = tmp_path_factory.mktemp("init-sql")
+    with (
+        control_plane.started(directory / "control-plane", authority) as cluster,
+        running_init_sql(cluster, directory, managed=False) as installation,
+    ):
+        installation.start("hippo")
+        yield installation
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, authority):
+    with trusting_server(authority, tmp_path_factory.mktemp("primary")) as started:
+        yield started
+
+
+@pytest.fixture(autouse=True)
+def cleanup(env):
+    yield
+    env.admin.kubectl("delete", "postgrescluster/hippo", "configmap/hippo-init-sql", "-n", TEAM)
+
+
+def examples(title, language):
+    """Return a section's blocks in a language, for the test's namespace."""
+    return [
+        block.text.replace("-n postgres", f"-n {TEAM}").replace(": postgres\n", f": {TEAM}\n")
+        for block in own_blocks(INIT_SQL, title)
+        if block.language == language
+    ]
+
+
+def attempt(env, server, title, script):
+    """Request a script with the manifest of a section, and complete the first attempt."""
+    admin = replace(env.admin, checkout=env.directory)
+    (admin.checkout / "init.sql").write_text(script)
+    create_config_map, _ = examples(RUN, "sh")
+    admin.run_shell(create_config_map)
+    (manifest,) = examples(title, "yaml")
+    admin.apply({"spec": {}} | yaml.safe_load(manifest))  # the example for PGO omits its spec
+    outcome = run_script(server, script)
+    env.report_exit(env.attempt("hippo"), outcome, at="2100-01-01T00:00:00Z")  # no retry
+    until(lambda: env.state("hippo").startswith(("Applied", "SQLFailed")), seconds=60)
+
+
+@pytest.mark.parametrize("title", [RUN, PGO])
+def test_state_is_applied(env, server, title):
+    (script,) = examples(RUN, "sql")
+    attempt(env, server, title, script)
+    *_, get = examples(title, "sh")
+    printed = env.admin.run_shell(get)
+    assert_shown(INIT_SQL, title, printed)
+
+
+@pytest.mark.postgresql(since=15)
+def test_why_names_the_likely_cause(env, server):
+    attempt(env, server, RUN, "CREATE EXTENSION timescaledb;")
+    (why,) = examples(FAILURE, "sh")
+    printed = env.admin.run_shell(f"{sys.executable} -m {why.strip()} || [ $? = 1 ]")
+    assert_shown(INIT_SQL, FAILURE, printed.replace(TEAM, "postgres"))

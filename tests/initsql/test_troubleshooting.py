@@ -1,0 +1,100 @@
+"""Failing scripts produce the messages of docs/operate/troubleshooting-init-sql.md."""
+
+import pytest
+
+from hooks.core.conditions import format_time
+from hooks.initsql.explain import diagnose
+from hooks.initsql.spec import FROM
+from hooks.initsql.status import STATE
+from hooks_demo.servers.postgres import PostgresServer
+from tests.support.builders import NOW
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, sql_blocks
+from tests.support.initsql.builders import (
+    cluster,
+    config_map,
+    created_children,
+    job_pod,
+    managed,
+    pod,
+    services,
+    sync,
+)
+from tests.support.initsql.container import run_script, trusting_server
+from tests.support.kubernetes import SimulatedApi
+from tests.support.server.process import until
+
+PAGE = DOCS / "operate" / "troubleshooting-init-sql.md"
+MISSING_EXTENSION = "CREATE EXTENSION timescaledb;"
+
+
+@pytest.fixture(scope="module")
+def server(authority, tmp_path_factory):
+    with trusting_server(authority, tmp_path_factory.mktemp("primary")) as started:
+        yield started
+
+
+def state_after(server, script):
+    """Run a script, and return the state that the next sync reports."""
+    observed = (cluster(), pod(), config_map(script))
+    job, *_ = created_children(sync(*observed))
+    outcome = run_script(server, script)
+    exited = job_pod(job, "terminated", message=outcome.write(), finishedAt=format_time(NOW))
+    return sync(*observed, job, exited).annotations[STATE]
+
+
+@pytest.mark.parametrize(
+    ("title", "script"),
+    [
+        pytest.param(
+            "The server lacks an extension of the script",
+            MISSING_EXTENSION,
+            marks=pytest.mark.postgresql(since=15),
+        ),
+        ("The script does not find a table", "TABLE country;"),
+        ("The script does not find a role or type", "GRANT USAGE ON SCHEMA public TO shop;"),
+        ("The script does not find a function", "SELECT uuid_generate_v4();"),
+        ("A statement cannot run in a transaction", "DO $$BEGIN CREATE DATABASE shop; END$$;"),
+    ],
+)
+def test_common_error_has_a_likely_cause(server, title, script):
+    state = state_after(server, script)
+    assert_shown(PAGE, title, state)
+
+
+def test_missing_file_has_a_likely_cause(server):
+    state = state_after(server, "SELECT pg_read_file('missing.csv');")
+    assert "(SQLSTATE 58P01): a likely cause is an extension or file" in state
+
+
+@pytest.mark.postgresql(since=15)
+def test_error_text_is_in_the_server_log(server):
+    run_script(server, MISSING_EXTENSION)
+    *_, line = (line for line in server.log_text().splitlines() if "ERROR:" in line)
+    assert_shown(PAGE, "Find the error text", line[line.index("ERROR:") :])
+
+
+@pytest.mark.exhaustive
+def test_query_names_the_file_of_the_logging_collector(authority, tmp_path):
+    (query,) = sql_blocks("Find the error text")
+    with PostgresServer.start(tmp_path, authority, settings={"logging_collector": "on"}) as server:
+        until(lambda: server.sql(query) != [(None,)])
+        [(path,)] = server.sql(query)
+    assert path.startswith("log/postgresql-")
+
+
+def test_missing_config_map():
+    api = SimulatedApi(cluster())
+    response = sync(cluster(), pod(), api=api)
+    assert_shown(PAGE, "The script's ConfigMap is missing", response.annotations[STATE])
+
+
+def test_spec_field_is_left_to_pgo():
+    parent = managed(spec=cluster()["spec"], metadata={"annotations": {FROM: None}})
+    response = sync(parent, pod(), config_map())
+    assert_shown(PAGE, "PGO runs the script instead", response.annotations[STATE])
+
+
+def test_missing_label():
+    diagnosis = diagnose(cluster(), services().kubernetes, NOW)
+    assert_shown(PAGE, "A PostgresCluster has no state", diagnosis.ready.message)
