@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from hooks.core.conditions import Condition, set_conditions
 from hooks.ingestion.connection.secrets import ALLOWED
 from hooks.ingestion.spec.model import (
     OTHER_FINALIZER,
@@ -66,18 +65,9 @@ def live(api: MemoryCluster, manifest: Manifest) -> Manifest:
     return api.get(kind, manifests.namespace(manifest), manifests.name(manifest)) or {}
 
 
-def test_wait_command_succeeds_on_ready_condition(api: MemoryCluster, shell: Shell) -> None:
-    ready = set_conditions(
-        [], [Condition("Ready", "True", "TaskSucceeded", "")], generation=1, now=NOW
-    )
-    status = {"taskId": "", "currentIngestionSpec.json": "", "conditions": ready}
-    api.replace_status(example(api, INGESTION) | {"status": status})
-    shell.run_shell(commands("Ingest into Druid")[0])
-
-
 def test_deletion_command_sets_let_go_annotation(api: MemoryCluster, shell: Shell) -> None:
     manifest = example(api, INGESTION)
-    (block,) = commands("Deletion", INGESTION)
+    (block,) = commands("A deletion waits for Druid")
     shell.run_shell(block)
     assert (has_let_go_annotation(manifest), has_let_go_annotation(live(api, manifest))) == (
         False,
@@ -101,7 +91,7 @@ def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, sh
 
 def test_retry_command_sets_max_retries(api: MemoryCluster, shell: Shell) -> None:
     manifest = example(api, INGESTION)
-    _why, again = commands("When it fails", INGESTION)
+    (again,) = commands("A batch task fails")
     shell.run_shell(again)
     assert live(api, manifest)["spec"]["retryPolicy"]["maxRetries"] == 1
 

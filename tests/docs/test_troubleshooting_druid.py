@@ -1,0 +1,89 @@
+"""Failing ingestions produce the messages of docs/operate/troubleshooting-druid.md."""
+
+import pytest
+
+from hooks.ingestion.supervisors import stall
+from hooks_demo.druid.server import Fault
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS
+from tests.support.druid.environment import KAFKA, IngestionEnvironment, edited
+from tests.support.druid.errors import TRANSIENT
+from tests.support.druid.supervisors import CLICKS, edit_in_console
+
+PAGE = DOCS / "operate" / "troubleshooting-druid.md"
+
+
+@pytest.fixture
+def env():
+    with IngestionEnvironment() as environment:
+        yield environment
+
+
+def assert_reported(env, title):
+    _, reason = env.condition()
+    assert_shown(PAGE, title, f"{reason}: {env.message()}")
+
+
+def test_missing_router(env):
+    env.routers.clear()
+    env.start()
+    assert_reported(env, "The Router is not found")
+
+
+def test_secret_in_another_namespace(env):
+    env.start(auth={"secretRef": {"name": "druid-login", "namespace": "shared"}})
+    assert_reported(env, "A Secret does not allow the ingestion")
+
+
+def test_server_error(env):
+    status, body = TRANSIENT["an inactive queue"]
+    env.druid.faults.extend([Fault("POST", "/task", status=status, body=body)] * 5)
+    env.start()
+    assert_reported(env, "A submission fails and is retried")
+
+
+def test_rejected_supervisor(env):
+    env.start(edited(KAFKA, "spec", "ioConfig", "topic", value=None), "kafka")
+    assert_reported(env, "Druid rejects the ingestion spec")
+
+
+def test_failed_task(env):
+    env.start()
+    env.druid.tasks.fail(env.task(), "", reported=False)
+    env.settle()
+    assert_reported(env, "A batch task fails")
+
+
+def test_lost_stream(env):
+    env.start(KAFKA, "kafka")
+    env.druid.supervisors.lose_stream(CLICKS, "Timeout expired while fetching topic metadata")
+    env.sync()
+    assert_reported(env, "A supervisor cannot reach its stream")
+
+
+def test_edit_in_the_console(env):
+    env.start(KAFKA, "kafka")
+    edit_in_console(env)
+    env.settle()
+    assert_reported(env, "A supervisor has drifted")
+
+
+def test_deletion_without_an_overlord(env):
+    env.start(KAFKA, "kafka")
+    env.druid.behaviour.overlord = "down"
+    env.delete()
+    env.settle()
+    assert_reported(env, "A deletion waits for Druid")
+
+
+@pytest.mark.parametrize(
+    ("title", "warning"),
+    [
+        ("A task is waiting for a worker", stall.NO_WORKER),
+        ("The records are unparseable", stall.UNPARSEABLE),
+        ("An offset is out of range", stall.OUT_OF_RANGE),
+    ],
+    ids=["no-worker", "unparseable", "out-of-range"],
+)
+def test_stall_warning(title, warning):
+    assert_shown(PAGE, title, warning)
