@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from metalocal.processes import free_port
+from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, METALOCAL, ROOT, commands, fenced, section
 from tests.support.docs.shell import Shell
 from tests.support.tools.programs import PYTHON
@@ -72,24 +73,54 @@ def test_exported_object_reproduces_reason_locally(home: Path) -> None:
     export, run = commands("From a stuck object to the reason", PAGE)
     Shell(home, kubectl_get).run_shell(export)
     result = run_shell(home, run)
-    assert "reason: InvalidSpec" in result.stdout, result
+    assert_shown(PAGE, "From a stuck object to the reason", result.stdout)
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize(
-    ("heading", "expected"),
-    [("Run a hook", "kind: ExternalSecret"), ("Add a fixture", "1 calls, 0 different")],
-)
-def test_documented_local_commands_succeed(home, heading, expected):
-    result = run_shell(home, *commands(heading, PAGE))
-    assert (result.returncode, expected in result.stdout) == (0, True), result
+def test_local_sync_shows_its_effects_and_response(home):
+    result = run_shell(home, *commands("Run a hook", PAGE))
+    assert result.returncode == 0, result
+    assert_shown(PAGE, "Run a hook", result.stderr + result.stdout)
+
+
+@pytest.mark.exhaustive
+def test_recorded_call_is_read_from_standard_input(home):
+    result = run_shell(home, *commands("Input", DOCS / "reference" / "local-hooks.md"))
+    assert "kind: ExternalSecret" in result.stdout, result
+
+
+def at_time_of_manual(printed):
+    """Return the output of `hooks test` with the time of day that the manual shows."""
+    return re.sub(r"(?m)^\d\d:\d\d:\d\d", "16:53:52", printed)
+
+
+@pytest.mark.exhaustive
+def test_fixture_passes_then_differs_then_is_updated(home):
+    record, replay, replay_edited, update = commands("Add a fixture", PAGE)
+    run_shell(home, record).check_returncode()
+    passed = run_shell(home, replay)
+    assert passed.returncode == 0, passed
+    assert_shown(PAGE, "Add a fixture", at_time_of_manual(passed.stdout))
+
+    fixture = home / "calls" / "rhino.call.json"
+    recorded = fixture.read_text()
+    fixture.write_text(recorded.replace('"resyncAfterSeconds": 60', '"resyncAfterSeconds": 30'))
+    failed = run_shell(home, replay_edited)
+    assert failed.returncode == 1, failed
+    assert_shown(PAGE, "Read a failing fixture's diff", at_time_of_manual(failed.stdout))
+
+    run_shell(home, update).check_returncode()
+    assert fixture.read_text() == recorded
 
 
 @pytest.mark.exhaustive
 def test_documented_manifest_check_finds_no_problems(home: Path) -> None:
-    (text,) = commands("Before an object goes to a cluster", PAGE)
-    result = run_shell(home, text)
-    assert (result.returncode, "problems: 0" in result.stdout) == (0, True), result
+    title = "Before an object goes to a cluster"
+    check, sync = commands(title, PAGE)
+    result = run_shell(home, check)
+    assert result.returncode == 0, result
+    assert_shown(PAGE, title, result.stderr + result.stdout)
+    run_shell(home, sync).check_returncode()
 
 
 @pytest.mark.exhaustive
