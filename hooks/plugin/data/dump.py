@@ -44,8 +44,8 @@ def dump(workspace: Workspace, file: IO[bytes]) -> None:
         fix = f"have a superuser take it (connect as in {advice.CONNECT})"
         result.check(f"the dump would lack rows; {fix}")
     if "server version mismatch" in result.errors:
-        fix = "pass an --image of the server's major version"
-        result.check(f"the server is newer than the image's pg_dump; {fix}")
+        fix = "The server is newer than the image's pg_dump: pass an --image of its major version."
+        raise Failure(f"the dump failed: {result.errors}\n{fix}")
     result.check("the dump failed")
     progress.note(*result.errors.splitlines())
     (archive,) = workspace.files("archive")
