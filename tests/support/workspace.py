@@ -10,7 +10,10 @@ from tempfile import TemporaryDirectory
 
 from hooks.plugin.data import interrupts
 from hooks.plugin.data.workspace import Workspace
+from tests.support.docs.pages import DOCS
 from tests.support.postgres.fixtures import programs_of
+
+TROUBLESHOOTING = DOCS / "operate" / "troubleshooting-restore.md"
 
 
 class LocalPods:

@@ -12,8 +12,9 @@ from hooks.plugin.__main__ import main
 from hooks.plugin.data import pod
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, major_version
+from tests.support.docs.output import assert_shown
 from tests.support.postgres.fixtures import programs_of
-from tests.support.workspace import LocalPods
+from tests.support.workspace import TROUBLESHOOTING, LocalPods
 
 
 class Team:
@@ -83,6 +84,11 @@ class Team:
         advised = re.search(r"add (search_path: .*) to the annotation", output)[1]
         self.env.annotate(role_settings="\n".join([advised, *settings]))
         self.env.settle()
+
+    def assert_documented(self, title, ended):
+        """Assert that a section of Troubleshooting shows the messages of a command."""
+        printed = ended.stderr.replace(self.target, "staging").replace(self.source, "orders")
+        assert_shown(TROUBLESHOOTING, title, printed)
 
     def rows(self, query, login=None):
         return self.env.postgres.sql(query, database=self.env.name, login=login or self.env.login())

@@ -12,7 +12,9 @@ from hooks.plugin.data.archive import Archive
 from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script
 from hooks.plugin.kubectl import Failure
+from tests.support.docs.output import assert_shown
 from tests.support.tables import rows
+from tests.support.workspace import TROUBLESHOOTING
 
 LOCALE = {"ENCODING": "UTF8", "LC_COLLATE": "en_US.utf8", "LC_CTYPE": "en_US.utf8"}
 TARGET = Database(
@@ -495,6 +497,12 @@ def test_column_option_of_a_newer_minor_release_advises_another_image():
     advice = "\n".join(transaction.remedies(of(table), statement, error))
     assert "--image" in advice
     assert "--exclude" not in advice
+    assert_shown(TROUBLESHOOTING, "The target does not know pg_attver", advice)
+
+
+def test_missing_setting_is_documented():
+    (loss,) = of(setting("jit TO 'off'"), name="staging", role="staging").losses
+    assert_shown(TROUBLESHOOTING, "A setting of the source is missing", loss)
 
 
 def test_function_that_uses_a_missing_object_is_advised_with_all_its_users():

@@ -7,7 +7,9 @@ import pytest
 
 from hooks.plugin.data import exports, pod_spec
 from hooks.plugin.data.account import Account
+from tests.support.docs.output import assert_shown
 from tests.support.tables import rows
+from tests.support.workspace import TROUBLESHOOTING
 
 POD = pod_spec.manifest(Account(None, "orders", "db", 5432), "image")
 
@@ -42,6 +44,11 @@ def test_pod_may_still_run(found):
 )
 def test_failure_is_explained(found, expected):
     assert expected in pod_spec.problem(found)
+
+
+def test_failed_pull_is_documented():
+    problem = pod_spec.problem(container(waiting={"reason": "ImagePullBackOff"}))
+    assert_shown(TROUBLESHOOTING, "The Pod cannot pull its image", problem)
 
 
 def test_autoscalers_are_asked_not_to_evict_the_pod():

@@ -64,11 +64,13 @@ def test_unreachable_server_names_the_likely_causes(team, psql, tmp_path):
     ended = psql("-- -l")
     assert "psql: error: connection to server" in ended.stderr
     assert "a NetworkPolicy, a service mesh" in ended.stderr
+    team.assert_documented("The Pod cannot connect to the server", ended)
 
 
-def test_local_file_gets_a_hint(psql):
+def test_local_file_gets_a_hint(team, psql):
     ended = psql("-- -f local.sql")
     assert "on stdin" in ended.stderr
+    team.assert_documented("psql does not find a file", ended)
     assert ended.returncode == 1
 
 
@@ -84,7 +86,7 @@ def test_exports_are_saved_after_an_error(psql):
 
 def test_guide_exports_and_imports_rows(team, psql):
     team.env.as_owner("ALTER TABLE t RENAME TO invoices")
-    export, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
+    export, _, load = (each.partition("team-a")[2] for each in commands("Export and import files"))
     words, _, name = load.partition(" < ")
     psql(words, exported(psql(export).stderr)[name.strip()].encode())
     assert team.rows("SELECT count(*) FROM invoices") == [(6,)]
@@ -96,6 +98,7 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
     ended = team.dump()
     assert "would lack rows" in ended.stderr
     assert advice.CONNECT in ended.stderr
+    team.assert_documented("Forced row security fails the dump", ended)
     assert list(Path().glob("*dump*")) == []
 
 
@@ -106,6 +109,7 @@ def test_dump_of_a_newer_server_advises_another_image(team):
     team.pods.wrap("pg_dump", f'{programs_of(13)}/pg_dump "$@"')
     ended = team.dump()
     assert "--image" in ended.stderr
+    team.assert_documented("The server is newer than the image", ended)
 
 
 @pytest.mark.parametrize(

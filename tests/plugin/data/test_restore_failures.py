@@ -33,6 +33,13 @@ def test_database_with_any_object_is_refused(team, env):
         env.as_owner(drop)
 
 
+@pytest.mark.exhaustive
+def test_refusal_of_a_filled_database_is_documented(team, env):
+    env.as_owner("CREATE TABLE invoices ()")
+    refused = team.restore()
+    team.assert_documented("The target is not empty", refused)
+
+
 def test_restore_that_another_has_overtaken_changes_nothing(team):
     team.pods.wrap(
         "psql", """case $* in */null) real -c 'CREATE TABLE first ()'; esac; real "$@" """

@@ -88,6 +88,7 @@ def test_flag_alone_keeps_the_owners_rows_if_a_superuser_owned_the_database(team
     refused = team.restore()
     team.restore(FLAG)
     assert re.search("(?s)postgres was a superuser.*flag alone is enough.*FORCE", refused.stderr)
+    team.assert_documented("Row security would change", refused)
     assert team.rows("SELECT count(*) FROM notes") == [(6,)]
 
 

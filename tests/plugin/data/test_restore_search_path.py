@@ -101,6 +101,7 @@ def test_function_finds_an_extension_once_the_tenant_searches_its_schema(team, e
     env.settle()
     ended = team.restore()
     assert "add that schema to search_path" in failed.stderr
+    team.assert_documented("A function fails during the restore", failed)
     assert ended.returncode == 0, ended.stderr
 
 
@@ -115,6 +116,7 @@ def test_declared_path_is_kept_if_the_archive_records_none(team, env):
     refused = team.restore()
     team.restore("--skip-unrestorable")
     assert "keep the declared path" in refused.stderr
+    team.assert_documented("A role would have another search path", refused)
     assert team.rows("TABLE items") == [("current",)]
 
 
@@ -130,5 +132,6 @@ def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team
     refused = team.restore()
     team.restore(" ".join(re.findall("--exclude '[^']*'", refused.stderr)))
     assert refused.returncode == 1
+    team.assert_documented("An overload empties the search path", refused)
     env.as_owner(procedure)
     assert team.rows("TABLE joined") == [("X",)]
