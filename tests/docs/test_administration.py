@@ -137,13 +137,13 @@ def test_deletion_command_lists_instance_dependents(env: TenantEnvironment, manu
     env.make_tenant("elsewhere", instanceRef="other")
     env.make_login("reader")
     env.settle("reader", kind=LOGINS)
-    (inspect,) = commands("Delete an Instance")
+    inspect, _ = commands("Delete an Instance")
     shown = manual.follow(inspect).splitlines()
     assert [line.split()[0] for line in shown] == [env.name, "reader"]
 
 
 def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: Manual) -> None:
-    manual.follow(*commands("Deletion", DATABASES))
+    manual.follow(*commands("Keep the Secret", DATABASES))
     gone = env.cluster.get(TENANTS, NAMESPACE, env.name)
     left = [len(env.cluster.list(kind, NAMESPACE)) for kind in (EXTERNAL_SECRET, SECRET)]
     assert (gone, left) == (None, [1, 1])
@@ -151,7 +151,8 @@ def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: 
 
 def test_rotation_commands_start_the_schedule(env: TenantEnvironment, manual: Manual) -> None:
     page = DOCS / "guides" / "rotation.md"
-    manual.follow(*metadata_commands("Turn it on", page), *commands("Turn it on"))
+    title = "Rotate on a schedule"
+    manual.follow(*metadata_commands(title, page), *commands(title, page))
     assert manifests.condition(env.tenant(), "CredentialRotated")["reason"] == "OnSchedule"
 
 

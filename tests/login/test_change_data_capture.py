@@ -16,7 +16,7 @@ from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import commands, page_with_heading, section, sql_blocks
 from tests.support.server.process import until
 
-TITLE = "Change data capture"
+TITLE = "Set up change data capture"
 
 pytestmark = pytest.mark.exhaustive
 

@@ -28,7 +28,7 @@ from tests.support.accounts.privileges import (
 )
 from tests.support.accounts.rotation import Account
 from tests.support.docs.examples import examples
-from tests.support.docs.pages import ROOT, fenced, section
+from tests.support.docs.pages import ROOT, sql_blocks
 from tests.support.faults import FaultInjector, Killed
 
 GUIDE = ROOT / "docs/guides/logins.md"
@@ -60,7 +60,7 @@ def test_login_of_the_guide(env):
         CREATE FUNCTION api.place_order() {BODY}; CREATE FUNCTION api.other() {BODY}
     """)
     env.create_ready_login(**documented["spec"] | {"tenantRef": env.name})
-    env.as_owner(*(block.text for block in fenced(section(GUIDE, "Functions and columns"), "sql")))
+    env.as_owner(*sql_blocks("Deny the other functions"))
     env.as_owner(f"CREATE FUNCTION later() {BODY}")
     listed = ["SELECT api.place_order()", "SELECT id, name FROM users"]
     others = [OTHER, "SELECT later()", "TABLE users"]

@@ -54,7 +54,8 @@ def message_of(env):
 
 
 def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
-    _, documented, *_ = examples(ROOT / "docs/guides/logins.md")
+    logins = examples(ROOT / "docs/guides/logins.md")
+    (documented,) = (each for each in logins if manifests.name(each) == "relay")
     env.as_owner(TABLES)
     status = env.create_ready_login(**documented["spec"] | {"tenantRef": env.name})["status"]
     env.as_owner("CREATE TABLE reporting.later (); CREATE TABLE later (); CREATE SCHEMA later")

@@ -93,7 +93,7 @@ def test_objects_of_a_rotation_slot_are_reported(env):
 @pytest.mark.exhaustive
 def test_documented_statements_leave_large_objects_to_the_owner(env):
     env.create_ready_login()
-    (statements,) = sql_blocks("Large objects")
+    (statements,) = sql_blocks("A login owns large objects")
     env.as_superuser(statements.replace("orders", env.name), database=env.name)
     creators = (CREATE, "SELECT lo_create(0)", "SELECT lo_creat(-1)")
     assert [attempt(env, each) for each in creators] == [DENIED] * 3

@@ -21,7 +21,8 @@ from tests.support.accounts.controller import INSTANCES, NAMESPACE
 from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
-from tests.support.docs.pages import fenced, section
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, fenced, section
 from tests.support.postgres.pooler_recipe import PAGE, Pooler, pooled_environment
 from tests.support.server.process import until
 
@@ -113,6 +114,14 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
 def test_misconfigured_pooler_does_not_replace_secret(env, pooler, cause):
     assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
     assert cause in env.current_status()[1]
+
+
+@pytest.mark.parametrize("pooler", [{"auth_query": "SELECT * FROM missing($1)"}], indirect=True)
+def test_troubleshooting_shows_a_rejected_login(env, pooler):
+    point_to(env, pooler.address)
+    message = f"{env.reason()}: {env.ready()['message']}"
+    page = DOCS / "operate" / "troubleshooting-logins.md"
+    assert_shown(page, "The pooler rejects the login", message)
 
 
 def test_untrusted_pooler_does_not_replace_secret(env, tmp_path):

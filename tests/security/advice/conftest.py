@@ -31,5 +31,5 @@ def db(env):
     """The marked database of a Ready Tenant, prepared for logins."""
     env.create_ready_tenant()
     marked = MarkedDatabase(env)
-    marked.as_superuser(*sql_blocks("PostgreSQL 13 and 14"))
+    marked.as_superuser(*sql_blocks("PUBLIC can create objects"))
     return marked

@@ -22,13 +22,15 @@ FOR_OTHERS = {
     "Disconnect the pooler's clients": 1,  # PgBouncer's console
     "Failures that are not detected": 1,  # init SQL
     "What is logged": 1,  # init SQL
-    "With Crunchy PGO": 1,  # init SQL
+    "Create objects as one of PGO's users": 1,  # init SQL
+    "Find the error text": 1,  # init SQL
+    "Run a script on a cluster": 1,  # init SQL
     "From 0.7.0": 1,  # the owner
-    "Functions and columns": 1,  # the owner
-    "Terminate a login's sessions": 1,  # the login
+    "Deny the other functions": 1,  # the owner
+    "A login blocks a migration": 1,  # the login
 }
 """The number of blocks that no administrator runs, by their heading."""
-RUN_ANYWHERE = {"Role attributes", "Without auth_dbname"}
+RUN_ANYWHERE = {"Allow a role attribute", "Without auth_dbname"}
 HALF = {"public.summary": 3, "public.report()": 3}
 
 
@@ -186,7 +188,7 @@ def transfer_tables_of_writers(db, transfer):
         assert try_sql(session, "DELETE FROM public.invoices") == privileges.DENIED
 
 
-@follows("PostgreSQL 13 and 14")
+@follows("PUBLIC can create objects")
 def close_public_schema(db, close):
     db.as_superuser(
         "ALTER SCHEMA public OWNER TO postgres; REVOKE ALL ON SCHEMA public FROM orders;"
@@ -201,20 +203,20 @@ def close_public_schema(db, close):
     db.env.delete_login()
 
 
-@follows("Large objects")
+@follows("A login owns large objects")
 def forbid_large_objects(db, revoke):
     db.env.create_ready_login()
     db.as_superuser(revoke)
     assert privileges.attempt(db.env, "SELECT lo_create(0)") == privileges.DENIED
 
 
-@follows("Change data capture")
+@follows("Set up change data capture")
 def allow_replication(db, allow, _of_owner):
     db.as_superuser(f"CREATE ROLE orders_cdc; {allow}")
     assert attribute(db, "rolreplication", "orders_cdc")
 
 
-@follows("Role attributes")
+@follows("Allow a role attribute")
 def grant_attribute(db, allow):
     allow_replication(db, allow, "")
 
@@ -313,7 +315,7 @@ def create_admin(db, create):
     assert attribute(db, "rolcreaterole", "jobs")
 
 
-@follows("Managed services")
+@follows("Prepare a managed server")
 def create_admin_of_provider(db, create):
     db.names |= {"hooks_admin": "of_provider", "PROVIDER_ROLE": "pg_monitor"}
     # Nobody is prompted, because the new role gets the password that psql already has.
@@ -325,7 +327,7 @@ def create_admin_of_provider(db, create):
     assert after_reconnect == [("of_provider", "pg_catalog,pg_temp")]
 
 
-@follows("Amazon RDS and Aurora")
+@follows("rds_iam locks the admin role out")
 def revoke_iam(db, revoke):
     assert db.as_superuser(f"CREATE ROLE rds_iam ROLE orders; {revoke}") == [(db.env.name,)]
     assert db.env.settled_status()[0] == "Ready"

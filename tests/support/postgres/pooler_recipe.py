@@ -33,8 +33,10 @@ def has_auth_dbname():
 
 
 def _blocks(language):
-    titles = ["Set up PgBouncer", *([] if has_auth_dbname() else ["Without auth_dbname"])]
-    return [block.text for title in titles for block in fenced(section(PAGE, title), language)]
+    recipe = section(PAGE, "Set up PgBouncer")
+    if not has_auth_dbname():
+        recipe += section(DOCS / "reference" / "poolers.md", "Without auth_dbname")
+    return [block.text for block in fenced(recipe, language)]
 
 
 def prepare_server(server):
