@@ -182,6 +182,7 @@ class Recorder:
 
     def write(self, name: str, path: str, request: Manifest, status: int, body: bytes) -> None:
         """Record a call, unless its request differs from an earlier one only in timestamps."""
+        name = name.replace("/", "-")  # it comes from the request, and must stay in the directory
         recording = Recording.of(path, request, status, body, now=datetime.now(UTC))  # noqa: TID251  the real time of the call
         with self._lock:
             known = self._known.setdefault(name, set())

@@ -142,6 +142,12 @@ def test_invalid_recording_is_rejected(tmp_path: Path, text: str) -> None:
         read(path)
 
 
+def test_name_with_a_slash_stays_in_the_directory(tmp_path):
+    Recorder(tmp_path / "calls").write("../thing", "/sync", {"parent": thing()}, 200, b"{}")
+    (written,) = tmp_path.rglob("*.call.json")
+    assert written.parent == tmp_path / "calls"
+
+
 def test_duplicate_requests_are_recorded_once(tmp_path: Path) -> None:
     recorder = Recorder(tmp_path / "calls")
     item = Item("CompositeController/things", "Thing.example.com/v1", "a", "t")
