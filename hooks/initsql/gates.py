@@ -184,15 +184,15 @@ def last_failed(facts: Facts) -> Job | None:
 
 def failure(job: Job) -> tuple[str, str]:
     """Return the reason of a failed attempt, and a message that starts with the first failure."""
-    latest = _outcome(job)
+    latest = _reported_outcome(job)
     first = _first_failure(job)
     reasons = {"again": NOT_EXECUTED, "unknown": OUTCOME_UNKNOWN}
     reason = reasons.get(latest.result, SQL_FAILED) if job.outcome else JOB_FAILED
     if first is None or first == latest:
-        message = _describe(latest)
+        message = _describe_outcome(latest)
     else:
-        retry = _describe(latest, is_retry=True)
-        message = f"first failure: {_describe(first)}; latest attempt: {retry}"
+        retry = _describe_outcome(latest, is_retry=True)
+        message = f"first failure: {_describe_outcome(first)}; latest attempt: {retry}"
     if _is_server_error(first) or _is_server_error(latest):
         message += f"; {_SERVER_LOG}"
     return reason, message
@@ -202,7 +202,7 @@ def _is_server_error(outcome: Outcome | None) -> bool:
     return outcome is not None and outcome.result == "failed" and bool(outcome.sqlstate)
 
 
-def _outcome(job: Job) -> Outcome:
+def _reported_outcome(job: Job) -> Outcome:
     return job.outcome or Outcome(
         "unknown", f"the Job failed: {job.failure_reason or 'reason unknown'}"
     )
@@ -214,14 +214,14 @@ def _first_failure(job: Job) -> Outcome | None:
     An SQL error replaces an interruption, unless the interrupted attempt may have caused it.
     """
     first = job.first_failure
-    latest = _outcome(job)
+    latest = _reported_outcome(job)
     if first is None:
         return None if latest.result == "again" else latest
     is_new_error = latest.result == "failed" and latest.sqlstate not in _DUPLICATES
     return latest if first.result == "unknown" and is_new_error else first
 
 
-def _describe(outcome: Outcome, *, is_retry: bool = False) -> str:
+def _describe_outcome(outcome: Outcome, *, is_retry: bool = False) -> str:
     text = outcome.detail + (f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else "")
     if outcome.result == "unknown":
         return f"{text}; the SQL may have been applied"
