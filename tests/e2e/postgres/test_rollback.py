@@ -239,8 +239,12 @@ def test_0_7_0_accepts_a_status_with_the_address_of_the_server(env, account, tmp
     assert env.snapshot() == before
 
 
-def test_0_9_0_leaves_a_rotated_tenant_unchanged(env, account, tmp_path):
-    sync = release(env, "70405a56", tmp_path)
+SINCE_0_9_0 = pytest.mark.parametrize("commit", ["70405a56", "26768e6e"], ids=["0.9.0", "0.10.0"])
+
+
+@SINCE_0_9_0
+def test_release_leaves_a_rotated_tenant_unchanged(env, account, commit, tmp_path):
+    sync = release(env, commit, tmp_path)
     current = account.rotate_twice()
     # With the release's settings: unlike those of `env`, they add ca.crt to the Secret.
     (child,) = hooks_in(env, ROOT)("sync", "tenant", env.tenant(), env.child())["children"]
@@ -252,8 +256,9 @@ def test_0_9_0_leaves_a_rotated_tenant_unchanged(env, account, tmp_path):
     assert account.works(current)
 
 
-def test_0_9_0_leaves_a_custom_login_unchanged(env, tmp_path):
-    sync = login_release(env, "70405a56", tmp_path)
+@SINCE_0_9_0
+def test_release_leaves_a_custom_login_unchanged(env, commit, tmp_path):
+    sync = login_release(env, commit, tmp_path)
     env.create_ready_login(**CUSTOM)
     rows = env.login_rows()
 
