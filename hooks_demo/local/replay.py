@@ -30,7 +30,7 @@ _VOLATILE = (
     (r"\b(localhost|127\.0\.0\.1):\d+", r"\1:<port>"),
     (r'(OID": |\bOID )\d+', r"\1<oid>"),
     (r'("(?:postgresqlVersion|copyHash|syncedResourceVersion)": ")[^"]+', r"\1<server-specific>"),
-    (r'("image": "database-hooks:)[^"]+', r"\1<version>"),
+    (r'("image\\?": ?\\?"database-hooks:)[^"\\]+', r"\1<version>"),
 )
 
 

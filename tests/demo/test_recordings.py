@@ -12,7 +12,7 @@ import pytest
 from metalocal.__main__ import main
 from metalocal.processes import free_port
 from metalocal.recording import read
-from tests.fixtures.scenarios import SCENARIOS
+from tests.fixtures.scenarios import SCENARIOS, outdated
 from tests.support.server.process import ROOT
 from tests.support.tools.programs import PYTHON
 
@@ -44,6 +44,21 @@ def hooks_test(*arguments, cwd=ROOT):
 def test_all_fixtures_replay_without_a_difference():
     result = hooks_test(CALLS)
     assert (result.returncode, result.stderr) == (0, ""), result.stdout
+
+
+@pytest.mark.exhaustive
+def test_fixtures_are_current():
+    stale = outdated()
+    assert [path.name for path in stale] == [], "run make recordings"
+
+
+@pytest.mark.exhaustive
+def test_calls_that_earlier_releases_recorded_still_replay(tmp_path):
+    """The fixtures of 0.10.0 have requests that were recorded as early as 0.3.0."""
+    export = ["/bin/sh", "-c", 'git archive 26768e6e "$0" | tar -x -C "$1"', CALLS, tmp_path]
+    subprocess.run(export, cwd=ROOT, check=True)
+    result = hooks_test(tmp_path / CALLS)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 FAULTS = {
