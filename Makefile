@@ -32,7 +32,7 @@ CHROMIUM := /usr/bin/chromium
 USE_CONTAINER := open the checkout in its dev container (.devcontainer/devcontainer.json)
 
 .PHONY: help platform venv demo test test-unit test-exhaustive test-release check format docs e2e e2e-apiserver e2e-browser e2e-chart e2e-druid e2e-faults e2e-gitops e2e-manual e2e-monitoring e2e-node \
-	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pictures replay recordings site site-check clean
+	e2e-package e2e-pooler e2e-postgres e2e-rotation bench bench-e2e image-packages pgbouncer pictures replay recordings site site-check clean
 
 help: ## Print this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -109,9 +109,11 @@ e2e: e2e-package e2e-postgres e2e-apiserver e2e-manual e2e-browser e2e-chart e2e
 e2e-package: $(STAMP) image-packages ## Test the installed package, also with the oldest supported dependencies
 	@$(PYTEST) -m e2e tests/e2e/package
 
-e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
+pgbouncer:
 	@PATH="$$PATH:/usr/sbin" command -v pgbouncer >/dev/null || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) pgbouncer || true
+
+e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
 	@ls /usr/lib/postgresql/*/lib/postgis-3.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
@@ -123,7 +125,7 @@ e2e-postgres: $(STAMP) ## Test the client and the Tenant lifecycle on PostgreSQL
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser
 
-e2e-manual: $(STAMP) ## Follow the guides on a real kube-apiserver, and compare the output that they show
+e2e-manual: $(STAMP) pgbouncer ## Follow the guides on a real kube-apiserver, and compare the output that they show
 	@$(PYTEST) -m e2e tests/e2e/manual
 
 e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector in Chromium
