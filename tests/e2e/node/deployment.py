@@ -25,7 +25,9 @@ from tests.support.docs.pages import INSTALL, PREREQUISITES, commands, split_com
 
 PODS = ("-n", NAMESPACE, "-l", "app.kubernetes.io/name=database-hooks")
 DEPLOYMENT = f"deployment/{NAMESPACE}"
+PROVISION = "Provision a database"
 
+_EXAMPLE_HOST = "postgresql.example.internal"
 _ADD_INIT_SQL = """
 helm upgrade database-hooks charts/database-hooks --namespace database-hooks --wait \\
   --reset-then-reuse-values --set initSql.enabled=true
@@ -37,8 +39,8 @@ class Deployed(Caller):
     """The deployed hooks, with Metacontroller and External Secrets running."""
 
     installation: Installation
-    application: str
-    """The output of the guide's query."""
+    printed: dict[str, list[str]]
+    """The results that the guide shows, as its commands printed them, keyed by section."""
 
     @property
     def administrator(self) -> Administrator:
@@ -67,20 +69,22 @@ def deployed(
     charts, check = commands(PREREQUISITES)
     for command in split_commands(charts):
         prerequisites.install(node, admin, command)
-    admin.run_shell(check)
+    printed = {PREREQUISITES: [admin.run_shell(check)]}
     admin.run_shell(_localize(installation, "".join(commands("Install the controller", INSTALL))))
     instance = admin.checkout / "examples" / "instance.yaml"
     instance.write_text(_localize(installation, instance.read_text()))
     store = third_party.reader(installation, directory)
     with prerequisites.running(node, admin, store):
-        *_, application, _ = map(admin.run_shell, commands("Provision a database", INSTALL))
+        registered, _, queried, checked = map(admin.run_shell, commands(PROVISION, INSTALL))
+    registered = registered.replace(postgres.host, _EXAMPLE_HOST)
+    printed[PROVISION] = [registered, queried, checked]
     admin.kubectl("delete", "deployment", "orders", "-n", "team-a")
     admin.kubectl(
         "create", "-f", "crds/init-sql/postgresclusters.postgres-operator.crunchydata.com.yaml"
     )
     admin.run_shell(_ADD_INIT_SQL)
     with prerequisites.running(node, admin, store) as caller:
-        yield Deployed(caller.cluster, caller.connection, installation, application)
+        yield Deployed(caller.cluster, caller.connection, installation, printed)
 
 
 def _localize(installation: Installation, text: str) -> str:
@@ -88,7 +92,7 @@ def _localize(installation: Installation, text: str) -> str:
     server = installation.postgres
     replacements = {
         "https://openbao.openbao:8200": installation.openbao.address,
-        "postgresql.example.internal": server.host,
+        _EXAMPLE_HOST: server.host,
         "192.0.2.10": server.hostaddr,
         "port: 5432": f"port: {server.port}",
         "hooks_admin": server.admin.name,

@@ -9,6 +9,7 @@ command's version and flags stands in for each chart.
 from __future__ import annotations
 
 import base64
+import json
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -121,9 +122,17 @@ def running(node: Node, admin: Administrator, store: KvStore) -> Iterator[Caller
         if binaries():
             yield caller
             return
+        _mark_store_ready(admin)
         projector = Projector(cluster, store, third_party.now)
         with third_party.in_background(caller.runner()), third_party.in_background(projector):
             yield caller
+
+
+def _mark_store_ready(admin: Administrator) -> None:
+    """Write the status that External Secrets gives a valid store. The simulator validates none."""
+    patch = json.dumps({"status": {"conditions": [{"type": "Ready", "status": "True"}]}})
+    store = ("clustersecretstore", NAMESPACE, "--subresource=status")
+    admin.kubectl("patch", *store, "--type=merge", "-p", patch)
 
 
 def secret(admin: Administrator, namespace: str, name: str) -> dict[str, str]:

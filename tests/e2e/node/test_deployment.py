@@ -9,11 +9,13 @@ import pytest
 import requests
 
 from hooks.shared.manifests import Manifest
-from tests.e2e.node.deployment import DEPLOYMENT, PODS, Deployed, await_rollout
+from tests.e2e.node.deployment import DEPLOYMENT, PODS, PROVISION, Deployed, await_rollout
 from tests.e2e.node.names import with_cluster_names
 from tests.e2e.node.prerequisites import NAME
 from tests.e2e.node.programs import run
 from tests.support.cluster.installation import NAMESPACE
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import INSTALL, PREREQUISITES, spans
 
 _RIGHTS = r"""
 import json, re
@@ -56,8 +58,17 @@ def test_both_replicas_are_ready_and_none_was_restarted(hooks: Deployed) -> None
     assert states == [(True, 0), (True, 0)]
 
 
-def test_documented_application_connects_to_its_database(hooks: Deployed) -> None:
-    assert hooks.application.split() == ["current_user", "--------------", "orders", "(1", "row)"]
+@pytest.mark.parametrize("title", [PREREQUISITES, PROVISION])
+def test_commands_print_what_the_guide_shows(hooks: Deployed, title: str) -> None:
+    for index, printed in enumerate(hooks.printed[title]):
+        assert_shown(INSTALL, title, printed, index)
+
+
+def test_guide_finds_the_architecture_of_the_nodes(hooks: Deployed) -> None:
+    (command,) = (span for span in spans(INSTALL) if span.startswith("kubectl get nodes"))
+    header, row = hooks.administrator.run_shell(command).splitlines()
+    columns = dict(zip(header.split(), row.split(), strict=True))
+    assert f"linux/{columns['ARCH']}" in spans(INSTALL)
 
 
 def test_process_runs_unprivileged(hooks: Deployed) -> None:

@@ -9,8 +9,10 @@ import pytest
 
 from tests.e2e.node.node import Node
 from tests.e2e.node.trial import SERVERS, Trial
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import TRY
 
-_RESULT = ["current_user", "--------------", "orders", "(1", "row)"]
+_DATABASE = "Get a database"
 _CLUSTER_WIDE = "namespaces,crds,clusterroles,clusterrolebindings,validatingadmissionpolicies"
 _CAPABILITIES = """
 token=$(bao write -field=token auth/kubernetes/login role=database-hooks_all-namespaces jwt=-)
@@ -37,9 +39,11 @@ def _cluster_wide_objects(trial: Trial) -> set[str]:
 
 
 @pytest.mark.usefixtures("empty_cluster")
-def test_page_ends_with_query_from_application(trial: Trial) -> None:
+def test_check_and_query_print_what_the_page_shows(trial: Trial) -> None:
     trial.follow("Set up")
-    assert trial.follow("Get a database").split() == _RESULT
+    *_, check, query = trial.follow(_DATABASE)
+    assert_shown(TRY, _DATABASE, check)
+    assert_shown(TRY, _DATABASE, query, 1)
 
 
 def test_servers_are_not_exposed(trial: Trial) -> None:
@@ -62,7 +66,8 @@ def test_servers_keep_their_data_when_their_pods_are_replaced(trial: Trial) -> N
     admin.kubectl("wait", "--for=condition=Ready", *pods)
     admin.kubectl("hooks", "sync", "pginstance/shared")
     admin.kubectl("hooks", "sync", "pgtenant/orders", "-n", "team-a")
-    assert trial.follow("Get a database").split() == _RESULT
+    *_, query = trial.follow(_DATABASE)
+    assert_shown(TRY, _DATABASE, query, 1)
 
 
 def test_removal_leaves_cluster_empty(trial: Trial, empty_cluster: set[str]) -> None:

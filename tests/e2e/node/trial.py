@@ -37,10 +37,10 @@ class Trial(ExitStack):
         self._node = node
         self._built = ""
 
-    def follow(self, title: str, blocks: slice = slice(None)) -> str:
-        """Run the commands of a section, and return the output of the last."""
+    def follow(self, title: str, blocks: slice = slice(None)) -> list[str]:
+        """Run the commands of a section, and return the output of each."""
         found = split_commands("".join(commands(title, TRY)[blocks]))
-        return [self._run(command) for command in found][-1]
+        return [self._run(command) for command in found]
 
     def _run(self, command: str) -> str:
         match shlex.split(command):
