@@ -1,0 +1,100 @@
+"""The output that the README, the installation page, and the pages on adoption and import show."""
+
+import json
+
+import pytest
+
+from tests.support.cluster.installation import ADMIN_SECRET, NAMESPACE
+from tests.support.docs.output import own_blocks
+from tests.support.docs.pages import DOCS, INSTALL, ROOT
+
+README = ROOT / "README.md"
+ADOPTION = DOCS / "operate" / "adoption.md"
+IMPORT = DOCS / "operate" / "import.md"
+ORDERS = ("pgtenant/orders", "-n", "team-a")
+PASSWORD = "password-of-billing"
+
+
+@pytest.fixture
+def admin(reader):
+    return reader.operation.administrator
+
+
+@pytest.fixture
+def orders(reader, admin):
+    """The manifest of the README's Tenant, which is Ready."""
+    manifest, _, _ = own_blocks(README, "database-hooks")
+    reader.apply(manifest.text)
+    reader.operation.await_ready("pgtenant", "orders", "team-a")
+    yield manifest.text
+    drop_tenant(admin, "orders")
+
+
+@pytest.fixture
+def billing(admin, installation):
+    """An unmanaged database, whose password is in the file that the manual names."""
+    server = installation.postgres
+    server.sql(f"CREATE ROLE billing LOGIN PASSWORD '{PASSWORD}' ADMIN {server.admin.name}")
+    server.sql("CREATE DATABASE billing OWNER billing")
+    (admin.checkout / "password.txt").write_text(f"{PASSWORD}\n")
+    yield
+    drop_tenant(admin, "billing")
+
+
+@pytest.fixture
+def mistyped_password(admin, installation):
+    set_admin_password(admin, "mistyped")
+    yield
+    set_admin_password(admin, installation.postgres.admin.password)
+
+
+def set_admin_password(admin, password):
+    patch = json.dumps({"stringData": {"password": password}})
+    secret = ("secret", ADMIN_SECRET, "-n", NAMESPACE)
+    admin.kubectl("patch", *secret, "--patch-file=/dev/stdin", stdin=patch)
+    admin.hooks("sync", "pginstance/shared")
+
+
+def drop_tenant(admin, name):
+    tenant = ("pgtenant", name, "-n", "team-a")
+    admin.kubectl("patch", *tenant, "--type=merge", "-p", '{"spec":{"deletionPolicy":"Delete"}}')
+    admin.kubectl("delete", *tenant)
+
+
+def await_conflict(admin):
+    conflict = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=Conflict'
+    admin.kubectl("wait", *ORDERS, conflict, "--timeout=60s")
+
+
+@pytest.mark.usefixtures("orders")
+def test_readme_shows_tenant_and_keys_of_secret(reader):
+    reader.follow(README, "database-hooks")
+
+
+def test_adoption_of_one_database(reader, admin, orders):
+    admin.kubectl("delete", *ORDERS)
+    admin.kubectl("wait", "--for=delete", "secret/shared-orders-postgresql", "-n", "team-a")
+    reader.apply(orders)
+    await_conflict(admin)
+    reader.follow(ADOPTION, "Adopt a database")
+
+
+def test_adoption_after_instance_was_recreated(reader, admin, installation, orders):
+    admin.kubectl("delete", *ORDERS)
+    admin.kubectl("delete", "pginstance/shared")
+    admin.apply(*installation.sample("postgresqlinstance-minimal"))
+    reader.apply(orders)
+    await_conflict(admin)
+    reader.follow(ADOPTION, "Adopt all Tenants of an Instance")
+
+
+@pytest.mark.usefixtures("orders", "billing")
+def test_import_of_a_listed_database(reader, admin):
+    admin.kubectl("hooks", "sync", *ORDERS)  # a sync in progress would count as a connection
+    reader.follow(IMPORT, "List the databases")
+    reader.follow(IMPORT, "Import a database")
+
+
+@pytest.mark.usefixtures("mistyped_password")
+def test_instance_with_mistyped_password(reader):
+    reader.follow(INSTALL, "If the Instance is not Ready", exit_codes=(1,))
