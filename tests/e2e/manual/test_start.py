@@ -42,17 +42,19 @@ def billing(admin, installation):
 
 
 @pytest.fixture
-def mistyped_password(admin, installation):
+def mistyped_password(reader, admin, installation):
     set_admin_password(admin, "mistyped")
+    reader.operation.trigger_sync("pginstance", "shared")
+    admin.kubectl("wait", "pginstance/shared", "--for=condition=Ready=False", "--timeout=90s")
     yield
     set_admin_password(admin, installation.postgres.admin.password)
+    admin.kubectl("hooks", "sync", "pginstance/shared")
 
 
 def set_admin_password(admin, password):
     patch = json.dumps({"stringData": {"password": password}})
     secret = ("secret", ADMIN_SECRET, "-n", NAMESPACE)
     admin.kubectl("patch", *secret, "--patch-file=/dev/stdin", stdin=patch)
-    admin.hooks("sync", "pginstance/shared")
 
 
 def drop_tenant(admin, name):
