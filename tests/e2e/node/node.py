@@ -91,7 +91,8 @@ class Node:
         LOGS.mkdir()
         network.up()
         credentials = identities.generate()
-        self.ca_file, self.kubeconfig = credentials.ca, credentials.kubeconfig("admin")
+        self.ca_file = credentials.ca
+        self.kubeconfig = credentials.kubeconfig("admin")
         self._processes = control_plane.start(credentials)
         self._containerd = containers.start(archives)
         self.apply(*worker.DNS_RBAC)

@@ -94,7 +94,9 @@ def test_script_of_new_cluster_runs_once_and_reaches_replica(hippo):
 
 def test_neither_controller_writes_to_idle_cluster(admin, hippo):
     until(lambda: hippo.get()["status"]["instances"][0].get("readyReplicas") == 2)
-    before, written, start = hippo.get(), writes(admin), last_sync(admin)
+    before = hippo.get()
+    written = writes(admin)
+    start = last_sync(admin)
 
     until(lambda: last_sync(admin) > start + RESYNC_PERIOD, seconds=SECONDS)
 
@@ -139,7 +141,8 @@ def test_script_acts_as_user_with_set_role_but_cannot_connect_as_it(hippo):
 
 
 def test_script_completes_on_new_primary_after_pod_is_deleted(hippo):
-    old, new = hippo.await_pod("master"), hippo.await_pod("replica")
+    old = hippo.await_pod("master")
+    new = hippo.await_pod("replica")
     hippo.request(record("start") + AWAIT_RELEASE + record("end"))
     until(lambda: runs(hippo, "start", "replica"))
 
@@ -174,7 +177,8 @@ def shut_down_and_start(cluster):
 @pytest.mark.parametrize("operation", [switch_over, restart, shut_down_and_start])
 def test_applied_script_does_not_run_again(hippo, operation):
     hippo.await_replication()
-    rows, [job] = hippo.query("TABLE run"), hippo.jobs()
+    rows = hippo.query("TABLE run")
+    [job] = hippo.jobs()
 
     operation(hippo)
     hippo.await_replication()

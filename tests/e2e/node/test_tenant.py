@@ -53,17 +53,16 @@ def test_plugin_runs_commands_through_kubectl_exec(hooks: Deployed) -> None:
     rows = [line.split()[:3] for line in admin.kubectl("hooks", "list").splitlines()]
     assert ["orders", "orders", "team-a/orders"] in rows
     refused = admin.hooks("adopt", "team-a/orders", "--password-stdin", stdin="two\nlines\n")
-    assert (refused.returncode, "must be one line" in refused.stderr) == (2, True)
+    assert refused.returncode == 2
+    assert "must be one line" in refused.stderr
 
 
 def test_status_is_ready_for_current_generation(hooks: Deployed) -> None:
     tenant = hooks.administrator.get(*_TENANT)
     ready = manifests.condition(tenant, "Ready")
-    assert (tenant["status"]["phase"], ready["status"], ready["observedGeneration"]) == (
-        "Ready",
-        "True",
-        tenant["metadata"]["generation"],
-    )
+    assert tenant["status"]["phase"] == "Ready"
+    assert ready["status"] == "True"
+    assert ready["observedGeneration"] == tenant["metadata"]["generation"]
 
 
 def test_rolling_restart_under_load_drops_no_request(hooks: Deployed) -> None:
@@ -106,7 +105,8 @@ def _under_load(hooks: Deployed) -> Iterator[list[str]]:
 
 
 def _sync(hooks: Deployed, over: threading.Event, outcomes: list[str]) -> None:
-    runner, kind = hooks.runner(), find_kind(hooks.cluster.kinds, _KIND)
+    runner = hooks.runner()
+    kind = find_kind(hooks.cluster.kinds, _KIND)
     while not over.is_set():
         try:
             runner.sync(kind, "team-a", "orders")
