@@ -247,7 +247,8 @@ class View:
 
     def _explain_lasting(self, updated: Iterable[Line], moved: Sequence[Line]) -> None:
         """Print the reason and the message of each object that has stayed not Ready."""
-        now, pending = time.monotonic(), self._unexplained_since
+        now = time.monotonic()
+        pending = self._unexplained_since
         for line in updated:
             key = line.kind, line.name
             pending[key] = now if line in moved else pending.get(key, now)

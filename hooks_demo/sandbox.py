@@ -143,7 +143,8 @@ def started(
             "SERVE_INIT_SQL": str(pods is not None).lower(),
             **settings,
         }
-        app_log, url = directory / "app.log", f"https://{environment['LISTEN_ADDRESS']}"
+        app_log = directory / "app.log"
+        url = f"https://{environment['LISTEN_ADDRESS']}"
         app = _start_app(environment, app_log, stack)
         app.wait_until(
             lambda: _is_ready(url, authority.ca_file), despite=(requests.RequestException,)

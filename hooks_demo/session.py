@@ -167,7 +167,8 @@ class Demo:
             POSTGRES_CLUSTER.kind: self._member_login,
         }
         for found in objects:
-            line, uid = Line.of(found), manifests.uid(found)
+            line = Line.of(found)
+            uid = manifests.uid(found)
             if line.kind in commands and line.ready == "True" and uid not in self._announced:
                 self._announced.add(uid)
                 yield line, commands[line.kind](found)
@@ -176,7 +177,8 @@ class Demo:
         """Return a psql command for the member of a PostgresCluster, over its socket."""
         if self.sandbox.pods is None:
             raise TypeError("a PostgresCluster has a member only where Pods run")
-        namespace, name = manifests.namespace(cluster), manifests.name(cluster)
+        namespace = manifests.namespace(cluster)
+        name = manifests.name(cluster)
         server = self.sandbox.pods.clusters.member(namespace, name).server
         return self._psql(
             cluster,

@@ -153,7 +153,8 @@ class Api:
     def _handle_resource(
         self, request: Request, user: User | None, match: re.Match[str]
     ) -> Response:
-        id_, operation = specs.decoded(match[2]), match[3] or ""
+        id_ = specs.decoded(match[2])
+        operation = match[3] or ""
         action: Literal["read", "write"] = "read" if request.method == "GET" else "write"
         if match[1] == "task":
             if id_ not in self.tasks:
@@ -167,7 +168,8 @@ class Api:
 
     def _submit_task(self, request: Request, user: User | None) -> Response:
         document = _document(request, _TASK)
-        kind, datasource = str(document["type"]), specs.datasource(document)
+        kind = str(document["type"])
+        datasource = specs.datasource(document)
         types = [known for known in _TYPES if known != "index_hadoop" or self._knows_hadoop]
         if kind not in types:
             return unknown_type(kind, _TASK, types)
@@ -208,7 +210,8 @@ class Api:
     ) -> Response:
         """Record a submission if it was accepted, and return the response."""
         if response.status in (200, 202):
-            body, document = json.loads(response.body), json.loads(request.body)
+            body = json.loads(response.body)
+            document = json.loads(request.body)
             if isinstance(body, dict):
                 self.submissions.append(Submission(endpoint, body[key], document))
         return response

@@ -36,7 +36,8 @@ def submit(behaviour: Behaviour, tasks: Tasks, user: User | None, body: bytes) -
     if not behaviour.sql:
         return Response(405)
     document = bodies.conformed(_parsed(body), {"context": {}})
-    query, context = _statement(document["query"]), document.get("context") or {}
+    query = _statement(document["query"])
+    context = document.get("context") or {}
     query_id = str(context.get("sqlQueryId") or uuid.uuid4())
     if _EXPLAIN.match(query):
         return json_response([{"PLAN": "[]", "RESOURCES": "[]", "ATTRIBUTES": "{}"}])

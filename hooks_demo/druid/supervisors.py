@@ -119,7 +119,8 @@ class SimulatedSupervisor:
         return {**offsets, "minimumLag": lag, "aggregateLag": sum(lag.values())}
 
     def _task_status(self, id_: str, reading: Reading) -> Document:
-        is_kinesis, has_started = self.spec["type"] == "kinesis", reading.counts is not None
+        is_kinesis = self.spec["type"] == "kinesis"
+        has_started = reading.counts is not None
         offset = f"49{reading.offset:054}" if is_kinesis else reading.offset
         read = self.partitions if has_started else ()
         return {
@@ -135,9 +136,11 @@ class SimulatedSupervisor:
 
     def _compaction_status(self) -> Document:
         config = self.spec["spec"]
-        state, message = "AWAITING_FIRST_RUN" if self.compacts else "NOT_ENABLED", None
+        state = "AWAITING_FIRST_RUN" if self.compacts else "NOT_ENABLED"
+        message = None
         if not self.suspended and (problem := specs.compaction_problem(config)):
-            state, message = "RUNNING", f"Compaction supervisor spec is invalid. Reason[{problem}]."
+            state = "RUNNING"
+            message = f"Compaction supervisor spec is invalid. Reason[{problem}]."
         return {"dataSource": config["dataSource"], "scheduleStatus": state, "message": message}
 
     def restart(self, now: float) -> None:
@@ -265,7 +268,8 @@ class Supervisors(Mapping[str, SimulatedSupervisor]):
                 return Response(405)
 
     def _normalize(self, document: Document) -> tuple[str, Document]:
-        kind, datasource = str(document["type"]), datasource_of(document)
+        kind = str(document["type"])
+        datasource = datasource_of(document)
         if kind not in _TYPES:
             raise ErrorResponse(unknown_type(kind, _SPEC, _TYPES))
         if kind == "scheduled_batch" and not datasource:

@@ -220,7 +220,8 @@ class Projector:
 
     def _is_due(self, es: Manifest, secret: Manifest | None) -> bool:
         status = es.get("status") or {}
-        last, interval = manifests.timestamp(status.get("refreshTime")), _interval(es)
+        last = manifests.timestamp(status.get("refreshTime"))
+        interval = _interval(es)
         if not is_valid(secret) or last is None:
             return True
         changed = status.get("syncedResourceVersion") != synced_version(es)

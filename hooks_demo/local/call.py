@@ -131,7 +131,8 @@ def _to_provision(needed: Dependencies, *, is_parent_provisioned: bool) -> Itera
 
 def _admit(fixture: Fixture, empty: MemoryCluster, report: Report) -> Fixture:
     served = {(kind.api_version, kind.kind) for kind in empty.kinds}
-    related, ignored = [], set()
+    related = []
+    ignored = set()
     for each in fixture.related:
         is_known = each["kind"] in KINDS.values() or (each["apiVersion"], each["kind"]) in served
         if not is_known or each["kind"] not in USED_KINDS:
@@ -200,7 +201,8 @@ def _children(
     fixture: Fixture, provisioned: MemoryCluster, report: Report
 ) -> tuple[list[Manifest], list[Manifest]]:
     """Return the children of the parent, and the Secrets of those that report being synced."""
-    uid, children = manifests.uid(fixture.parent), fixture.children
+    uid = manifests.uid(fixture.parent)
+    children = fixture.children
     if children is None:
         created = provisioned.list(EXTERNAL_SECRET)
         children = [each for each in created if manifests.controller_uid(each) == uid]

@@ -31,7 +31,8 @@ def instance(tenant: Manifest, children: Iterable[Manifest]) -> Manifest:
 
 def tenant(login: Manifest, related: Iterable[Manifest]) -> Manifest:
     """Return the Tenant that a PostgreSQLLogin refers to."""
-    name, namespace = login["spec"]["tenantRef"], manifests.namespace(login)
+    name = login["spec"]["tenantRef"]
+    namespace = manifests.namespace(login)
     identifier = re.sub(r"^(?=\d)", "t", re.sub(r"\W", "_", name))[:63]
     database = lookup(login, "status", "database") or identifier
     # The default role of a PostgreSQLLogin is <role of the Tenant>_<name>.

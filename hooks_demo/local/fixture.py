@@ -168,7 +168,8 @@ def _entries(document: Any) -> Iterator[Fixture | Manifest]:  # noqa: ANN401  a 
 
 def _is_used(obj: object) -> bool:
     """Return False for an object that no hook can read, whatever else it contains."""
-    kind, metadata = lookup(obj, "kind"), lookup(obj, "metadata")
+    kind = lookup(obj, "kind")
+    metadata = lookup(obj, "metadata")
     if not isinstance(kind, str) or kind.lower() in map(str.lower, KINDS.values()):
         return True
     is_generated = lookup(metadata, "generateName") and not lookup(metadata, "name")

@@ -49,7 +49,8 @@ def admit(empty: MemoryCluster, given: Manifest) -> Manifest:
     Raises:
         InvalidInput: The API server would reject the object.
     """
-    cluster, obj = empty.fork(lambda _: True), as_stored(deepcopy(given))
+    cluster = empty.fork(lambda _: True)
+    obj = as_stored(deepcopy(given))
     obj["metadata"] = metadata = {key: value for key, value in obj["metadata"].items() if value}
     if kind_of(cluster, obj).namespaced:
         metadata.setdefault("namespace", "default")

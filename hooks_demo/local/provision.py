@@ -57,7 +57,8 @@ def provision(environment: LocalEnvironment, obj: Manifest) -> Manifest:
 def _converge(environment: LocalEnvironment, obj: Manifest) -> Manifest:
     current = objects.load(environment.cluster, obj)
     for _ in range(_MAX_SYNCS):
-        previous, current = current, environment.reconcile(current)
+        previous = current
+        current = environment.reconcile(current)
         if objects.is_ready(current) or current.get("status") == previous.get("status"):
             break
     return current

@@ -49,7 +49,8 @@ def record(
 
 def update_spec_hashes(original: Fixture, masked: Fixture) -> None:
     """Give the runs of a DruidIngestion the hash of its masked spec, so that it looks unedited."""
-    before, after = _spec_hash(original), _spec_hash(masked)
+    before = _spec_hash(original)
+    after = _spec_hash(masked)
     if before and after:
         for run in lookup(masked.parent, "status", "history") or ():
             if lookup(run, "specHash") == before:
@@ -99,7 +100,8 @@ def _is_needed(obj: Manifest, run: call.Call, rules: list[Manifest]) -> bool:
 
 
 def _selects(rule: Manifest, obj: Manifest) -> bool:
-    name, namespace = manifests.name(obj), manifests.namespace(obj)
+    name = manifests.name(obj)
+    namespace = manifests.namespace(obj)
     return (
         rule["resource"] == f"{obj['kind'].lower()}s"
         and rule.get("namespace", namespace) == namespace

@@ -59,7 +59,8 @@ def main(arguments: argparse.Namespace) -> int:
 
 def _serve(listener: socket.socket, servers: Servers) -> None:
     servers.prepare(with_openbao=True)
-    port, turn = listener.getsockname()[1], threading.Lock()
+    port = listener.getsockname()[1]
+    turn = threading.Lock()
     app = create_app(servers, turn)
     server = make_server(
         _HOST, port, app, threaded=True, request_handler=_RequestHandler, fd=listener.fileno()

@@ -79,7 +79,8 @@ def of_postgres(server: PostgresServer) -> list[str]:
 
 def of_openbao(server: OpenBaoServer) -> list[str]:
     """Return each path, with its current version and that version's keys."""
-    lines, store = [], server.client(server.root_token).secrets.kv.v2
+    lines = []
+    store = server.client(server.root_token).secrets.kv.v2
     for path in credential_paths(server):
         version = store.read_secret_metadata(path, mount_point=MOUNT)["data"]["current_version"]
         found = version and store.read_secret_version(

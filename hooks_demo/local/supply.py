@@ -82,7 +82,8 @@ class Dependencies:
 
     def _supply(self, default: Manifest, remark: str) -> Manifest:
         """Add an object, unless the request states that none of its kind exists."""
-        obj, group = objects.admit(self._empty, default), next(iter(objects.group([default])))
+        obj = objects.admit(self._empty, default)
+        group = next(iter(objects.group([default])))
         if group in self._fixture.absent:
             self._report(
                 f"no {obj['kind']} exists according to the request: to have one supplied,"

@@ -25,7 +25,8 @@ def status_problems(parent: Manifest, response: Manifest) -> list[str]:
 
 
 def _problems(obj: Manifest) -> list[str]:
-    schema, stored = _schema(obj["kind"]), deepcopy(obj)
+    schema = _schema(obj["kind"])
+    stored = deepcopy(obj)
     schema.prepare(stored)
     pruned = pruned_fields(obj.get("status"), stored.get("status"), "status")
     return [

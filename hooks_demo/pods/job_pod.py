@@ -71,7 +71,8 @@ class PodProcess:
 
 def start(pod: Manifest, api: ApiServer, directory: Path) -> PodProcess:
     """Start the container of a Pod."""
-    namespace, name = manifests.namespace(pod), manifests.name(pod)
+    namespace = manifests.namespace(pod)
+    name = manifests.name(pod)
     files = directory / f"{namespace}-{name}"
     files.mkdir(mode=0o700)
     (files / "termination-log").touch()

@@ -172,7 +172,8 @@ class Jobs:
     def _attempt(self, run: _Run, deadline: float | None) -> int | None:
         """Run one Pod and return its exit code, or None if the Job's deadline has passed."""
         pod = self._cluster.create(job_pod.pod_of(run.job))
-        run.pod_uid, started = manifests.uid(pod), self._now()
+        run.pod_uid = manifests.uid(pod)
+        started = self._now()
         run.container = container = job_pod.start(pod, self._api, self._directory)
         # If the Job was deleted before the process started, `_on_change` had nothing to kill.
         if self._cluster.get(JOB, manifests.namespace(pod), manifests.name(run.job)) is None:
@@ -185,7 +186,8 @@ class Jobs:
             with contextlib.suppress(ApiError):
                 self._cluster.delete(POD, manifests.namespace(pod), manifests.name(pod))
             return None
-        now, message = self._now(), container.message
+        now = self._now()
+        message = container.message
         end = partial(job_status.pod_ended, pod, code=code, message=message, now=now)
         self._report(POD, pod, end)
         return code

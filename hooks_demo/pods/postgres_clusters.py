@@ -46,10 +46,12 @@ def as_stored(manifest: Manifest) -> Manifest:
 
 def _create_users(server: MemberServer, cluster: Manifest) -> None:
     """Create the roles and databases of spec.users; by default, one named after the cluster."""
-    name, given = manifests.name(cluster), cluster["spec"].get("users")
+    name = manifests.name(cluster)
+    given = cluster["spec"].get("users")
     users = given if isinstance(given, list) else [{"name": name, "databases": [name]}]
     for user in (each for each in users if isinstance(each, dict) and each.get("name")):
-        role, databases = sql.Identifier(str(user["name"])), user.get("databases")
+        role = sql.Identifier(str(user["name"]))
+        databases = user.get("databases")
         statements = [sql.SQL("CREATE ROLE {} LOGIN").format(role)]
         for database in map(
             sql.Identifier, map(str, databases if isinstance(databases, list) else ())

@@ -308,7 +308,8 @@ class PostgresServer:
         with self._connect(self.superuser, "postgres") as connection:
             connection.execute("SET log_statement = 'none'")
             # Send a verifier anyway, because a failed statement would still be logged.
-            role, verifier = sql.Identifier(self.admin.name), self._verifier(self.admin)
+            role = sql.Identifier(self.admin.name)
+            verifier = self._verifier(self.admin)
             create = sql.SQL("CREATE ROLE {} LOGIN CREATEDB CREATEROLE PASSWORD {}")
             connection.execute(create.format(role, sql.Literal(verifier)))
             connection.execute(sql.SQL("GRANT CREATE ON DATABASE postgres TO {}").format(role))
@@ -318,7 +319,8 @@ class PostgresServer:
 
     def _verifier(self, login: Credentials) -> str:
         """Return a SCRAM verifier. libpq can choose its iteration count only since version 16."""
-        salt, count = secrets.token_bytes(16), self.scram_iterations
+        salt = secrets.token_bytes(16)
+        count = self.scram_iterations
         salted = hashlib.pbkdf2_hmac("sha256", login.password.encode(), salt, count)
         stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
         parts = (salt, stored, hmac.digest(salted, b"Server Key", "sha256"))
