@@ -129,7 +129,8 @@ def sync_parents(
         controllers, _ = config.partition_valid(session.controllers, cluster)
         runner = Runner(cluster, controllers, connect=connected, on_event=calls.append)
         for kind, parent in list(_parents(cluster, controllers)):
-            subject, path = manifests.title(parent), paths.get(_identity(parent))
+            subject = manifests.title(parent)
+            path = paths.get(_identity(parent))
             if path is None:
                 continue  # a Namespace that was created implicitly
             calls.clear()
@@ -169,7 +170,8 @@ def _identity(manifest: Manifest) -> tuple[object, ...]:
 
 
 def _check_manifest(each: FileManifest, cluster: MemoryCluster, report: Report) -> None:
-    manifest, subject = each.manifest, manifests.title(each.manifest)
+    manifest = each.manifest
+    subject = manifests.title(each.manifest)
     if is_controller(manifest):
         try:
             config.read(manifest, cluster)

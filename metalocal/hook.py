@@ -145,7 +145,8 @@ class _HookProcess:
         return True
 
     def _wait(self, process: subprocess.Popen[bytes]) -> None:
-        began, has_hinted = time.monotonic(), False
+        began = time.monotonic()
+        has_hinted = False
         while (waited := time.monotonic() - began) < _START_SECONDS:
             if process.poll() is not None:
                 raise HookUnreachable(

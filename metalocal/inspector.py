@@ -159,7 +159,8 @@ class Inspector:
         call = self._find(number)
         if call is None:
             return Response(404)
-        request, response = _pretty(call.called.request), _pretty(call.called.response)
+        request = _pretty(call.called.request)
+        response = _pretty(call.called.response)
         before = self._find(call.before)
         return Response.of(
             {
@@ -197,7 +198,8 @@ def _pretty(body: bytes) -> str:
 
 def diff_lines(before: str, after: str) -> DiffLines:
     """Return a diff with three lines of context; empty if the texts are equal."""
-    old, new = before.splitlines(), after.splitlines()
+    old = before.splitlines()
+    new = after.splitlines()
     if max(len(old), len(new)) > _MAX_DIFF_LINES:
         return [] if old == new else [(" ", "changed, but too large to diff")]
     found = list(difflib.unified_diff(old, new, lineterm=""))[2:]

@@ -89,7 +89,8 @@ def _describe_error(text: str, error: yaml.MarkedYAMLError) -> str:
     mark = error.problem_mark
     if mark is None:
         return f"line 1: {error.problem}"
-    lines, problem = text.splitlines()[: mark.line + 1], error.problem
+    lines = text.splitlines()[: mark.line + 1]
+    problem = error.problem
     for number, line in enumerate(lines, 1):
         if _NO_BREAK_SPACE.search(line):  # the error may come lines later
             return f"line {number}: found a no-break space: replace it with a regular space"
@@ -120,7 +121,8 @@ def _decoded(data: bytes) -> str:
 def _json(text: str) -> list[Any]:
     """Parse concatenated JSON documents."""
     decoder = json.JSONDecoder(parse_constant=_refuse_constant)
-    found, end = [], len(text.rstrip())
+    found = []
+    end = len(text.rstrip())
     at = len(text) - len(text.lstrip())
     while at < end:
         document, at = decoder.raw_decode(text, at)

@@ -123,7 +123,8 @@ class Recording:
             text = json.dumps(document, indent=2, sort_keys=True, ensure_ascii=False)
             return mask(text).splitlines()
 
-        before, after = lines(self), lines(other)
+        before = lines(self)
+        after = lines(other)
         return "\n".join(difflib.unified_diff(before, after, "expected", "actual", lineterm=""))
 
     def text(self) -> str:

@@ -185,10 +185,12 @@ class Session:
         self.removed = []
         for key in sorted(self._applied.keys() - set(map(_key, objects))):
             obj = self._applied[key]
-            title, namespace = manifests.title(obj), manifests.namespace(obj) or None
+            title = manifests.title(obj)
+            namespace = manifests.namespace(obj) or None
             try:
                 if served := kinds.get((obj["apiVersion"], obj["kind"])):
-                    name, uid = manifests.name(obj), manifests.uid(obj)
+                    name = manifests.name(obj)
+                    uid = manifests.uid(obj)
                     self.cluster.delete(served, namespace, name, uid=uid)
                     self.removed.append(title)
             except ApiError as error:
@@ -219,7 +221,8 @@ def _kinds(crd: Manifest) -> list[ApiKind]:
 
 def suggest_kind(manifest: Manifest, served: Collection[tuple[str, str]]) -> str:
     """Return a message that suggests similar kinds; empty if the kind is defined elsewhere."""
-    version, kind = str(manifest.get("apiVersion")), str(manifest.get("kind"))
+    version = str(manifest.get("apiVersion"))
+    kind = str(manifest.get("kind"))
     group = version.partition("/")[0]
     known = [(api, name) for api, name in served if api.partition("/")[0] == group != version]
     close = (

@@ -141,7 +141,8 @@ def missing_images(obj: Manifest) -> list[Problem]:
         return []
     pod, path = obj, "spec"
     if obj["kind"] in _WITH_TEMPLATE:
-        pod, path = (obj.get("spec") or {}).get("template") or {}, "spec.template.spec"
+        pod = (obj.get("spec") or {}).get("template") or {}
+        path = "spec.template.spec"
     elif obj["kind"] != "Pod":
         return []
     return [
@@ -155,7 +156,8 @@ def add_job_selector(obj: Manifest) -> None:
     """Add what the server derives from the UID of a new object: a Job's selector and labels."""
     if (obj["apiVersion"], obj["kind"]) != (JOB.api_version, JOB.kind):
         return
-    spec, uid = obj["spec"], manifests.uid(obj)
+    spec = obj["spec"]
+    uid = manifests.uid(obj)
     if spec.get("manualSelector"):
         return
     labels = job_labels(obj)
@@ -166,7 +168,8 @@ def add_job_selector(obj: Manifest) -> None:
 
 def job_labels(job: Manifest) -> dict[str, str]:
     """Return the labels that identify the Pods of a Job."""
-    name, uid = manifests.name(job), manifests.uid(job)
+    name = manifests.name(job)
+    uid = manifests.uid(job)
     return {
         "batch.kubernetes.io/controller-uid": uid,
         "batch.kubernetes.io/job-name": name,

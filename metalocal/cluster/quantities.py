@@ -33,7 +33,8 @@ def canonical(quantity: object) -> object:
     match = _QUANTITY.fullmatch(str(quantity))
     if match is None or isinstance(quantity, bool):
         return quantity
-    number, suffix = Fraction(match[1]), match[2] or ""
+    number = Fraction(match[1])
+    suffix = match[2] or ""
     if suffix in _BINARY[1:]:
         number *= 1024 ** _BINARY.index(suffix)
         if abs(number) >= 1024 and number.denominator == 1:  # noqa: PLR2004  the base

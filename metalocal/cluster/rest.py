@@ -65,7 +65,8 @@ class Api:
         try:
             status, document = self._dispatch(request, self._target(unquote(request.path)))
         except ApiError as error:
-            status, document = error.status, failure(error)
+            status = error.status
+            document = failure(error)
         return Response.of(document, status)
 
     def _target(self, path: str) -> _Target:

@@ -54,7 +54,8 @@ def page(items: list[Manifest], query: Mapping[str, str]) -> tuple[list[Manifest
 
     The real server serves resourceVersion=0 from its cache, so such a list is not paginated.
     """
-    after, version = query.get("continue", ""), query.get("resourceVersion", "")
+    after = query.get("continue", "")
+    version = query.get("resourceVersion", "")
     if after and version not in ("", "0"):
         raise bad_request("specifying resource version is not allowed when using continue")
     limit = query.get("limit", "") or "0"

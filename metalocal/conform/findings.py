@@ -91,7 +91,8 @@ def differences(before: HookCalled, after: HookCalled) -> Iterator[Difference]:
     """Yield the differences between two responses to equivalent requests."""
     children, rest = _read(before)
     later, now = _read(after)
-    removed, added = sorted(children.keys() - later.keys()), sorted(later.keys() - children.keys())
+    removed = sorted(children.keys() - later.keys())
+    added = sorted(later.keys() - children.keys())
     if removed and added:
         text = f"the hook returns {removed[0]}, then {added[0]} instead"
         yield Difference(Problem.RANDOM, removed[0].partition(" ")[0], text)

@@ -176,7 +176,8 @@ class Lifecycle:
             LifecycleAborted: A parent remains after ten simulated minutes and the real pauses.
         """
         for kind, parent in self._existing_parents():
-            place, name = manifests.namespace(parent), manifests.name(parent)
+            place = manifests.namespace(parent)
+            name = manifests.name(parent)
             self._setup.cluster.delete(kind, place, name)
         for minute in range(_DELETION_MINUTES + self._setup.finalize_pauses):
             if minute >= _DELETION_MINUTES:
@@ -305,6 +306,7 @@ class Lifecycle:
         for kind, parent in self._existing_parents():
             if manifests.metadata(parent).pop("finalizers", None):
                 self._setup.cluster.replace(parent)
-            place, name = manifests.namespace(parent), manifests.name(parent)
+            place = manifests.namespace(parent)
+            name = manifests.name(parent)
             if self._setup.cluster.get(kind, place, name) is not None:
                 self._setup.cluster.delete(kind, place, name)

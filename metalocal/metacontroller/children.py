@@ -118,7 +118,8 @@ class Children:
         children: Objects,
         parent: Manifest,
     ) -> None:
-        method, existing = self._spec.method(kind), observed.get(kind, {})
+        method = self._spec.method(kind)
+        existing = observed.get(kind, {})
         tasks: Sequence[Task] = [
             Task(kind, method, parent, existing.get(name), child)
             for name, child in children.items()

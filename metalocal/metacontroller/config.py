@@ -238,7 +238,8 @@ def find_kind(kinds: Sequence[ApiKind], rule: Manifest) -> ApiKind:
     Raises:
         BadController: The cluster does not serve it.
     """
-    version, resource = rule.get("apiVersion"), str(rule.get("resource"))
+    version = rule.get("apiVersion")
+    resource = str(rule.get("resource"))
     for kind in kinds:
         if (kind.api_version, kind.plural) == (version, resource):
             return kind
@@ -297,10 +298,12 @@ def _hook(name: HookName, section: Manifest) -> Hook:
 def _url(name: HookName, webhook: Manifest) -> str:
     if webhook.get("url"):
         return str(webhook["url"])
-    service, path = webhook.get("service"), webhook.get("path")
+    service = webhook.get("service")
+    path = webhook.get("path")
     if not service or not path:
         raise BadController(f"hook {name}: must specify either a full url, or service and path")
-    protocol, port = service.get("protocol", "http"), service.get("port", 80)
+    protocol = service.get("protocol", "http")
+    port = service.get("port", 80)
     return f"{protocol}://{service['name']}.{service['namespace']}:{port}{path}"
 
 

@@ -55,7 +55,8 @@ class Decorator(Controller):
 
     def _attachments(self, parent: Manifest, *, stale: bool) -> dict[ApiKind, Objects]:
         """Return the attachments of a parent, with a possibly empty group for each kind."""
-        uid, namespace = manifests.uid(parent), manifests.namespace(parent)
+        uid = manifests.uid(parent)
+        namespace = manifests.namespace(parent)
 
         def is_attachment(obj: Manifest) -> bool:
             is_in_scope = namespace in ("", manifests.namespace(obj))

@@ -37,7 +37,8 @@ def satisfies(selector: Manifest | None, labels: Manifest) -> bool:
 
 
 def _matches_expression(expression: Manifest, labels: Manifest) -> bool:
-    key, values = expression.get("key"), expression.get("values") or ()
+    key = expression.get("key")
+    values = expression.get("values") or ()
     operator = expression.get("operator")
     if operator in ("In", "NotIn") and not values:
         raise BadSelector(f"operator {operator} requires values")

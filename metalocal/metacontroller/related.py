@@ -113,8 +113,10 @@ class Related:
     ) -> Callable[[Manifest], bool]:
         """Return the predicate that a rule applies to the objects of its kind."""
         scope = manifests.namespace(parent) if self._relative and kind.namespaced else ""
-        labels, namespaces = rule.get("labelSelector"), rule.get("namespaceSelector")
-        namespace, names = rule.get("namespace") or "", rule.get("names") or ()
+        labels = rule.get("labelSelector")
+        namespaces = rule.get("namespaceSelector")
+        namespace = rule.get("namespace") or ""
+        names = rule.get("names") or ()
         if names and (labels is not None or namespaces is not None):
             raise SyncError("related rule cannot have both names and labelSelector specified")
         if namespace and namespaces is not None:

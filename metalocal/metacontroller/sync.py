@@ -74,7 +74,8 @@ class Controller(ABC):
     def owners(self, child: Manifest, owner: Manifest) -> Sequence[Manifest]:
         """Return the parent that a child's owner reference points to, if this controller has it."""
         namespaces = {"", manifests.namespace(child)}
-        cache, name = self._parts.cache, str(owner.get("name"))
+        cache = self._parts.cache
+        name = str(owner.get("name"))
         found = [
             cache.get(kind, namespace, name)
             for kind in self.spec.parents

@@ -64,7 +64,8 @@ def _is_ignored(rule: ParentRule, old: Manifest | None, new: Manifest) -> bool:
     """Return whether `ignoreStatusChanges` suppresses this change."""
     if not rule.ignore_status_changes or old is None or manifests.deleting(new):
         return False
-    before, after = manifests.metadata(old), manifests.metadata(new)
+    before = manifests.metadata(old)
+    after = manifests.metadata(new)
     return all(before.get(key) == after.get(key) for key in ("generation", "labels", "annotations"))
 
 

@@ -184,7 +184,8 @@ def resend(connection: HookConnection, called: HookCalled) -> HookCalled:
     try:
         response = connection.post(called.url, called.request)
     except HookUnreachable as error:
-        status, content = 0, str(error).encode()
+        status = 0
+        content = str(error).encode()
     else:
         status, content = response.status_code, response.content
     seconds = time.monotonic() - began

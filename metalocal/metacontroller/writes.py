@@ -93,7 +93,8 @@ class Writer:
 
     def delete(self, kind: ApiKind, obj: Manifest) -> None:
         """Delete a child by its UID; one that is already deleted counts as success."""
-        namespace, name = manifests.namespace(obj), manifests.name(obj)
+        namespace = manifests.namespace(obj)
+        name = manifests.name(obj)
         try:
             with self._reporting("child", "deleted", obj):
                 self.cluster.delete(kind, namespace, name, uid=manifests.uid(obj))

@@ -38,10 +38,12 @@ def started(directory: Path) -> Iterator[Path]:
     """
     programs = {name: _program(name) for name in ("etcd", "kube-apiserver")}
     with etcd(programs["etcd"], directory) as storage:
-        token, port = secrets.token_urlsafe(24), free_port()
+        token = secrets.token_urlsafe(24)
+        port = free_port()
         flags = _flags(directory, token) | {"etcd-servers": storage, "secure-port": port}
         with running(programs["kube-apiserver"], flags, directory) as server:
-            url, authority = f"https://127.0.0.1:{port}", directory / "apiserver.crt"
+            url = f"https://127.0.0.1:{port}"
+            authority = directory / "apiserver.crt"
             server.wait_until(
                 lambda: _is_ready(f"{url}/readyz", token=token, ca_file=authority),
                 despite=(OSError,),

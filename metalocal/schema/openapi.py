@@ -109,10 +109,8 @@ def _problem(error: ValidationError, path: str) -> Problem:
             text = f"Too many: {len(value)}: must have at most {limit} items"
             return Problem(path, text, blocking=True)
         case "type":
-            wanted, got = (
-                limit[0] if isinstance(limit, list) else limit,
-                format_value(_type_name(value)),
-            )
+            wanted = limit[0] if isinstance(limit, list) else limit
+            got = format_value(_type_name(value))
             text = f"Invalid value: {got}: {path} in body must be of type {wanted}: {got}"
             return Problem(path, text, blocking=True)
         case _:

@@ -87,10 +87,12 @@ class ApiServerEnvironment(ScenarioEnvironment):
     def settle(self, *, calls: bool = True) -> None:
         if calls:
             until(lambda: len(self.hooks.requests) > self._answered)
-        before, since = -1, time.monotonic()
+        before = -1
+        since = time.monotonic()
         while time.monotonic() - since < QUIET:
             if len(self.hooks.requests) != before or self._is_writing():
-                before, since = len(self.hooks.requests), time.monotonic()
+                before = len(self.hooks.requests)
+                since = time.monotonic()
             time.sleep(0.05)  # noqa: TID251  polls
         self._answered = before
 
@@ -125,7 +127,8 @@ class ApiServerEnvironment(ScenarioEnvironment):
         for kind in (THING, ROOM, PLAIN):
             for parent in self.cluster.list(kind):
                 if manifests.name(parent).endswith(self.id):
-                    place, name = manifests.namespace(parent), manifests.name(parent)
+                    place = manifests.namespace(parent)
+                    name = manifests.name(parent)
                     with suppress(ApiError):
                         self.cluster.delete(kind, place, name)
         if self._runner is not None:

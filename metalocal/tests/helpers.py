@@ -86,7 +86,8 @@ class RunnerEnvironment:
 
     def __init__(self, controller: Callable[..., Manifest]) -> None:
         """Take a function that builds the controller from its hook names and its spec."""
-        self.hooks, self._controller = HookServer().__enter__(), controller
+        self.hooks = HookServer().__enter__()
+        self._controller = controller
         self.cluster = MemoryCluster([crd(THING), crd(PART)], lambda: NOW, namespaces=("a", "b"))
         self.strategy: ApplyStrategy = "dynamic-apply"
         self.events: list[Event] = []

@@ -96,12 +96,15 @@ def test_schemaless_crd_object_is_applied_and_preserved(cluster, kind, tmp_path)
     objects = [definition, thing(kind) | {"spec": {"any": [1]}}]
     (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(objects))
     session = Session(cluster, Files((tmp_path,)))
-    assert (session.apply(), session.apply(), session.removed) == ({}, {}, [])
+    assert session.apply() == {}
+    assert session.apply() == {}
+    assert session.removed == []
     assert cluster.get(kind, "default", "t")["spec"] == {"any": [1]}
 
 
 def test_changing_api_version_in_file_keeps_object(cluster, kind, tmp_path):
-    definition, path = crd(kind), tmp_path / "all.yaml"
+    definition = crd(kind)
+    path = tmp_path / "all.yaml"
     versions = definition["spec"]["versions"]
     versions.append(versions[0] | {"name": "v2", "storage": False})
     path.write_text(yaml.safe_dump_all([definition, thing(kind)]))
@@ -109,7 +112,8 @@ def test_changing_api_version_in_file_keeps_object(cluster, kind, tmp_path):
     session.apply()
     uid = cluster.get(kind, "default", "t")["metadata"]["uid"]
     path.write_text(path.read_text().replace(kind.api_version, f"{kind.group}/v2"))
-    assert (session.apply(), session.removed) == ({}, [])
+    assert session.apply() == {}
+    assert session.removed == []
     assert cluster.get(kind, "default", "t")["metadata"]["uid"] == uid
 
 
@@ -124,7 +128,8 @@ def test_default_status_applies_only_when_status_is_absent(cluster, kind):
     obj = cluster.replace_status(obj | {"status": {}})
     assert obj.pop("status") == {}
     obj = cluster.replace_status(obj)
-    assert (obj["status"], obj["metadata"]["generation"]) == (INITIAL, 2)
+    assert obj["status"] == INITIAL
+    assert obj["metadata"]["generation"] == 2
 
 
 def test_new_default_status_applies_without_changing_generation(cluster, kind):

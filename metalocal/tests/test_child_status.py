@@ -65,7 +65,8 @@ def test_scaled_deployment_gets_updated_status(env):
     env.cluster.replace(deployment)
     kind = next(each for each in env.cluster.kinds if each.kind == "Deployment")
     status = env.cluster.get(kind, "a", "c")["status"]
-    assert (status["observedGeneration"], status["availableReplicas"]) == (2, 3)
+    assert status["observedGeneration"] == 2
+    assert status["availableReplicas"] == 3
 
 
 def test_status_rule_overrides_default_status(env, tmp_path):

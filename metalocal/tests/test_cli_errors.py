@@ -124,7 +124,8 @@ def test_manifest_error_is_reported_with_cause(
     (tmp_path / "a.yaml").write_text(MANIFESTS.replace(before, after, 1))
     options = ["--once"] if command == "run" else []
     code, output = run_cli(command, tmp_path, *options)
-    assert (code, sentence in output) == (1, True), output
+    assert code == 1, output
+    assert sentence in output, output
 
 
 def test_non_ascii_character_is_escaped_on_ascii_terminal(tmp_path: Path) -> None:
@@ -136,7 +137,8 @@ def test_non_ascii_character_is_escaped_on_ascii_terminal(tmp_path: Path) -> Non
         text=True,
         check=False,
     )
-    assert (done.returncode, r"Secret Zo\xeb" in done.stdout) == (1, True), done
+    assert done.returncode == 1, done
+    assert r"Secret Zo\xeb" in done.stdout, done
 
 
 def test_path_is_accepted_after_option(tmp_path: Path, run_cli: RunCli) -> None:
@@ -154,7 +156,8 @@ def test_object_without_namespace_is_synced_in_default_namespace(
 ) -> None:
     (tmp_path / "a.yaml").write_text(MANIFESTS.replace("  namespace: default\n", ""))
     code, output = run_cli("check", tmp_path, "--hook", hooks.url)
-    assert (code, "Greeting default/first: the hook returned Sent" in output) == (0, True)
+    assert code == 0
+    assert "Greeting default/first: the hook returned Sent" in output
 
 
 def test_conform_reports_rejected_object_and_unreachable_hook(
@@ -162,15 +165,11 @@ def test_conform_reports_rejected_object_and_unreachable_hook(
 ) -> None:
     (tmp_path / "a.yaml").write_text(MANIFESTS.replace("to: world", "to: ''"))
     code, output = run_cli("conform", tmp_path, "--hook", hooks.url)
-    assert (
-        code,
-        "not tested: Greeting default/first was rejected: Greeting.example.com" in output,
-    ) == (
-        1,
-        True,
-    )
+    assert code == 1
+    assert "not tested: Greeting default/first was rejected: Greeting.example.com" in output
     code, output = run_cli("conform", EXAMPLE, "--hook", "http://127.0.0.1:1")
-    assert (code, "metalocal: nothing is listening at http://127.0.0.1:1" in output) == (2, True)
+    assert code == 2
+    assert "metalocal: nothing is listening at http://127.0.0.1:1" in output
 
 
 @pytest.mark.variants("exhaustive")
@@ -195,13 +194,15 @@ def test_invalid_controller_does_not_block_others(
     bad = documents[1].replace("name: greetings", "name: bad").replace("sync:", "snyc:")
     (tmp_path / "a.yaml").write_text("---\n".join([*documents, bad]))
     code, output = run_cli(*command, tmp_path, "--hook", hooks.url)
-    assert (code, [each for each in sentences if each not in output]) == (1, []), output
+    assert code == 1, output
+    assert [each for each in sentences if each not in output] == [], output
 
 
 def test_run_once_fails_when_hook_returns_429(run_cli: RunCli, hooks: HookServer) -> None:
     hooks.handlers["sync"] = lambda _: (429, {"Retry-After": "30"}, "")
     code, output = run_cli("run", EXAMPLE, "--once", "--hook", hooks.url)
-    assert (code, "1 deferred by the hook" in output) == (1, True), output
+    assert code == 1, output
+    assert "1 deferred by the hook" in output, output
 
 
 def test_controller_without_parent_objects_is_reported(tmp_path: Path, run_cli: RunCli) -> None:
@@ -229,7 +230,8 @@ def test_unreachable_hook_is_reported_once(
     text = MANIFESTS.replace("http://greetings.default", "http://greetings.invalid")
     (tmp_path / "a.yaml").write_text(text)
     code, output = run_cli("run", tmp_path, "--once", *options)
-    assert (code, output.count(sentence)) == (1, 1), output
+    assert code == 1, output
+    assert output.count(sentence) == 1, output
 
 
 def test_port_in_use_is_reported(tmp_path: Path, run_cli: RunCli, hooks: HookServer) -> None:
@@ -241,15 +243,18 @@ def test_port_in_use_is_reported(tmp_path: Path, run_cli: RunCli, hooks: HookSer
 
 def test_start_fails_when_hook_port_is_in_use(run_cli: RunCli, hooks: HookServer) -> None:
     code, output = run_cli("run", EXAMPLE, "--once", "--start", "true", "--hook", hooks.url)
-    assert (code, f"another process is listening at {hooks.url}" in output) == (2, True)
+    assert code == 2
+    assert f"another process is listening at {hooks.url}" in output
 
 
 def test_missing_token_file_or_kubeconfig_is_reported(tmp_path: Path, run_cli: RunCli) -> None:
     missing = tmp_path / "missing"
     code, output = run_cli("run", EXAMPLE, "--token-file", missing)
-    assert (code, output) == (2, f"metalocal: {missing}: No such file or directory\n")
+    assert code == 2
+    assert output == f"metalocal: {missing}: No such file or directory\n"
     code, output = run_cli("run", EXAMPLE, "--kubeconfig", missing)
-    assert (code, f"the kubeconfig {missing} cannot be used" in output) == (2, True)
+    assert code == 2
+    assert f"the kubeconfig {missing} cannot be used" in output
 
 
 def test_start_accepts_shell_command_and_restarts_exited_hook(
@@ -263,7 +268,8 @@ def test_start_accepts_shell_command_and_restarts_exited_hook(
     start = f"cd {shlex.quote(str(tmp_path))} && P={port} {PYTHON} hook.py"
     options = ("--once", "--start", start, "--hook", f"http://127.0.0.1:{port}")
     code, output = run_cli("run", EXAMPLE, *options)
-    assert (code, output.splitlines()[-1][10:]) == (0, "all objects are synced"), output
+    assert code == 0, output
+    assert output.splitlines()[-1][10:] == "all objects are synced", output
     with socket.socket() as probe:
         assert probe.connect_ex(("127.0.0.1", port))  # the hook stopped with metalocal
 
@@ -271,9 +277,11 @@ def test_start_accepts_shell_command_and_restarts_exited_hook(
 def test_file_changes_are_debounced_and_invalid_yaml_keeps_manifests(
     tmp_path: Path,
 ) -> None:
-    path, files = tmp_path / "a.yaml", Files((tmp_path,))
+    path = tmp_path / "a.yaml"
+    files = Files((tmp_path,))
     path.write_text(MANIFESTS)
-    assert (files.changed(), files.changed()) == (True, False)
+    assert files.changed() is True
+    assert files.changed() is False
     before, _ = files.manifests()
     for size in (100, 200):
         path.write_text(MANIFESTS[:size])
@@ -282,7 +290,8 @@ def test_file_changes_are_debounced_and_invalid_yaml_keeps_manifests(
     assert files.changed()
     path.write_text(MANIFESTS + "---\n{")
     found, problems = files.manifests()
-    assert (found, len(problems)) == (before, 1)
+    assert found == before
+    assert len(problems) == 1
 
 
 def test_internal_exception_propagates_from_run(

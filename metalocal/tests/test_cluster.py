@@ -59,7 +59,8 @@ def test_kinds_include_served_kinds_but_not_subresources(cluster: Cluster) -> No
 
 def test_created_object_can_be_read_and_listed(cluster: Cluster) -> None:
     created = cluster.create(settings(a="1"))
-    assert (created["data"], bool(manifests.uid(created))) == ({"a": "1"}, True)
+    assert created["data"] == {"a": "1"}
+    assert manifests.uid(created)
     assert named(cluster, CONFIG_MAP, created) == created
     assert created in cluster.list(CONFIG_MAP)
     assert created in cluster.list(CONFIG_MAP, HOME)
@@ -76,7 +77,8 @@ def test_replace_with_stale_resource_version_conflicts(cluster: Cluster) -> None
     assert replaced["data"] == {"b": "2"}
     with pytest.raises(ApiError) as refused:
         cluster.replace({**created, "data": {"c": "3"}})
-    assert (refused.value.status, refused.value.reason) == (409, "Conflict")
+    assert refused.value.status == 409
+    assert refused.value.reason == "Conflict"
 
 
 def test_status_and_spec_are_written_separately(cluster: Cluster) -> None:
@@ -84,10 +86,12 @@ def test_status_and_spec_are_written_separately(cluster: Cluster) -> None:
     assert "status" not in created
     both = {**created, "spec": {"size": 2}, "status": {"phase": "Planned"}}
     written = cluster.replace_status(both)
-    assert (written["spec"]["size"], written["status"]) == (1, {"phase": "Planned"})
+    assert written["spec"]["size"] == 1
+    assert written["status"] == {"phase": "Planned"}
     both["metadata"] = written["metadata"]
     written = cluster.replace({**both, "status": {"phase": "Ready"}})
-    assert (written["spec"]["size"], written["status"]) == (2, {"phase": "Planned"})
+    assert written["spec"]["size"] == 2
+    assert written["status"] == {"phase": "Planned"}
 
 
 def test_duplicate_name_is_rejected_with_already_exists(cluster: Cluster) -> None:
@@ -96,7 +100,8 @@ def test_duplicate_name_is_rejected_with_already_exists(cluster: Cluster) -> Non
     with pytest.raises(ApiError) as refused:
         cluster.create(settings(name))
     error = refused.value
-    assert (error.status, error.reason) == (409, "AlreadyExists")
+    assert error.status == 409
+    assert error.reason == "AlreadyExists"
     assert error.details == {"name": name, "kind": "configmaps"}
     assert str(error) == f'configmaps "{name}" already exists'
 
@@ -106,12 +111,14 @@ def test_delete_honours_uid_precondition(cluster: Cluster) -> None:
     name = manifests.name(created)
     with pytest.raises(ApiError) as refused:
         cluster.delete(CONFIG_MAP, HOME, name, uid="0b1c4f3e-0000-0000-0000-000000000000")
-    assert (refused.value.status, refused.value.reason) == (409, "Conflict")
+    assert refused.value.status == 409
+    assert refused.value.reason == "Conflict"
     cluster.delete(CONFIG_MAP, HOME, name, uid=manifests.uid(created))
     assert cluster.get(CONFIG_MAP, HOME, name) is None
     with pytest.raises(ApiError) as gone:
         cluster.delete(CONFIG_MAP, HOME, name)
-    assert (gone.value.status, gone.value.reason) == (404, "NotFound")
+    assert gone.value.status == 404
+    assert gone.value.reason == "NotFound"
 
 
 def test_finalizer_blocks_deletion_until_removed(cluster: Cluster) -> None:
@@ -160,15 +167,18 @@ def test_object_is_served_in_every_crd_version() -> None:
     created = cluster.create(thing() | {"apiVersion": alpha.api_version})
     later = created | {"apiVersion": THING.api_version}
 
-    assert (cluster.list(alpha), cluster.list(THING)) == ([created], [later])
-    assert (cluster.replace(created), cluster.replace(later)) == (created, later)
+    assert cluster.list(alpha) == [created]
+    assert cluster.list(THING) == [later]
+    assert cluster.replace(created) == created
+    assert cluster.replace(later) == later
     assert changes == [("ADDED", THING.api_version), ("ADDED", alpha.api_version)]
 
 
 def test_unknown_kind_is_rejected_with_not_found(cluster: Cluster) -> None:
     with pytest.raises(ApiError) as refused:
         cluster.create({**settings(), "kind": "Nonsense"})
-    assert (refused.value.status, refused.value.reason) == (404, "NotFound")
+    assert refused.value.status == 404
+    assert refused.value.reason == "NotFound"
 
 
 @pytest.mark.e2e

@@ -93,7 +93,8 @@ def gone(_: Manifest) -> HookResponse:
 
 def test_correct_hooks_have_no_findings(place: Place) -> None:
     verdict = place.conform({"sync": good, "finalize": gone})
-    assert (problems(verdict), verdict.objects) == ({}, 1)
+    assert problems(verdict) == {}
+    assert verdict.objects == 1
 
 
 def test_varying_resync_delay_and_unknown_phase_have_no_findings(place: Place) -> None:
@@ -134,7 +135,8 @@ def test_slow_hook_is_reported_after_three_calls(place: Place) -> None:
         verdict = place.conform({"sync": sync}, hooks={"sync": {"webhook": webhook}})
     finally:
         done.set()
-    assert (list(problems(verdict)), verdict.calls) == (["slow"], 3)
+    assert list(problems(verdict)) == ["slow"]
+    assert verdict.calls == 3
 
 
 @pytest.mark.exhaustive

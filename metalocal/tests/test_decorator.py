@@ -146,10 +146,8 @@ def test_unmanaged_objects_are_not_sent_or_modified(env: RunnerEnvironment) -> N
     env.runner().settle()
 
     assert env.hooks.requests_to("sync")[-1]["attachments"] == {"ConfigMap.v1": {}}
-    assert [env.get(CONFIG_MAP, "foreign"), env.get(CONFIG_MAP, "orphan")] == [
-        foreign,
-        orphan,
-    ]
+    assert env.get(CONFIG_MAP, "foreign") == foreign
+    assert env.get(CONFIG_MAP, "orphan") == orphan
 
 
 def test_attachment_omitted_from_response_is_deleted(env: RunnerEnvironment) -> None:
@@ -173,10 +171,8 @@ def test_labels_and_annotations_are_merged_and_null_removes_key(env: RunnerEnvir
     env.runner().settle()
 
     meta = env.get(THING, "t")["metadata"]
-    assert (meta["labels"], meta["annotations"]) == (
-        {"new": "1", "kept": "y"},
-        {"new": "2", "kept": "y"},
-    )
+    assert meta["labels"] == {"new": "1", "kept": "y"}
+    assert meta["annotations"] == {"new": "2", "kept": "y"}
 
 
 @pytest.mark.parametrize(
@@ -259,7 +255,8 @@ def test_deleted_object_is_removed_once_finalized(env: RunnerEnvironment) -> Non
     env.cluster.delete(THING, "a", "t")
     env.runner().settle()
 
-    assert (env.names(THING), env.names(CONFIG_MAP)) == ([], [])
+    assert env.names(THING) == []
+    assert env.names(CONFIG_MAP) == []
 
 
 def test_deselected_object_is_finalized_but_not_deleted(env: RunnerEnvironment) -> None:
@@ -275,7 +272,8 @@ def test_deselected_object_is_finalized_but_not_deleted(env: RunnerEnvironment) 
     env.runner().settle()
 
     assert "finalizers" not in env.get(THING, "t")["metadata"]
-    assert (env.names(THING), env.names(CONFIG_MAP)) == (["t"], [])
+    assert env.names(THING) == ["t"]
+    assert env.names(CONFIG_MAP) == []
     assert env.hooks.requests_to("finalize")[-1]["finalizing"] is True
 
 

@@ -208,4 +208,5 @@ def test_unreachable_server_raises_service_unavailable(tmp_path: Path) -> None:
     unreachable = kubeconfig(tmp_path / "kubeconfig", "http://127.0.0.1:1")
     with pytest.raises(ApiError) as down:
         KubeCluster(unreachable, lambda: datetime(2026, 1, 1, tzinfo=UTC)).get(CONFIG_MAP, "a", "b")
-    assert (down.value.status, down.value.reason) == (503, "ServiceUnavailable")
+    assert down.value.status == 503
+    assert down.value.reason == "ServiceUnavailable"

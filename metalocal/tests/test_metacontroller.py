@@ -136,7 +136,8 @@ def test_full_resync_writes_nothing(env: RunnerEnvironment, strategy: ApplyStrat
     runner.settle()
     before = runner.statistics.writes
     runner.resync()
-    assert (runner.settle(), runner.statistics.writes) == (2, before)
+    assert runner.settle() == 2
+    assert runner.statistics.writes == before
     assert runner.statistics.of("a", "t") == {"sync": 3, "parent": 1, "child": 2, "status": 1}
 
 
@@ -149,7 +150,8 @@ def test_counter_in_status_causes_hot_loop(env: RunnerEnvironment) -> None:
 
 
 def test_only_matching_orphans_are_adopted(env: RunnerEnvironment) -> None:
-    thing, other = env.thing(), env.thing("other")
+    thing = env.thing()
+    other = env.thing("other")
     uid = thing["metadata"]["uid"]
     mine = {"controller-uid": uid}
     env.cluster.create(owned(part("owned"), thing, **mine))
@@ -323,7 +325,8 @@ def test_stale_child_cache_causes_no_error_or_change(env: RunnerEnvironment) -> 
     runner.settle()
     seen = [sorted(b["children"]["Part.example.com/v1"]) for b in env.hooks.requests_to("sync")]
     assert seen == [[], ["a/p"], [], ["a/p"]]
-    assert (env.get(PART, "p"), env.errors()) == (created, [])
+    assert env.get(PART, "p") == created
+    assert env.errors() == []
 
 
 def test_duplicate_call_fault_sends_same_request_twice(env: RunnerEnvironment) -> None:

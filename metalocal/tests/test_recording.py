@@ -66,7 +66,8 @@ def test_managed_fields_and_kubectl_annotation_are_omitted() -> None:
     parent = thing()
     parent["metadata"] |= {"managedFields": [{"manager": "kubectl"}], "annotations": noise}
     meta = recorded({"parent": parent}).request["parent"]["metadata"]
-    assert ("managedFields" in meta, meta["annotations"]) == (False, {"team": "shop"})
+    assert "managedFields" not in meta
+    assert meta["annotations"] == {"team": "shop"}
 
 
 @pytest.mark.parametrize(

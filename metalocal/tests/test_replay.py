@@ -94,7 +94,8 @@ def test_changed_response_is_diffed_reported_and_saved_by_update(
         '+"size":2',
     ]
     suite = ET.parse(report).getroot()  # noqa: S314  our own
-    assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
+    assert suite.get("tests") == "1"
+    assert suite.get("failures") == "1"
     assert main([*command, "--update"]) == 0
     assert read(call).answer == {"status": {"size": {"size": 2}}}
     assert main(command) == 0

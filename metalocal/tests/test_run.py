@@ -69,12 +69,14 @@ def run_once(files: Path, *options: str) -> tuple[int, list[str]]:
 def test_object_without_namespace_is_created_in_that_of_the_context(
     files: Path, kubeconfig: Path, tmp_path: Path
 ) -> None:
-    manifests, config = files / "greetings.yaml", yaml.safe_load(kubeconfig.read_text())
+    manifests = files / "greetings.yaml"
+    config = yaml.safe_load(kubeconfig.read_text())
     manifests.write_text(manifests.read_text().replace("  namespace: default\n", ""))
     config["contexts"][0]["context"]["namespace"] = "sandbox"
     (tmp_path / "config").write_text(yaml.safe_dump(config))
     code, lines = run_once(files, "--kubeconfig", str(tmp_path / "config"))
-    assert (code, "Greeting sandbox/first" in "\n".join(lines)) == (0, True), lines
+    assert code == 0, lines
+    assert "Greeting sandbox/first" in "\n".join(lines), lines
 
 
 class Running:
@@ -133,7 +135,8 @@ def test_example_output_matches_readme(files: Path) -> None:
         [re.sub(r"\d+ ms", "1 ms", line) for line in each]
         for each in (lines, [line[10:] for line in shown])
     )
-    assert (code, actual) == (0, expected)
+    assert code == 0
+    assert actual == expected
 
 
 @pytest.mark.exhaustive
@@ -149,7 +152,8 @@ def test_unknown_field_is_rejected_by_strict_decoding(files):
     edit(files, greeting("typo") | {"spec": {"to": "you", "too": "much"}})
     code, lines = run_once(files)
     expected = 'Greeting a/typo was rejected: strict decoding error: unknown field "spec.too"'
-    assert (code, lines[0]) == (1, expected)
+    assert code == 1
+    assert lines[0] == expected
 
 
 @pytest.mark.exhaustive
@@ -192,7 +196,8 @@ def test_hook_failure_is_reported_and_fails_run(files: Path) -> None:
     hook = files / "hook.py"
     hook.write_text(hook.read_text().replace("send_response(200)", "send_response(500)"))
     code, lines = run_once(files)
-    assert (code, lines[-1]) == (1, "finished with problems: 1 failed")
+    assert code == 1
+    assert lines[-1] == "finished with problems: 1 failed"
     assert "unsupported status code: 500" in lines[1]
 
 
@@ -203,7 +208,8 @@ def test_child_with_name_conflict_is_reported_as_not_created(files):
     code, lines = run_once(files)
     assert "ConfigMap first was not created: it already exists" in lines[1]
     assert not any("created ConfigMap first" in line for line in lines)
-    assert (code, lines[-1]) == (1, "finished with problems: 1 with missing children")
+    assert code == 1
+    assert lines[-1] == "finished with problems: 1 with missing children"
 
 
 @pytest.mark.exhaustive
@@ -215,11 +221,13 @@ def test_exported_object_keeps_uid_and_status(files: Path) -> None:
     calls = files.parent / "calls"
     run_once(files, "--record", str(calls))
     first = (calls / "greeting-a-stuck-sync-1.call.json").read_text()
-    assert ('"uid": "u-1"' in first, '"phase": "Sent"' in first) == (True, True)
+    assert '"uid": "u-1"' in first
+    assert '"phase": "Sent"' in first
 
 
 def test_record_proxy_starts_hook_and_records_call(files: Path, tmp_path: Path) -> None:
-    calls, address = tmp_path / "calls", f"127.0.0.1:{free_port()}"
+    calls = tmp_path / "calls"
+    address = f"127.0.0.1:{free_port()}"
     record = [sys.executable, "-m", "metalocal", "record", str(calls), "--listen", address]
     request = {"parent": greeting("first"), "children": {"ConfigMap.v1": {}}}
     with subprocess.Popen(
@@ -228,7 +236,8 @@ def test_record_proxy_starts_hook_and_records_call(files: Path, tmp_path: Path) 
         Running(process).until(f"listening at http://{address}")
         response = requests.post(f"http://{address}/sync", json=request, timeout=HANG_SECONDS)
         process.send_signal(signal.SIGINT)
-        assert (response.json()["status"], process.wait(HANG_SECONDS)) == ({"phase": "Writing"}, 0)
+        assert response.json()["status"] == {"phase": "Writing"}
+        assert process.wait(HANG_SECONDS) == 0
     assert [path.name for path in calls.iterdir()] == ["greeting-a-first-sync-1.call.json"]
 
 
@@ -270,7 +279,8 @@ def test_run_once_exits_on_sync_loop(files):
     hook.write_text(text)
     code, lines = run_once(files)
     object_, _, end = lines[-1].partition(" is in a sync loop: Metacontroller has ")
-    assert (code, object_) == (1, "Greeting default/first")
+    assert code == 1
+    assert object_ == "Greeting default/first"
     assert end == "changed ConfigMap first 100 times. Run `metalocal conform` to find the cause"
 
 
@@ -288,7 +298,8 @@ def test_wait_for_hook_port_is_reported_and_interruptible(files):
 
 
 def test_interrupt_ends_wait_for_hook_before_timeout():
-    stopped, connection = threading.Event(), HookConnection(f"http://127.0.0.1:{free_port()}")
+    stopped = threading.Event()
+    connection = HookConnection(f"http://127.0.0.1:{free_port()}")
     stopped.set()
     with (
         pytest.raises(HookUnreachable, match=r"^stopped"),

@@ -71,7 +71,8 @@ def test_parent_is_synced_until_children_are_observed(stage: ScenarioEnvironment
     (owner,) = created["metadata"]["ownerReferences"]
     assert stage.seen() == [("sync",), ("sync", f"{stage.home.replace(f'-{stage.id}', '')}/p")]
     assert created["metadata"]["labels"] == {"controller-uid": manifests.uid(parent)}
-    assert (owner["uid"], owner["controller"]) == (manifests.uid(parent), True)
+    assert owner["uid"] == manifests.uid(parent)
+    assert owner["controller"] is True
     assert stage.get(THING)["status"] == {"phase": "Up", "observedGeneration": 1}
     assert stage.errors() == []
 
@@ -99,7 +100,8 @@ def test_empty_response_deletes_children_and_clears_status(
     stage.refresh()
     stage.settle()
     status = stage.get(THING)["status"]
-    assert (stage.names(PART), status.keys()) == ([], {"observedGeneration"})
+    assert stage.names(PART) == []
+    assert status.keys() == {"observedGeneration"}
 
 
 @both
@@ -124,7 +126,8 @@ def test_changed_child_follows_update_strategy(
     stage.settle()
     after = stage.get(CONFIG_MAP, "c")
     same = manifests.uid(after) == manifests.uid(before)
-    assert (after["data"], same) == (data, same_object)
+    assert after["data"] == data
+    assert same == same_object
 
 
 @both
@@ -193,7 +196,8 @@ def test_unmanaged_object_with_child_name_is_unchanged_without_error(
     stage.parent()
     stage.composite()
     stage.settle()
-    assert (stage.get(PART, "p"), stage.errors()) == (foreign, [])
+    assert stage.get(PART, "p") == foreign
+    assert stage.errors() == []
 
 
 def test_matching_orphan_is_adopted(stage: ScenarioEnvironment) -> None:
@@ -214,7 +218,8 @@ def test_selector_mismatch_blocks_all_children_and_status(stage: ScenarioEnviron
     stage.parent()
     stage.composite()
     stage.settle()
-    assert (stage.names(PART), "status" in stage.get(THING)) == ([], False)
+    assert stage.names(PART) == []
+    assert "status" not in stage.get(THING)
 
 
 def test_invalid_child_does_not_block_other_children_or_status(
@@ -225,7 +230,8 @@ def test_invalid_child_does_not_block_other_children_or_status(
     stage.parent()
     stage.composite()
     stage.settle()
-    assert (stage.names(PART), stage.get(THING)["status"]["phase"]) == (["p"], "Up")
+    assert stage.names(PART) == ["p"]
+    assert stage.get(THING)["status"]["phase"] == "Up"
 
 
 @pytest.mark.parametrize(
@@ -290,7 +296,8 @@ def test_redirect_that_switches_to_get_fails_sync(stage: ScenarioEnvironment, co
     stage.parent()
     stage.composite()
     stage.settle()
-    assert ("status" in stage.get(THING), len(stage.errors())) == (False, 1)
+    assert "status" not in stage.get(THING)
+    assert len(stage.errors()) == 1
 
 
 @pytest.mark.parametrize("code", [307, 308])
@@ -318,7 +325,8 @@ def test_429_with_retry_after_is_retried_without_error_event(
     stage.composite()
     stage.settle()
     stage.settle()
-    assert (stage.get(THING)["status"]["phase"], stage.errors()) == ("Up", [])
+    assert stage.get(THING)["status"]["phase"] == "Up"
+    assert stage.errors() == []
 
 
 def test_null_child_crashes_metacontroller(stage: ScenarioEnvironment) -> None:
@@ -349,7 +357,8 @@ def test_children_are_deleted_before_finalizer_is_removed(stage: ScenarioEnviron
         ("finalize", "home/p"),
         ("finalize",),
     ]
-    assert (stage.names(THING), stage.names(PART)) == ([], [])
+    assert stage.names(THING) == []
+    assert stage.names(PART) == []
 
 
 def test_finalizer_is_added_before_first_sync(stage: ScenarioEnvironment) -> None:
@@ -433,7 +442,8 @@ def test_invalid_related_resource_rule_fails_sync(
 ) -> None:
     stage.parent()
     relate(stage, rule)
-    assert (stage.hooks.requests_to("sync"), len(stage.errors())) == ([], 1)
+    assert stage.hooks.requests_to("sync") == []
+    assert len(stage.errors()) == 1
 
 
 def test_related_object_triggers_parent_sync(stage: ScenarioEnvironment) -> None:
@@ -456,16 +466,15 @@ def test_v1_request_keys_objects_by_name_within_parent_namespace(
     stage.parent()
     relate(stage, {}, version="v1")
     seen = stage.hooks.requests_to("sync")[-1]
-    assert (list(seen["children"]["Part.example.com/v1"]), list(seen["related"]["Secret.v1"])) == (
-        ["p"],
-        ["x"],
-    )
+    assert list(seen["children"]["Part.example.com/v1"]) == ["p"]
+    assert list(seen["related"]["Secret.v1"]) == ["x"]
 
 
 def test_v1_cross_namespace_rule_fails_sync(stage: ScenarioEnvironment) -> None:
     stage.parent()
     relate(stage, {"namespace": "AWAY", "names": ["x"]}, version="v1")
-    assert (stage.hooks.requests_to("sync"), len(stage.errors())) == ([], 1)
+    assert stage.hooks.requests_to("sync") == []
+    assert len(stage.errors()) == 1
 
 
 @pytest.mark.parametrize("hook_version", ["v1", "v2"])
@@ -511,7 +520,8 @@ def test_decorator_writes_status_without_status_subresource(stage: ScenarioEnvir
     stage.decorator(parent=PLAIN)
     stage.settle()
     plain = stage.get(PLAIN)
-    assert (plain["metadata"]["labels"]["new"], plain["status"]) == ("yes", {"phase": "Up"})
+    assert plain["metadata"]["labels"]["new"] == "yes"
+    assert plain["status"] == {"phase": "Up"}
     assert stage.names(PART) == ["p"]
 
 

@@ -54,7 +54,8 @@ def test_removing_rejected_file_keeps_preexisting_object(session):
     before = session.cluster.create(greeting("you"))
     assert list(write(session, greeting(""))) == ["Greeting default/second"]
     write(session)
-    assert (live(session), session.removed) == (before, [])
+    assert live(session) == before
+    assert session.removed == []
 
 
 def test_removing_file_deletes_applied_object_after_rejected_edit(session):
@@ -62,7 +63,8 @@ def test_removing_file_deletes_applied_object_after_rejected_edit(session):
     write(session, greeting(""))
     assert live(session)["spec"] == {"to": "you"}
     write(session)
-    assert (live(session), session.removed) == (None, ["Greeting default/second"])
+    assert live(session) is None
+    assert session.removed == ["Greeting default/second"]
 
 
 def test_removing_file_keeps_externally_recreated_object(session):
@@ -71,7 +73,8 @@ def test_removing_file_keeps_externally_recreated_object(session):
     another = session.cluster.create(greeting("them"))
     write(session)
     assert manifests.uid(live(session)) == manifests.uid(another)
-    assert (session.removed, session.refused) == ([], {})
+    assert session.removed == []
+    assert session.refused == {}
 
 
 def test_removing_file_keeps_implicit_namespace(session):
@@ -96,7 +99,8 @@ def test_exported_crd_is_served(tmp_path):
     crd["status"] = {"storedVersions": ["v1"]}
     (tmp_path / "a.yaml").write_text(yaml.safe_dump_all([crd, greeting("you")]))
     session = Session(MemoryCluster([], now), Files((tmp_path,)))
-    assert (session.apply(), live(session)["spec"]) == ({}, {"to": "you"})
+    assert session.apply() == {}
+    assert live(session)["spec"] == {"to": "you"}
 
 
 def test_exported_terminating_object_keeps_deletion_timestamp(session):

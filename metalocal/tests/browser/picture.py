@@ -19,7 +19,9 @@ PACKAGE = Path(__file__).parents[2]
 def main() -> None:
     """Run the example, edit its object, and take a screenshot of the resulting call."""
     with tempfile.TemporaryDirectory(prefix="metalocal-") as home:
-        example, port, page = Path(home) / "example", free_port(), free_port()
+        example = Path(home) / "example"
+        port = free_port()
+        page = free_port()
         shutil.copytree(PACKAGE / "example", example)
         hook, objects = example / "hook.py", example / "greetings.yaml"
         hook.write_text(hook.read_text().replace("8080", str(port)))

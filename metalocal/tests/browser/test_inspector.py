@@ -116,10 +116,8 @@ def test_html_in_hook_response_is_escaped(
     browser.until("document.querySelectorAll('#list li').length > 2")
     browser.evaluate("document.querySelector('#list li:last-child').click()")
     browser.until("!!document.querySelector('#answer')")
-    assert (browser.evaluate("document.images.length"), browser.evaluate("document.title")) == (
-        0,
-        "metalocal",
-    )
+    assert browser.evaluate("document.images.length") == 0
+    assert browser.evaluate("document.title") == "metalocal"
 
 
 @pytest.mark.parametrize(
@@ -134,4 +132,5 @@ def test_foreign_host_and_cross_site_post_are_rejected(
 ) -> None:
     before = len(stage.hooks.requests)
     response = requests.request(method, page.url + path, headers=headers, timeout=10)
-    assert (response.status_code in (403, 404), len(stage.hooks.requests)) == (True, before)
+    assert response.status_code in (403, 404)
+    assert len(stage.hooks.requests) == before
