@@ -23,7 +23,8 @@ def warning(found):
 def test_only_annotations_that_recreate_an_object_are_reported(key, value):
     options = TenantOptions.of(annotated({key: value}))
     expected = [key] if (key, value) in RECREATING else []
-    assert ([each.split()[1] for each in options.warnings], options.invalid) == (expected, set())
+    assert [each.split()[1] for each in options.warnings] == expected
+    assert options.invalid == set()
 
 
 def test_label_that_recreates_an_object_is_reported():
@@ -58,4 +59,5 @@ def test_instance_reports_an_option_without_its_prefix(env):
 
 def test_namespace_list_without_its_prefix_still_admits_no_new_tenant():
     options = InstanceOptions.of(annotated({"allowed-namespaces": "team-a"}))
-    assert (len(options.warnings), options.invalid) == (1, {"allowed_namespaces"})
+    assert len(options.warnings) == 1
+    assert options.invalid == {"allowed_namespaces"}

@@ -54,7 +54,8 @@ def test_creation_is_recorded_although_its_response_was_lost(env):
         injector, "at", None if write == "create_database" else -1
     )
     env.sync(wrap=injector.services)
-    assert (injector.writes[-1], env.events.take()) == ("create_database", [])
+    assert injector.writes[-1] == "create_database"
+    assert env.events.take() == []
     env.settle()
     assert env.events.take_reasons() == ["DatabaseCreated"]
 
@@ -83,7 +84,8 @@ def test_drop_that_outlasts_its_sync_is_recorded(ready):
 
 @pytest.mark.exhaustive
 def test_each_password_change_is_recorded(ready):
-    env, account = ready, Account(ready)
+    env = ready
+    account = Account(ready)
     changed = [(env.name, "PasswordChanged", f"Set the stored password on role '{env.name}'")]
     env.put(username=env.name, password="written-with-kv-put")
     account.reconcile()
@@ -115,7 +117,9 @@ def test_password_change_without_effect_is_only_a_failure(ready):
 
 @pytest.mark.exhaustive
 def test_rotation_and_revocation_are_recorded_without_a_warning(ready):
-    env, account, name = ready, Account(ready), ready.name
+    env = ready
+    account = Account(ready)
+    name = ready.name
     account.rotate_twice()
     account.annotate(rotate_now="leak")
     account.annotate(rotate_every=None, rotate_now=None)
@@ -150,7 +154,8 @@ def test_work_in_progress_is_a_warning_only_once_it_fails(ready):
     if env.cluster.get(SECRET, NAMESPACE, env.target):
         env.cluster.delete(SECRET, NAMESPACE, env.target)
     env.sync()
-    assert (env.ready()["status"], env.events.take()) == ("Unknown", [])
+    assert env.ready()["status"] == "Unknown"
+    assert env.events.take() == []
     env.wait(61)
     env.sync()
     env.sync()
@@ -162,11 +167,13 @@ def test_object_that_was_never_ready_has_no_warning(env):
     env.sync()
     env.wait(60)
     env.sync()
-    assert (env.ready()["status"], env.events.take()) == ("False", [])
+    assert env.ready()["status"] == "False"
+    assert env.events.take() == []
 
 
 def test_warning_comes_from_the_live_object_and_is_not_repeated_for_a_lost_status(ready):
-    env, found = ready, ready.tenant()
+    env = ready
+    found = ready.tenant()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.call({**found, "metadata": {**found["metadata"], "uid": "forged"}})
     assert env.events.take() == []
@@ -193,8 +200,10 @@ def test_adoption_is_recorded_for_each_object_unless_it_is_a_dry_run(ready):
     for path in (env.path, url.partition("/data/")[2]):
         env.kv.delete_metadata_and_all_versions(path, mount_point=env.config.mount)
     env.events.take()
-    assert (adopt(env)[0], env.events.take()) == (0, [])
-    assert (adopt(env, "--apply", "moved")[0], env.events.take()) == (1, [])
+    assert adopt(env)[0] == 0
+    assert env.events.take() == []
+    assert adopt(env, "--apply", "moved")[0] == 1
+    assert env.events.take() == []
     assert adopt(env, "--apply", "refill")[0] == 0
     assert env.events.take() == [
         (name, "Adopted", "Adopted with --apply refill") for name in (env.name, "reader")

@@ -110,7 +110,8 @@ def test_start_time_stays_while_the_server_runs_or_cannot_be_read(env, primary):
     primary.kill()
     env.sync()
     env.sync_instance()
-    assert (env.reason(), start_times(env)) == ("InstanceNotReady", [seen, before[2][1]])
+    assert env.reason() == "InstanceNotReady"
+    assert start_times(env) == [seen, before[2][1]]
 
 
 @pytest.mark.exhaustive
@@ -153,8 +154,10 @@ def test_revoked_password_is_refused_one_sync_after_a_switchover(
 
 @pytest.mark.exhaustive
 def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary, address, tmp_path):
-    owner, reader = Account(env), Account(env, "reader")
-    leaked, deleted = owner.start(), (reader.credentials(), reader.start())
+    owner = Account(env)
+    reader = Account(env, "reader")
+    leaked = owner.start()
+    deleted = (reader.credentials(), reader.start())
     env.as_superuser("CREATE ROLE provider LOGIN", f"GRANT provider TO {primary.admin.name}")
     with Copy(primary, tmp_path / "green.log") as green:
         green.subscribe("postgres")
@@ -163,7 +166,8 @@ def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary,
         owner.next_interval()
         green.unsubscribe("postgres")
         switch(env, address, green)
-        assert (owner.works(owner.reconcile()), env.reason()) == (True, "Ready")
+        assert owner.works(owner.reconcile())
+        assert env.reason() == "Ready"
         assert owner.works(leaked)
         assert [reader.sql("TABLE pay", each) for each in deleted] == [[(1,)]] * 2
 
@@ -180,7 +184,9 @@ def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary,
         assert account == ["pgtenant", "team-a", env.name]
         assert manifests.timestamp(revoked.split()[1]) is not None
         current = owner.annotate(rotate_now="switchover")
-        assert (owner.works(leaked), owner.works(current), env.reason()) == (False, True, "Ready")
+        assert not owner.works(leaked)
+        assert owner.works(current)
+        assert env.reason() == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -209,6 +215,8 @@ def test_slot_that_was_enabled_after_the_copy_is_reported_with_a_fix(
         green.unsubscribe("postgres")
         switch(env, address, green)
         reason, message = env.settled_status()
-        assert (reason, owner.works(current)) == ("ProvisioningFailed", False)
+        assert reason == "ProvisioningFailed"
+        assert not owner.works(current)
         green.sql(message.partition(" run ")[2].replace("NAME", env.name), login=green.admin)
-        assert (env.settled_status()[0], owner.works(current)) == ("Ready", True)
+        assert env.settled_status()[0] == "Ready"
+        assert owner.works(current)

@@ -26,7 +26,8 @@ pytestmark = pytest.mark.exhaustive
 
 @pytest.fixture(scope="module")
 def shared_env(authority, tmp_path_factory):
-    directory, limit = tmp_path_factory.mktemp("env"), {"max_connections": "40"}
+    directory = tmp_path_factory.mktemp("env")
+    limit = {"max_connections": "40"}
     with (
         PostgresServer.start(directory / "postgres", authority, settings=limit) as server,
         restorable_environment(server, authority, directory) as env,
@@ -40,7 +41,9 @@ class Accidents:
     def __init__(self, env, stack):
         env.reset()
         env.create_ready_tenant()
-        self.env, self.account, self.backups = env, Account(env), [VaultBackup(env.openbao)]
+        self.env = env
+        self.account = Account(env)
+        self.backups = [VaultBackup(env.openbao)]
         # The server under its other name takes the place of a working pooler.
         working = f"127.0.0.1:{env.postgres.port}"
         self.addresses = {"working": working, "dead": stack.enter_context(dead_address())}
@@ -55,7 +58,8 @@ class Accidents:
 
     def logs_in(self):
         try:
-            uri, ca = self.env.secret()["uri"], str(self.env.postgres.ca_file)
+            uri = self.env.secret()["uri"]
+            ca = str(self.env.postgres.ca_file)
             psycopg.connect(uri, sslrootcert=ca).close()
         except psycopg.OperationalError:
             return False
@@ -156,4 +160,5 @@ def test_random_events_never_break_a_working_secret(shared_env, steps):
             accidents.let_time_pass()
         accidents.settle()
         accidents.recover()
-        assert (shared_env.reason(), accidents.logs_in()) == ("Ready", True)
+        assert shared_env.reason() == "Ready"
+        assert accidents.logs_in() is True

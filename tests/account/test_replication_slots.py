@@ -72,7 +72,8 @@ def test_only_inactive_slots_of_tenants_are_reported(env):
     env.query_column(CREATE, env.name, database=env.name)
     env.query_column(CREATE, f"{env.name}_elsewhere")
     with consuming(env):
-        assert (listed(env), warning(env)) == ({}, "")
+        assert listed(env) == {}
+        assert warning(env) == ""
 
     statement = f"SELECT pg_catalog.pg_drop_replication_slot('{env.name}')"
     row = rf"\n{env.name} +{env.name} +[\d.]+\w+ +{re.escape(statement)}\n"
@@ -80,7 +81,8 @@ def test_only_inactive_slots_of_tenants_are_reported(env):
     assert list(listed(env)) == [env.name]
     assert warning(env).endswith(f"have a superuser run {statement}")
     env.postgres.sql(statement)
-    assert (listed(env), warning(env)) == ({}, "")
+    assert listed(env) == {}
+    assert warning(env) == ""
 
 
 @pytest.mark.exhaustive
@@ -90,7 +92,8 @@ def test_warning_is_bounded_and_only_on_the_instance_of_a_retained_database(env)
     for number in range(4):
         env.query_column(CREATE, f"{env.name}_{number}", database=env.name)
     env.delete()
-    assert (env.settle(), len(listed(env))) == ({}, 4)
+    assert env.settle() == {}
+    assert len(listed(env)) == 4
     message = warning(env)
     assert re.findall(rf"_slot\('{env.name}_(\d)'\)", message) == ["0", "1", "2"]
     assert message.endswith("further replication slots retain as much: see kubectl hooks list")
@@ -111,7 +114,8 @@ def test_slot_outlives_its_login_but_not_its_database(env):
     env.delete_login()
     assert list(listed(env)) == [env.name]
     env.delete()
-    assert (env.settle(), listed(env)) == ({}, {})
+    assert env.settle() == {}
+    assert listed(env) == {}
 
 
 @pytest.mark.exhaustive
@@ -132,7 +136,8 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         env.create_ready_tenant()
         env.query_column(CREATE, env.name, database=env.name)
         switch_segments(63)
-        assert (warning(env), listed(env)[env.name]["retainedBytes"] >> 29) == ("", 1)
+        assert warning(env) == ""
+        assert listed(env)[env.name]["retainedBytes"] >> 29 == 1
         switch_segments(3)
         assert warning(env).replace(env.name, "NAME") == (
             "replication slot 'NAME' in database 'NAME' is inactive and retains over 1 GiB of WAL:"
@@ -146,4 +151,5 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         env.as_superuser("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
         server.restart()
         env.as_superuser("CHECKPOINT")
-        assert (warning(env), listed(env)[env.name]["retainedBytes"]) == ("", 0)
+        assert warning(env) == ""
+        assert listed(env)[env.name]["retainedBytes"] == 0

@@ -40,7 +40,8 @@ def test_request_waits_for_the_secret(env):
     request(env, "1")
     assert handled(env.sync()) is None
     env.project()
-    assert (handled(env.sync()), env.secret()["password"]) == ("1", "another")
+    assert handled(env.sync()) == "1"
+    assert env.secret()["password"] == "another"
 
 
 def test_request_waits_until_the_credential_can_be_read(env):
@@ -82,7 +83,8 @@ def test_sync_that_runs_out_of_time_does_not_handle_the_request(env):
         return replace(services, postgres=env.services(0).postgres, deadline=Deadline(0))
 
     response = env.sync(wrap=without_time_for_the_server)
-    assert (handled(response), response.ready["status"]) == (None, "True")
+    assert handled(response) is None
+    assert response.ready["status"] == "True"
 
 
 @pytest.mark.parametrize("spec", [{"extensions": ["missing"]}, {"database": "-"}])
@@ -98,4 +100,5 @@ def test_failure_is_a_result(env, spec):
 def test_new_tenant_that_waits_for_its_instance_has_no_result(env):
     env.make_tenant(instanceRef="later")
     request(env, "1")
-    assert (handled(env.sync()), env.reason()) == (None, "Reconciling")
+    assert handled(env.sync()) is None
+    assert env.reason() == "Reconciling"

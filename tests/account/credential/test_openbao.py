@@ -73,7 +73,8 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
         "DependencyUnavailable",
         "reserving the credential's path: OpenBao: too many requests (429)",
     )
-    assert (response.recheck, response.status["phase"]) == (7.0, "Planned")
+    assert response.recheck == 7.0
+    assert response.status["phase"] == "Planned"
     assert env.resources() == {"PostgreSQLTenant", "row planned"}
     env.settle()
     assert env.reason() == "Ready"
@@ -87,7 +88,8 @@ def test_adopt_recreates_lost_credential_on_vault(env: TenantEnvironment) -> Non
     env.create_ready_tenant()
     env.services().credentials.destroy(env.path)
     env.settle()
-    tenant, words = (NAMESPACE, env.name), frozenset({"credential"})
+    tenant = (NAMESPACE, env.name)
+    words = frozenset({"credential"})
     with behind_proxy(env, Fault(path="/never", status=500), health=VAULT) as wrap:
         assert adopt(wrap(env.services()), env.config, tenant, words).problems == ()
     assert env.settled_status()[0] == "Ready"
@@ -121,7 +123,8 @@ def test_stale_credential_read_changes_nothing(env: TenantEnvironment) -> None:
     held = env.snapshot(), env.child()
     with behind_proxy(env, old) as wrap:
         env.sync(wrap=wrap)
-    assert (env.reason(), (env.snapshot(), env.child())) == ("Ready", held)
+    assert env.reason() == "Ready"
+    assert (env.snapshot(), env.child()) == held
 
 
 @pytest.mark.variants("exhaustive")
@@ -138,7 +141,8 @@ def test_stale_read_does_not_revert_password_before_status_update(
         env.sync(wrap=wrap)
     assert env.snapshot() == held
     env.settle()
-    assert (env.reason(), env.secret()["password"]) == ("Ready", "a-new-one")
+    assert env.reason() == "Ready"
+    assert env.secret()["password"] == "a-new-one"
 
 
 @pytest.mark.exhaustive
@@ -162,7 +166,8 @@ def test_lifecycle_through_openbao_standby_reports_no_failure(
                 env.sync()
                 reasons.add(env.reason())
                 env.project()
-        assert (reasons, env.secret()["password"]) == ({"Reconciling", "Ready"}, "new")
+        assert reasons == {"Reconciling", "Ready"}
+        assert env.secret()["password"] == "new"
         env.delete()
         while not env.is_deleted():
             env.sync()
@@ -176,7 +181,8 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
 ) -> None:
     with restorable_environment(postgres, authority, tmp_path) as env:
         env.create_ready_tenant()
-        before, backup = env.login(), VaultBackup(env.openbao)
+        before = env.login()
+        backup = VaultBackup(env.openbao)
         env.put(username=env.name, password="a-new-one")
         env.settle()
         assert env.secret()["password"] == "a-new-one"
@@ -190,7 +196,8 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
         assert env.secret()["password"] == before.password
         dry_run, _ = follow_steps("A restored OpenBao", Manual(env, tmp_path).follow)
         assert f"{env.name}: revert: " in dry_run
-        assert (env.settled_status()[0], env.secret()["password"]) == ("Ready", before.password)
+        assert env.settled_status()[0] == "Ready"
+        assert env.secret()["password"] == before.password
         with env.session(before):
             pass
 
@@ -231,7 +238,8 @@ def test_each_openbao_policy_capability_is_required(
     store = OpenBao(
         address=openbao.address, mount=MOUNT, auth=TokenFile(token), ca_file=openbao.ca_file
     ).bind(Deadline())
-    path, login = f"postgresql/team-a/{kind}-{right}", Credentials("orders", "a-password")
+    path = f"postgresql/team-a/{kind}-{right}"
+    login = Credentials("orders", "a-password")
 
     def live() -> None:
         store.reserve(path, {"tenant-uid": "tenant-1"})

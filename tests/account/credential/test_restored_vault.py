@@ -31,7 +31,8 @@ def account(env):
 
 def restore_before_a_change(account):
     """Change the password and restore OpenBao; return the old and the current credentials."""
-    env, old = account.env, account.credentials()
+    env = account.env
+    old = account.credentials()
     backup = VaultBackup(env.openbao)
     env.put(username=env.name, password="changed-by-hand")
     current = account.reconcile()
@@ -49,41 +50,52 @@ def stamp(env, text):
 
 @pytest.mark.exhaustive
 def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account):
-    leaked, backup = account.credentials(), VaultBackup(env.openbao)
+    leaked = account.credentials()
+    backup = VaultBackup(env.openbao)
     account.start()
     current = account.annotate(rotate_now="leak")
     backup.restore()
-    assert (account.reconcile(), env.reason()) == (current, "Conflict")
+    assert account.reconcile() == current
+    assert env.reason() == "Conflict"
     assert adopt(env, "--apply=refill")[0] == 0
-    assert (account.reconcile(), env.reason()) == (current, "Ready")
+    assert account.reconcile() == current
+    assert env.reason() == "Ready"
 
     env.openbao.run("kv", "rollback", "-mount=secret", "-version=1", env.path)
     published = account.reconcile()
     assert published.password != leaked.password
-    assert (account.works(published), account.works(leaked)) == (True, False)
+    assert account.works(published)
+    assert not account.works(leaked)
 
 
 def test_replaced_external_secret_does_not_approve_a_restored_password(env, account):
     old, current = restore_before_a_change(account)
     account.reconcile()
     env.orphan_secret()
-    assert (account.reconcile(), env.reason()) == (current, "Conflict")
-    assert (account.works(current), account.works(old)) == (True, False)
+    assert account.reconcile() == current
+    assert env.reason() == "Conflict"
+    assert account.works(current)
+    assert not account.works(old)
     assert adopt(env, "--apply=refill")[0] == 0
-    assert (account.reconcile(), env.reason(), account.works(current)) == (current, "Ready", True)
+    assert account.reconcile() == current
+    assert env.reason() == "Ready"
+    assert account.works(current)
 
 
 @pytest.mark.exhaustive
 def test_restore_is_recognized_for_a_login(env):
     env.create_ready_tenant()
     env.create_ready_login()
-    reader, backup = Account(env, "reader"), VaultBackup(env.openbao)
+    reader = Account(env, "reader")
+    backup = VaultBackup(env.openbao)
     current = reader.annotate(rotate_now="leak")
     backup.restore()
     env.orphan_secret("reader-login")
-    assert (reader.reconcile(), reader.condition("Ready")[0]) == (current, "Conflict")
+    assert reader.reconcile() == current
+    assert reader.condition("Ready")[0] == "Conflict"
     assert adopt(env, "--apply=refill")[0] == 0
-    assert (reader.reconcile(), reader.condition("Ready")[0]) == (current, "Ready")
+    assert reader.reconcile() == current
+    assert reader.condition("Ready")[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -93,11 +105,15 @@ def test_advised_approval_sets_the_restored_password(env, account, lost):
     env.sync()
     env.cluster.delete(lost, NAMESPACE, env.target)
     env.project()
-    assert (env.settled_status()[0], account.works(current)) == ("Conflict", True)
+    assert env.settled_status()[0] == "Conflict"
+    assert account.works(current)
     follow_advice(env)
-    assert (account.reconcile(), env.reason(), account.works(old)) == (old, "Ready", True)
+    assert account.reconcile() == old
+    assert env.reason() == "Ready"
+    assert account.works(old)
     env.effects.clear()
-    assert (env.sync(), env.effects) == (env.sync(), [])
+    assert env.sync() == env.sync()
+    assert env.effects == []
 
 
 def lose_secret(env, name):
@@ -113,7 +129,8 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
         env.create_ready_tenant()
     env.create_ready_login()
     accounts = Account(env), Account(env, "reader")
-    old, backup = [each.credentials() for each in accounts], VaultBackup(env.openbao)
+    old = [each.credentials() for each in accounts]
+    backup = VaultBackup(env.openbao)
     for path, credentials in zip((env.path, f"{env.path}/reader"), old, strict=True):
         env.kv.create_or_update_secret(path, {"username": credentials.name, "password": "new"})
     env.kv.create_or_update_secret(
@@ -129,7 +146,9 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
 
     injector = FaultInjector()
     code, output = adopt(env, injector=injector)
-    assert (code, injector.writes, output.count("lacks revert)")) == (0, [], 2)
+    assert code == 0
+    assert injector.writes == []
+    assert output.count("lacks revert)") == 2
     assert run_cli(env, "adopt", "pginstance/shared", "--apply=refill")[0] == 1
     assert [each.works(new) for each, new in zip(accounts, current, strict=True)] == [True] * 2
 
@@ -142,13 +161,15 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
 
 
 def test_revert_does_not_revive_a_revoked_password(env, account):
-    leaked, backup = account.credentials(), VaultBackup(env.openbao)
+    leaked = account.credentials()
+    backup = VaultBackup(env.openbao)
     account.annotate(rotate_now="leak")
     backup.restore()
     env.sync()
     lose_secret(env, env.target)
     assert adopt(env, "--apply=revert")[0] == 0
-    assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
+    assert account.works(account.reconcile())
+    assert not account.works(leaked)
 
 
 @pytest.mark.exhaustive
@@ -159,16 +180,20 @@ def test_removing_the_annotation_approves_the_restored_password(env, account):
         f"kubectl -n {NAMESPACE} annotate externalsecret -l database.ddupan.top/tenant=orders"
     )
     Manual(env, env.directory).follow(f"{approval} force-sync-")
-    assert (account.reconcile(), env.reason(), account.works(old)) == (old, "Ready", True)
+    assert account.reconcile() == old
+    assert env.reason() == "Ready"
+    assert account.works(old)
 
 
 @pytest.mark.exhaustive
 def test_version_written_after_a_restore_needs_no_approval(env, account):
     _, current = restore_before_a_change(account)
     env.put(username=env.name, password="unusable\n")  # has the number of the lost version
-    assert (account.reconcile(), env.reason()) == (current, "ProvisioningFailed")
+    assert account.reconcile() == current
+    assert env.reason() == "ProvisioningFailed"
     env.put(username=env.name, password="usable")
-    assert (account.reconcile(), env.reason()) == (Credentials(env.name, "usable"), "Ready")
+    assert account.reconcile() == Credentials(env.name, "usable")
+    assert env.reason() == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -189,12 +214,14 @@ def test_forged_stamp_does_not_delay_a_revocation(env, account, is_recorded):
     env.annotate(rotate_now="leak")
     env.sync()
     assert not account.works(leaked)
-    assert (account.works(account.reconcile()), env.reason()) == (True, "Ready")
+    assert account.works(account.reconcile())
+    assert env.reason() == "Ready"
 
 
 def test_version_from_a_clock_that_was_set_back_is_not_taken_for_a_restore(env):
     env.create_ready_tenant()
-    store, first = env.services().credentials, env.credential()
+    store = env.services().credentials
+    first = env.credential()
     env.put(username=env.name, password="second")
     env.put(username=env.name, password="third")
     second = next(store.history(env.path, before=env.credential().stamp))
@@ -221,8 +248,10 @@ def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     assert "to keep the Secret's password, check that NOLOGIN" in env.settled_status()[1]
     code, output = adopt(env, "--apply=revert")
-    assert (code, "the password in the Secret was not verified" in output) == (1, True)
+    assert code == 1
+    assert "the password in the Secret was not verified" in output
     env.as_superuser("ALTER ROLE {me} LOGIN")
     env.settle()
     follow_advice(env)
-    assert (account.reconcile(), env.reason()) == (current, "Ready")
+    assert account.reconcile() == current
+    assert env.reason() == "Ready"

@@ -31,9 +31,12 @@ def test_each_option_holds_a_new_tenant(env):
         env.annotate(**{name: value})
         env.sync()
         reason, message = env.current_status()
-        assert (reason, fix in message, env.effects) == ("InvalidSpec", True, []), message
+        assert reason == "InvalidSpec", message
+        assert fix in message, message
+        assert env.effects == [], message
         env.annotate(**{name: None})
-    assert (env.snapshot(), env.resources()) == (NOTHING, {"PostgreSQLTenant"})
+    assert env.snapshot() == NOTHING
+    assert env.resources() == {"PostgreSQLTenant"}
 
 
 def test_each_option_holds_a_new_login(env):
@@ -42,7 +45,8 @@ def test_each_option_holds_a_new_login(env):
     for name, value, fix in mistakes(LoginOptions):
         env.annotate("reader", kind=LOGINS, **{name: value})
         ready = manifests.condition({"status": env.sync_login().status}, "Ready")
-        assert (ready["reason"], fix in ready["message"]) == ("InvalidSpec", True), ready
+        assert ready["reason"] == "InvalidSpec", ready
+        assert fix in ready["message"], ready
         env.annotate("reader", kind=LOGINS, **{name: None})
     assert env.login_resources() == set()
 
@@ -61,14 +65,16 @@ def test_name_that_resembles_no_option_is_only_a_warning(env):
     env.make_tenant()
     env.annotate(ticket="4711")
     reason, message = env.settled_status()
-    assert (reason, "ticket is unknown" in message) == ("Ready", True)
+    assert reason == "Ready"
+    assert "ticket is unknown" in message
 
 
 def test_empty_rotate_now_is_only_a_warning(env):
     env.make_tenant()
     env.annotate(rotate_now="")
     reason, message = env.settled_status()
-    assert (reason, "rotate-now is invalid" in message) == ("Ready", True)
+    assert reason == "Ready"
+    assert "rotate-now is invalid" in message
 
 
 def test_unfinished_tenant_is_held_and_can_be_deleted(env):
@@ -78,9 +84,11 @@ def test_unfinished_tenant_is_held_and_can_be_deleted(env):
     env.annotate(locale=None, lcoale="C")
     for _ in range(2):
         env.sync()
-        assert (env.reason(), "database" in env.resources()) == ("InvalidSpec", False)
+        assert env.reason() == "InvalidSpec"
+        assert "database" not in env.resources()
     env.delete()
-    assert (env.settle(), env.snapshot()) == ({}, NOTHING)
+    assert env.settle() == {}
+    assert env.snapshot() == NOTHING
 
 
 def test_held_objects_can_be_deleted(env):
@@ -138,7 +146,8 @@ def test_recovery_is_not_held(env, losses):
         assert run_adoption(env, *steps).problems == ()
         env.settle()
     for reason, message in (env.settled_status(), env.login_status("reader")):
-        assert (reason, "secret-keys is invalid" in message) == ("Ready", True), message
+        assert reason == "Ready", message
+        assert "secret-keys is invalid" in message, message
 
 
 def reasons_while_writes_fail(env, name, kind):

@@ -10,36 +10,43 @@ from tests.support.builders import merged
 @pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("slot", ["a", "b"])
 def test_role_with_slot_name_is_reported_and_untouched(env, slot):
-    account, name = Account(env), f"{env.name}_{slot}"
+    account = Account(env)
+    name = f"{env.name}_{slot}"
     env.as_superuser(f"CREATE ROLE {name} LOGIN")
     message = blocked(account)
-    assert (f"role '{name}' exists" in message, "drop" in message) == (True, False)
+    assert f"role '{name}' exists" in message
+    assert "drop" not in message
     env.delete()
-    assert (env.settle(), account.attribute("rolcanlogin", name)) == ({}, True)
+    assert env.settle() == {}
+    assert account.attribute("rolcanlogin", name) is True
 
 
 def test_new_account_cannot_take_slot_name(env):
-    account, name = Account(env), f"{env.name}_b"
+    account = Account(env)
+    name = f"{env.name}_b"
     account.start()
     env.make_tenant("other", database=name, loginRole=name)
     env.settle("other")
     env.make_login("b")
     refusal = f"role '{name}' is reserved for the rotation of another credential"
-    assert (env.reason("other"), refusal in env.ready("other")["message"]) == ("Conflict", True)
+    assert env.reason("other") == "Conflict"
+    assert refusal in env.ready("other")["message"]
     assert refusal in env.login_status("b")[1]
     assert account.next_interval().name == name
 
 
 @pytest.mark.exhaustive
 def test_import_grants_access_to_original_role_not_to_slots(env):
-    account, rotating = Account(env), env.name
+    account = Account(env)
+    rotating = env.name
     account.rotate_twice()
     env.name = imported = f"i{rotating[1:]}"
     create_unmanaged(env)
     with env.session(account.credentials()):
         assert adopt(env, *IMPORT)[0] == 0
     (acl,) = env.query_column("SELECT datacl::text FROM pg_database WHERE datname = %s", imported)
-    assert (f",{rotating}=" in acl, f"{rotating}_" in acl) == (True, False)
+    assert f",{rotating}=" in acl
+    assert f"{rotating}_" not in acl
     env.name = rotating
     with env.session(account.next_interval(), imported) as session:
         assert session.info.user == f"{rotating}_a"
@@ -67,10 +74,14 @@ def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations)
     account = Account(env)
     current = account.start() if rotations == 1 else account.rotate_twice()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
-    assert (account.reconcile(), account.works(current), env.reason()) == (current, True, "Ready")
+    assert account.reconcile() == current
+    assert account.works(current)
+    assert env.reason() == "Ready"
     lock, _, unlock = account.condition("Warning")[1].partition("; otherwise, run ")
     env.postgres.sql(unlock, login=env.postgres.admin)
-    assert (account.reconcile(), account.condition("Warning")) == (current, (None, None))
+    assert account.reconcile() == current
+    assert account.condition("Warning") == (None, None)
     env.postgres.sql(lock.partition(", run ")[2], login=env.postgres.admin)
     account.reconcile()
-    assert (account.works(current), env.reason()) == (False, "ProvisioningFailed")
+    assert not account.works(current)
+    assert env.reason() == "ProvisioningFailed"

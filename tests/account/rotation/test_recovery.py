@@ -32,7 +32,8 @@ def test_slot_is_recreated_after_restore_from_before_rotation(env):
     env.as_superuser(f"DROP ROLE {current.name}")
     env.query_column("UPDATE tenant_registry.tenant SET rotation = NULL WHERE name = %s", env.name)
     env.sync()
-    assert (account.works(current), env.settled_status()[0]) == (True, "Ready")
+    assert account.works(current)
+    assert env.settled_status()[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -42,7 +43,9 @@ def test_vault_restore_reenables_retired_role(env):
     account.start()
     account.next_interval()
     env.put(username=first.name, password=first.password)
-    assert (account.reconcile(), account.works(first), env.reason()) == (first, True, "Ready")
+    assert account.reconcile() == first
+    assert account.works(first)
+    assert env.reason() == "Ready"
 
 
 def test_revoked_password_from_vault_backup_is_revoked_again(env):
@@ -53,7 +56,8 @@ def test_revoked_password_from_vault_backup_is_revoked_again(env):
     env.query_column(
         "UPDATE tenant_registry.tenant SET rotation = %s WHERE name = %s", state, env.name
     )
-    assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
+    assert account.works(account.reconcile())
+    assert not account.works(leaked)
 
 
 def retained(env):
@@ -62,7 +66,8 @@ def retained(env):
     current = account.next_interval()
     env.edit(deletionPolicy="Retain")
     env.delete()
-    assert (env.settle(), account.works(current)) == ({}, True)
+    assert env.settle() == {}
+    assert account.works(current)
     return account, current
 
 
@@ -83,14 +88,16 @@ def test_adoption_without_the_annotation_turns_rotation_off_and_keeps_the_slot_v
     run_adoption(env, "retained")
     original = account.reconcile()
     assert original.name == env.name
-    assert (account.works(original), account.works(current)) == (True, True)
+    assert account.works(original)
+    assert account.works(current)
     account.next_interval()
     assert account.roles() == [env.name]
 
 
 def test_moved_database_rejects_slots_of_previous_tenant(env):
     account, current = retained(env)
-    database, env.name = env.name, f"{env.name}heir"
+    database = env.name
+    env.name = f"{env.name}heir"
     env.make_tenant(database=database, loginRole=database)
     run_adoption(env, "moved")
     assert env.settled_status()[0] == "Ready"
@@ -121,7 +128,8 @@ def test_documented_sql_removes_retained_database_with_slots(env):
             manual.run_sql(drop)
         manual.run_sql(sql_blocks("Retained data without a Tenant")[-1])
         assert try_sql(session, "SELECT 1") != "yes"
-    assert (account.roles(), env.resources()) == ([], {"credential"})
+    assert account.roles() == []
+    assert env.resources() == {"credential"}
 
 
 def test_runbook_terminates_sessions_of_slots(env):

@@ -37,11 +37,14 @@ def test_expiry_of_administrator_is_restored(env):
 def test_previous_password_survives_correction_of_a_clock_that_was_behind(env, monkeypatch):
     account, correct = Account(env), datetime.now(UTC)  # noqa: TID251  the servers' time
     monkeypatch.setattr(env, "now", correct - timedelta(days=365))
-    previous, current = account.annotate(rotate_every="30d"), account.next_interval()
+    previous = account.annotate(rotate_every="30d")
+    current = account.next_interval()
     assert current.name == f"{env.name}_a"
     env.now = correct + timedelta(days=29)
-    assert (account.reconcile(), account.works(previous)) == (current, True)
-    assert (account.next_interval().name, account.works(previous)) == (f"{env.name}_b", False)
+    assert account.reconcile() == current
+    assert account.works(previous)
+    assert account.next_interval().name == f"{env.name}_b"
+    assert not account.works(previous)
 
 
 def assert_worker_survives(account, has_progressed):
@@ -56,7 +59,9 @@ def assert_worker_survives(account, has_progressed):
 @pytest.mark.exhaustive
 @pytest.mark.matrix(since=16)  # before, only a superuser can own a subscription
 def test_subscription_keeps_replicating(env):
-    account, server, source = Account(env), env.postgres, f"aside_{env.name}"
+    account = Account(env)
+    server = env.postgres
+    source = f"aside_{env.name}"
     env.as_superuser("CREATE DATABASE {aside}", "GRANT pg_create_subscription TO {me}")
     env.as_superuser(
         "CREATE TABLE t (i int); CREATE PUBLICATION p FOR TABLE t",

@@ -15,7 +15,8 @@ def test_retired_slot_is_retired_again_while_the_tenant_is_not_ready(env):
     env.edit(extensions=["nosuch"])
     assert account.works(revived)
     env.sync()
-    assert (env.reason() == "Ready", account.works(revived)) == (False, False)
+    assert env.reason() != "Ready"
+    assert not account.works(revived)
 
 
 def test_other_role_with_the_name_of_a_retired_slot_is_left_alone(env):
@@ -35,7 +36,8 @@ def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     env.as_superuser("ALTER ROLE {me} VALID UNTIL '2001-01-01'")
     env.effects.clear()
     env.sync()
-    assert (env.effects, "has expired" in env.current_status()[1]) == ([], True)
+    assert env.effects == []
+    assert "has expired" in env.current_status()[1]
 
 
 @pytest.mark.exhaustive
@@ -47,4 +49,5 @@ def test_outdated_record_does_not_shorten_the_overlap_of_the_role_in_use(env):
     with env.session(current) as session:
         assert account.reconcile() == current
         assert session.execute("SELECT 1").fetchall() == [(1,)]
-    assert (account.next_interval().name, account.works(current)) == (f"{env.name}_b", True)
+    assert account.next_interval().name == f"{env.name}_b"
+    assert account.works(current)

@@ -15,19 +15,23 @@ def test_unscheduled_revocation_keeps_role_and_handles_token_once(env):
         session.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'pending'")  # locks the role
         first = account.annotate(rotate_now="one")
         assert try_sql(session, "COMMIT") != "yes"
-    assert (account.works(leaked), account.works(first)) == (False, True)
-    assert (account.roles(), account.condition()[0]) == ([env.name], "Revoked")
+    assert not account.works(leaked)
+    assert account.works(first)
+    assert account.roles() == [env.name]
+    assert account.condition()[0] == "Revoked"
     second = account.annotate(rotate_now="two")
     env.lose_status()
     assert account.annotate(rotate_now="one") == second != first
-    assert (account.handled_token(), "handled before" in account.condition()[1]) == (None, True)
+    assert account.handled_token() is None
+    assert "handled before" in account.condition()[1]
 
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("write", range(5))
 def test_interrupted_revocation_is_completed(env, write):
     account = Account(env)
-    previous, leaked = account.credentials(), account.start()
+    previous = account.credentials()
+    leaked = account.start()
     version = env.credential().version
     with env.session(previous) as old, env.session(leaked, "postgres") as new:
         env.annotate(rotate_now="leak")
@@ -45,7 +49,8 @@ def test_unrelated_problem_does_not_delay_revocation(env):
     env.edit(extensions=["nosuch"])
     current = account.annotate(rotate_now="leak")
     assert env.reason() == "InvalidSpec"
-    assert (account.works(leaked), account.works(current)) == (False, True)
+    assert not account.works(leaked)
+    assert account.works(current)
 
 
 def test_revocation_keeps_disabled_role_disabled(env):
@@ -55,7 +60,8 @@ def test_revocation_keeps_disabled_role_disabled(env):
     account.annotate(rotate_now="leak")
     assert "is set to NOLOGIN" in env.current_status()[1]
     env.as_superuser("ALTER ROLE {me} LOGIN")
-    assert (account.works(leaked), account.works(account.reconcile())) == (False, True)
+    assert not account.works(leaked)
+    assert account.works(account.reconcile())
 
 
 @pytest.mark.exhaustive
@@ -67,7 +73,8 @@ def test_revocation_of_login_keeps_migration_of_tenant(env):
     with env.session(env.login()) as migration:
         migration.execute(f"BEGIN; CREATE TABLE t (); GRANT INSERT ON t TO {reader.role}")
         reader.annotate(rotate_now="leak")
-        assert (reader.works(leaked), try_sql(migration, "COMMIT")) == (False, "yes")
+        assert not reader.works(leaked)
+        assert try_sql(migration, "COMMIT") == "yes"
 
 
 @pytest.mark.postgresql(since=16)  # membership options
@@ -79,7 +86,8 @@ def test_revocation_ends_session_that_blocks_it(env):
     with env.session(env.login()) as blocker:
         blocker.execute(f"SET ROLE {reader.role}; BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'")
         reader.annotate(rotate_now="leak")
-        assert (reader.works(leaked), try_sql(blocker, "COMMIT") == "yes") == (False, False)
+        assert not reader.works(leaked)
+        assert try_sql(blocker, "COMMIT") != "yes"
 
 
 @pytest.mark.exhaustive
@@ -97,7 +105,8 @@ def test_unhandled_token_is_not_reported_as_revoked(env, obstacle):
     env.postgres.restart()
     assert reported == ("RotationOverdue", "one")
     account.reconcile()
-    assert (account.condition()[0], account.handled_token()) == ("Revoked", "two")
+    assert account.condition()[0] == "Revoked"
+    assert account.handled_token() == "two"
     assert not account.works(leaked)
 
 
@@ -115,7 +124,8 @@ def test_rollback_to_revoked_password_is_revoked_again(env, token):
     roll_back(env, 1)
     env.sync(wrap=FaultInjector("refused", at=0).services)
     assert not account.works(leaked)
-    assert (account.works(account.reconcile()), account.works(leaked)) == (True, False)
+    assert account.works(account.reconcile())
+    assert not account.works(leaked)
 
 
 @pytest.mark.exhaustive
@@ -125,4 +135,5 @@ def test_other_rollback_and_manual_change_work_after_revocation(env):
     env.put(username=env.name, password="chosen-by-hand")
     assert account.reconcile().password == "chosen-by-hand"
     roll_back(env, 2)
-    assert (account.reconcile(), account.works(current)) == (current, True)
+    assert account.reconcile() == current
+    assert account.works(current)

@@ -24,13 +24,15 @@ def test_rotation_lifecycle_of_tenant_and_login(env):
 
 def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     Account(env).start()
-    first, injector = env.sync(), FaultInjector()
+    first = env.sync()
+    injector = FaultInjector()
     env.wait(INTERVAL - 1)
     later = env.sync(wrap=injector.services)
     (before,), (after,) = first.children, later.children
     # Only the request for the periodic refresh differs.
     refresh = {"metadata": {"annotations": {STALE_REFRESH: env.child()["status"]["refreshTime"]}}}
-    assert (after, injector.writes) == (merged(before, refresh), [])
+    assert after == merged(before, refresh)
+    assert injector.writes == []
     assert (later.status, later.recheck, env.sync()) == (first.status, first.recheck, later)
 
 
@@ -40,7 +42,8 @@ def test_username_and_password_are_read_together_before_the_username_changes(env
     env.sync()
     env.project()
     source = env.child()["spec"]
-    assert ("data" in source, source["dataFrom"][0]["extract"]["key"]) == (False, env.path)
+    assert "data" not in source
+    assert source["dataFrom"][0]["extract"]["key"] == env.path
     assert env.login().name == env.name
     assert env.credential().staged.password not in repr(env.secret())
 
@@ -67,7 +70,8 @@ def test_delayed_write_of_crashed_sync_publishes_working_password(env):
 
     with suppress(Killed):
         env.sync(wrap=FaultInjector(before=crash).services)
-    delayed, store = env.credential(), env.services().credentials
+    delayed = env.credential()
+    store = env.services().credentials
 
     def arrive(write):
         if write == "store":
@@ -76,7 +80,8 @@ def test_delayed_write_of_crashed_sync_publishes_working_password(env):
 
     with suppress(Killed):
         env.sync(wrap=FaultInjector(before=arrive).services)
-    assert (env.login().name, account.works(env.login())) == (f"{env.name}_b", True)
+    assert env.login().name == f"{env.name}_b"
+    assert account.works(env.login())
 
 
 @pytest.mark.exhaustive
@@ -84,8 +89,10 @@ def test_connections_of_the_previous_role_delay_the_rotation(env):
     account = Account(env)
     with env.session(account.credentials()) as session:
         current = account.start()
-        assert (account.next_interval(), try_sql(session, "SELECT 1")) == (current, "yes")
-        assert (account.condition()[0], env.reason()) == ("RotationOverdue", "Ready")
+        assert account.next_interval() == current
+        assert try_sql(session, "SELECT 1") == "yes"
+        assert account.condition()[0] == "RotationOverdue"
+        assert env.reason() == "Ready"
         assert env.sync().logged == {"rotation": "RotationOverdue"}
         found = env.tenant()
         shown = why.text(why.TENANT, found, env.tenants.explain(found, env.services()), "x")
@@ -96,7 +103,8 @@ def test_connections_of_the_previous_role_delay_the_rotation(env):
 
 @pytest.mark.exhaustive
 def test_pg_hba_must_admit_the_slots(env):
-    account, admin = Account(env), "host postgres all 127.0.0.1/32 scram-sha-256"
+    account = Account(env)
+    admin = "host postgres all 127.0.0.1/32 scram-sha-256"
     try:
         env.set_hba_rules(admin, "host sameuser all 127.0.0.1/32 scram-sha-256")
         assert f"allow +{env.name} to connect to database {env.name}" in blocked(account)
@@ -112,7 +120,8 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
     env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '7MB'")
     shown = "SELECT current_setting('search_path'), current_setting('work_mem')"
     expected = account.sql(shown)
-    assert (account.start().name, account.sql(shown)) == (f"{env.name}_a", expected)
+    assert account.start().name == f"{env.name}_a"
+    assert account.sql(shown) == expected
     env.as_superuser("ALTER ROLE {me} RESET ALL", "ALTER ROLE {me} CONNECTION LIMIT 9")
     account.reconcile()
     assert account.sql(shown) == [('"$user", public', "7MB")]
@@ -154,20 +163,25 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     account = Account(env)
     current = account.start()
     env.as_superuser(change % current.name)
-    assert (account.next_interval(), env.reason()) == (current, "ProvisioningFailed")
+    assert account.next_interval() == current
+    assert env.reason() == "ProvisioningFailed"
     env.as_superuser(env.ready()["message"].partition(" run ")[2])
-    assert (account.reconcile().name, env.reason()) == (f"{env.name}_b", "Ready")
+    assert account.reconcile().name == f"{env.name}_b"
+    assert env.reason() == "Ready"
 
 
 @pytest.mark.custom(since=18)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
-    owner, reader = Account(env), Account(env, "reader")
-    assert (owner.start().name, reader.start().name) == (f"{owner.role}_a", f"{reader.role}_a")
+    owner = Account(env)
+    reader = Account(env, "reader")
+    assert owner.start().name == f"{owner.role}_a"
+    assert reader.start().name == f"{reader.role}_a"
     owner.sql("CREATE TABLE t AS SELECT 1")
     owner.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
     owner.sql(f"CREATE POLICY report ON t TO {reader.role} USING (true)")
-    assert (owner.sql("TABLE t"), reader.sql("TABLE t")) == ([], [(1,)])
+    assert owner.sql("TABLE t") == []
+    assert reader.sql("TABLE t") == [(1,)]
 
 
 @pytest.mark.exhaustive
@@ -184,7 +198,8 @@ def test_manual_password_change_applies_to_current_slot(env):
     account = Account(env)
     env.put(username=account.start().name, password="chosen-by-hand")
     current = account.reconcile()
-    assert (current.password, account.works(current)) == ("chosen-by-hand", True)
+    assert current.password == "chosen-by-hand"
+    assert account.works(current)
 
 
 @pytest.mark.exhaustive
@@ -196,7 +211,8 @@ def test_invalid_annotation_keeps_schedule(env, options):
     account.start()
     account.annotate(**options)
     assert "database.ddupan.top/rotate-every" in env.ready()["message"]
-    assert (account.next_interval().name, env.reason()) == (f"{env.name}_b", "Ready")
+    assert account.next_interval().name == f"{env.name}_b"
+    assert env.reason() == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -236,7 +252,8 @@ def test_other_default_role_blocks_first_rotation(env, target):
     account = Account(env)
     env.as_superuser("CREATE ROLE {aside} ROLE {me}", f"ALTER {target} SET role = {{aside}}")
     before = account.credentials()
-    assert (account.start(), account.condition()[0]) == (before, "RotationOverdue")
+    assert account.start() == before
+    assert account.condition()[0] == "RotationOverdue"
     assert f"start as role 'aside_{env.name}'" in account.condition()[1]
     env.as_superuser(f"ALTER {target} RESET role")
     assert account.reconcile().name == f"{env.name}_a"

@@ -11,11 +11,15 @@ from tests.support.faults import FaultInjector
 
 def test_original_password_is_republished_at_once(env):
     account = Account(env)
-    first, slot = account.credentials(), account.start()
+    first = account.credentials()
+    slot = account.start()
     with env.session(first) as session:
-        assert (account.annotate(rotate_every=None), account.works(slot)) == (first, True)
-        assert (account.next_interval(), account.works(slot)) == (first, False)
-        assert (account.roles(), try_sql(session, "SELECT 1")) == ([env.name], "yes")
+        assert account.annotate(rotate_every=None) == first
+        assert account.works(slot)
+        assert account.next_interval() == first
+        assert not account.works(slot)
+        assert account.roles() == [env.name]
+        assert try_sql(session, "SELECT 1") == "yes"
 
 
 @pytest.mark.exhaustive
@@ -37,7 +41,9 @@ def test_return_waits_for_interval_without_usable_password(env, change, cause):
         assert account.annotate(rotate_every=None) == slot
         assert account.condition()[1].endswith(f"because its previous password {cause}")
         current = account.next_interval()
-        assert (current.name, account.works(current), account.works(slot)) == (env.name, True, True)
+        assert current.name == env.name
+        assert account.works(current)
+        assert account.works(slot)
         assert try_sql(session, "SELECT 1") == "yes"
 
 
@@ -61,8 +67,10 @@ def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     current = account.start() if rotations == 1 else account.rotate_twice()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     account.annotate(rotate_every=None)
-    assert (account.next_interval(), account.attribute("rolcanlogin")) == (current, False)
-    assert (account.condition()[0], env.reason()) == ("RotationOverdue", "Ready")
+    assert account.next_interval() == current
+    assert account.attribute("rolcanlogin") is False
+    assert account.condition()[0] == "RotationOverdue"
+    assert env.reason() == "Ready"
     env.as_superuser(account.condition()[1].partition(" run ")[2])
     assert account.works(account.reconcile())
     assert account.credentials().name == env.name
@@ -70,10 +78,12 @@ def test_lock_of_original_role_is_reported_and_kept(env, rotations):
 
 @pytest.mark.exhaustive
 def test_lock_of_previous_slot_is_reported_and_kept(env):
-    account, slot = Account(env), f"{env.name}_a"
+    account = Account(env)
+    slot = f"{env.name}_a"
     current = account.rotate_twice()
     env.as_superuser(f"ALTER ROLE {slot} NOLOGIN")
-    assert (account.next_interval(), account.attribute("rolcanlogin", slot)) == (current, False)
+    assert account.next_interval() == current
+    assert account.attribute("rolcanlogin", slot) is False
     env.as_superuser(account.condition()[1].partition(" run ")[2])
     assert account.reconcile().name == slot
 
@@ -92,20 +102,23 @@ def test_settings_are_copied_while_slot_is_valid(env):
 
 @pytest.mark.exhaustive
 def test_slot_used_in_another_database_stays_disabled(env):
-    account, used = Account(env), f"{env.name}_a"
+    account = Account(env)
+    used = f"{env.name}_a"
     account.start()
     env.as_superuser(f"CREATE TABLE {{aside}} (); GRANT SELECT ON {{aside}} TO {used}")
     assert account.next_interval().name == f"{env.name}_b"
     account.annotate(rotate_every=None)
     assert account.works(account.next_interval())
-    assert (account.roles(), account.attribute("rolcanlogin", used)) == ([env.name, used], False)
+    assert account.roles() == [env.name, used]
+    assert account.attribute("rolcanlogin", used) is False
     assert account.condition()[0] == "RotationBlocked"
     injector = FaultInjector()
     env.sync(wrap=injector.services)
     assert injector.writes == []
     env.as_superuser("DROP TABLE {aside}")
     account.reconcile()
-    assert (account.roles(), account.condition()) == ([env.name], (None, None))
+    assert account.roles() == [env.name]
+    assert account.condition() == (None, None)
 
 
 @pytest.mark.variants("exhaustive")
@@ -115,13 +128,16 @@ def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     slot = account.start() if rotations == 1 else account.rotate_twice()
     account.sql("CREATE TABLE public.own (); GRANT SELECT ON public.own TO SESSION_USER")
     original = account.annotate(rotate_every=None)
-    assert (original.name, account.works(original)) == (env.name, True)
-    assert (account.next_interval(), account.works(slot)) == (original, False)
+    assert original.name == env.name
+    assert account.works(original)
+    assert account.next_interval() == original
+    assert not account.works(slot)
     assert account.condition()[0] == "RotationBlocked"
     assert f"name role {slot.name!r}" in account.condition()[1]
     account.sql(f"REVOKE ALL ON public.own FROM {slot.name}")
     account.reconcile()
-    assert (account.roles(), account.condition()) == ([env.name], (None, None))
+    assert account.roles() == [env.name]
+    assert account.condition() == (None, None)
 
 
 @pytest.mark.exhaustive

@@ -15,7 +15,8 @@ def test_rotation_lifecycle_completes_for_tenant_and_login(env):
 
 
 def test_revocation_removes_membership_granted_by_slot(env):
-    account, other = Account(env), f"aside_{env.name}"
+    account = Account(env)
+    other = f"aside_{env.name}"
     slot = account.start()
     env.as_superuser("CREATE ROLE {aside}")
     with env.session(slot) as session:

@@ -49,7 +49,8 @@ def test_unmanaged_object_causes_conflict_before_provisioning(
     theirs = foreign(env, kind)
     env.make_tenant()
     assert env.sync().children == ()
-    assert (env.reason(), env.snapshot()) == ("Conflict", NOTHING)
+    assert env.reason() == "Conflict"
+    assert env.snapshot() == NOTHING
     assert env.get(kind, env.target, NAMESPACE) == theirs
     env.cluster.delete(kind, NAMESPACE, env.target)
     env.settle()
@@ -165,7 +166,8 @@ def test_connection_strings_work_with_manually_set_password(
     assert env.reason() == "Ready"
     secret = env.secret()
     quoted, escaped = WRITTEN[password]
-    at, query = f"localhost:{env.postgres.port}", "sslmode=verify-full"
+    at = f"localhost:{env.postgres.port}"
+    query = "sslmode=verify-full"
     assert {key: secret[key] for key in ("uri", "jdbc-uri", "pgpass")} == {
         "uri": f"postgresql://{env.name}:{quoted}@{at}/{env.name}?{query}",
         "jdbc-uri": (
@@ -252,14 +254,16 @@ def test_edited_secret_is_reported_after_one_minute_and_repaired(
     )
     env.project()
     env.settle()
-    assert (env.reason(), env.snapshot()) == ("Ready", before)
+    assert env.reason() == "Ready"
+    assert env.snapshot() == before
 
 
 def test_password_written_to_openbao_updates_role_and_secret(
     env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
-    old, new = env.login(), Credentials(env.name, "written-by-hand")
+    old = env.login()
+    new = Credentials(env.name, "written-by-hand")
     env.put(username=new.name, password=new.password)
     env.sync()
     assert env.reason() == "Reconciling"
@@ -267,7 +271,8 @@ def test_password_written_to_openbao_updates_role_and_secret(
     with env.session(new), pytest.raises(OperationalError):
         env.postgres.sql("SELECT 1", database=env.name, login=old)
     env.settle()
-    assert (env.reason(), env.secret()["password"]) == ("Ready", new.password)
+    assert env.reason() == "Ready"
+    assert env.secret()["password"] == new.password
 
 
 def test_new_external_secrets_defaults_are_kept_and_version_pin_is_removed(
@@ -282,7 +287,8 @@ def test_new_external_secrets_defaults_are_kept_and_version_pin_is_removed(
     for found in (before, pinned):
         env.cluster.load(merged(env.child(), {"spec": found}))
         (child,) = env.sync().children
-        assert (child["spec"], env.child()["spec"]) == (before, before)
+        assert child["spec"] == before
+        assert env.child()["spec"] == before
 
 
 def test_secret_holds_maximum_size_ca_bundle(
@@ -299,16 +305,19 @@ def test_secret_holds_maximum_size_ca_bundle(
 
 def test_endpoint_change_updates_secret(env: TenantEnvironment, authority: Authority) -> None:
     env.create_ready_tenant()
-    password, held = env.secret()["password"], env.child()
+    password = env.secret()["password"]
+    held = env.child()
     ips = ["127.0.0.1", "::1"]
     env.postgres.present(authority.issue("postgres", dns=["localhost", "db.internal"], ips=ips))
     moved = {"spec": {"endpoint": {"host": "db.internal"}}}
     env.cluster.replace(merged(env.get(INSTANCES, "shared"), moved))
     env.sync()
-    assert (env.reason(), env.child()) == ("Ready", held)
+    assert env.reason() == "Ready"
+    assert env.child() == held
     env.sync_instance()
     env.settle()
     assert env.reason() == "Ready"
     secret = env.secret()
-    assert (secret["host"], secret["password"]) == ("db.internal", password)
+    assert secret["host"] == "db.internal"
+    assert secret["password"] == password
     assert secret["pgpass"].startswith(f"db.internal:{env.postgres.port}:{env.name}:")

@@ -46,13 +46,15 @@ def test_sync_requests_one_refresh_per_interval(env):
         env.project()
         assert refreshed_at(env) == last
         request = env.sync()
-        assert (env.sync(), request.ready["status"]) == (request, "True")
+        assert env.sync() == request
+        assert request.ready["status"] == "True"
         env.project()
         assert refreshed_at(env) > last
 
         child = env.child()
         env.wait(3500)
-        assert (env.sync(), env.child()) == (request, child)
+        assert env.sync() == request
+        assert env.child() == child
     assert secret(env) == before
 
 
@@ -62,7 +64,8 @@ def test_idle_syncs_around_a_refresh_write_nothing_to_the_servers(env):
     env.wait(OVER_AN_HOUR)
     env.settle()
     env.settle()
-    assert (STALE_REFRESH in manifests.annotations(env.child()), env.effects) == (True, [])
+    assert STALE_REFRESH in manifests.annotations(env.child())
+    assert env.effects == []
 
 
 def test_no_refresh_is_requested_while_the_password_is_not_verified(env):
@@ -70,7 +73,8 @@ def test_no_refresh_is_requested_while_the_password_is_not_verified(env):
     before = env.child()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.wait(OVER_AN_HOUR)
-    assert (env.settled_status()[0], env.child()) == ("ProvisioningFailed", before)
+    assert env.settled_status()[0] == "ProvisioningFailed"
+    assert env.child() == before
 
 
 def test_unverified_version_does_not_reach_the_secret_before_a_sync(env):
@@ -121,7 +125,8 @@ def test_periodic_external_secret_is_converted_without_changing_its_secret(env):
     before = secret(env)
     env.settle()
     env.settle()
-    assert (env.child()["spec"]["refreshPolicy"], env.reason()) == ("OnChange", "Ready")
+    assert env.child()["spec"]["refreshPolicy"] == "OnChange"
+    assert env.reason() == "Ready"
     assert secret(env) == before
 
 

@@ -76,7 +76,8 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
 
     env.put(username=env.name, password="a-valid-one")
     assert env.settled_status()[0] == "Ready"
-    assert (env.secret()["password"], projection(env)) == ("a-valid-one", (None, None))
+    assert env.secret()["password"] == "a-valid-one"
+    assert projection(env) == (None, None)
 
 
 @pytest.mark.exhaustive
@@ -129,7 +130,8 @@ def test_new_password_is_held_back_until_it_can_be_set(env, endpoint, obstacle):
     env.put(username=env.name, password="a-valid-one")
     assert env.settled_status()[0] != "Ready"
     refresh(env)
-    assert (env.secret(), projection(env)) == (before, ("False", "VersionPinned"))
+    assert env.secret() == before
+    assert projection(env) == ("False", "VersionPinned")
     unblock()
     assert env.settled_status()[0] == "Ready"
     assert env.secret()["password"] == "a-valid-one"
@@ -157,20 +159,24 @@ UNRELATED = {
 @pytest.mark.parametrize("problem", UNRELATED)
 def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, problem):
     env.create_ready_tenant(extensions=["citext"])
-    before, (cause, reason) = env.secret(), UNRELATED[problem]
+    before = env.secret()
+    (cause, reason) = UNRELATED[problem]
     cause(env)
     assert env.settled_status()[0] == reason
     delete_child(env)
     env.sync()
     assert projection(env) == ("Unknown", "Reconciling")
     assert env.settled_status()[0] == reason
-    assert (env.secret(), projection(env)) == (before, ("True", "Ready"))
+    assert env.secret() == before
+    assert projection(env) == ("True", "Ready")
 
     set_endpoint(env, host=f"new.{endpoint['host']}", sslMode="verify-ca")
     assert env.settled_status()[0] == reason
-    assert (env.secret()["host"], projection(env)) == ("new.localhost", ("True", "Ready"))
+    assert env.secret()["host"] == "new.localhost"
+    assert projection(env) == ("True", "Ready")
     env.effects.clear()
-    assert (env.sync(), env.effects) == (env.sync(), [])
+    assert env.sync() == env.sync()
+    assert env.effects == []
 
 
 @pytest.mark.exhaustive
@@ -203,7 +209,8 @@ def test_tenant_that_was_never_ready_gets_no_secret(env):
     env.edit(extensions=["dblink"])
     assert env.settled_status()[0] == "ProvisioningFailed"
     assert env.resources() >= {"login", "database"}
-    assert ("ExternalSecret" in env.resources(), projection(env)) == (False, (None, None))
+    assert "ExternalSecret" not in env.resources()
+    assert projection(env) == (None, None)
 
 
 @pytest.mark.exhaustive

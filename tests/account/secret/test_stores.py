@@ -69,10 +69,12 @@ def test_tenant_keeps_legacy_store_until_another_is_configured(
     stored(env, "database-hooks")
     use(env, "")
     env.settle()
-    assert (env.reason(), named(env)) == ("Ready", "openbao")
+    assert env.reason() == "Ready"
+    assert named(env) == "openbao"
     use(env, "database-hooks")
     env.settle()
-    assert (env.reason(), named(env)) == ("Ready", "database-hooks")
+    assert env.reason() == "Ready"
+    assert named(env) == "database-hooks"
 
 
 def test_manual_edit_of_secret_store_ref_is_reverted(

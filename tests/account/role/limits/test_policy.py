@@ -47,7 +47,8 @@ def test_limits_follow_the_annotations_for_logins_and_slots(env):
         ({"connection_limit": "-1"}, -1),
     ):
         set_policy(env, **options)
-        assert (env.settled_status()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
+        assert env.settled_status()[0] == "Ready"
+        assert env.login_status("reader")[0] == "Ready"
         assert limits(env) == [expected] * 3
     env.sync_instance()
     env.effects.clear()
@@ -66,7 +67,8 @@ def test_zero_connection_limit_stays_until_remediated(env):
     env.sync_instance()
     assert limits(env) == [0, 0]
     env.postgres.sql(env.ready()["message"].partition(" run ")[2], login=env.postgres.admin)
-    assert (env.settled_status()[0], limits(env)) == ("Ready", [5, 5])
+    assert env.settled_status()[0] == "Ready"
+    assert limits(env) == [5, 5]
 
 
 @pytest.mark.exhaustive
@@ -75,7 +77,8 @@ def test_unrelated_problem_does_not_delay_connection_limit(env):
     create_with_login(env)
     env.edit(extensions=["missing"])
     set_policy(env, connection_limit="6")
-    assert (env.settled_status()[0], limits(env)) == ("InvalidSpec", [6, -1])
+    assert env.settled_status()[0] == "InvalidSpec"
+    assert limits(env) == [6, -1]
 
     env.force_spec(extensions=["not a name"])
     set_policy(env, connection_limit="4")
@@ -94,7 +97,8 @@ def test_replaced_role_is_not_limited(env):
     env.postgres.sql(f"CREATE ROLE {env.name}", login=env.postgres.admin)
     set_policy(env, connection_limit="4")
     env.sync_instance()
-    assert (env.settled_status()[0], limits(env)) == ("Conflict", [-1])
+    assert env.settled_status()[0] == "Conflict"
+    assert limits(env) == [-1]
 
 
 @pytest.mark.exhaustive
@@ -103,7 +107,8 @@ def test_new_role_waits_for_valid_policy(env, option):
     set_policy(env, **{option: "many"})
     assert option.replace("_", "-") in instance_message(env)
     env.make_tenant()
-    assert (env.settled_status()[0], limits(env, "rolcanlogin")) == ("InstanceNotReady", [])
+    assert env.settled_status()[0] == "InstanceNotReady"
+    assert limits(env, "rolcanlogin") == []
     set_policy(env, **{option: None})
     assert env.settled_status()[0] == "Ready"
 
@@ -126,7 +131,8 @@ def test_max_logins_rejects_only_new_logins(env):
     env.make_login("worker")
     for value, reason in (("0", "InvalidSpec"), ("x", "InstanceNotReady"), ("1", "InvalidSpec")):
         set_policy(env, max_logins=value)
-        assert (env.login_status("reader")[0], env.login_status("worker")[0]) == ("Ready", reason)
+        assert env.login_status("reader")[0] == "Ready"
+        assert env.login_status("worker")[0] == reason
     assert len(env.login_rows()) == 1
     env.delete_login()
     assert env.login_status("worker")[0] == "Ready"
@@ -155,10 +161,8 @@ def test_allowed_attributes_extend_to_slots_but_not_to_logins(env):
     assert env.settled_status()[1].endswith('ALTER ROLE "NAME" NOREPLICATION')
     for value in (f"{env.name}=REPLICATION+BYPASSRLS", "a mistake"):
         set_policy(env, allowed_role_attributes=value)
-        assert (env.settled_status()[0], env.login_status("reader")[0]) == (
-            "Ready",
-            "ProvisioningFailed",
-        )
+        assert env.settled_status()[0] == "Ready"
+        assert env.login_status("reader")[0] == "ProvisioningFailed"
 
 
 @pytest.mark.matrix
@@ -172,7 +176,8 @@ def test_replication_role_gets_limit_or_superuser_statement(env):
         assert env.ready()["message"].endswith(f"have a superuser run {statement}")
         assert statement in instance_message(env)
         env.as_superuser(statement)
-    assert (env.settled_status()[0], limits(env)) == ("Ready", [7])
+    assert env.settled_status()[0] == "Ready"
+    assert limits(env) == [7]
 
 
 @pytest.mark.variants("exhaustive")

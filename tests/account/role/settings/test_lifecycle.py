@@ -126,11 +126,13 @@ def test_mistake_undoes_nothing_and_causes_no_write(env):
     account = create(env, "tenant")
     for text, fix in {"role: postgres": "remove role", **refused_by(env)}.items():
         account.annotate(role_settings=f"jit: off\n{text}")
-        assert (fix in warning(account), stored(account)) == (True, STORED)
+        assert fix in warning(account)
+        assert stored(account) == STORED
         assert_idle(account)
     by_hand(account, "RESET ALL")
     account.annotate(role_settings=None, role_setings="jit: off")
-    assert ("rename it" in warning(account), stored(account)) == (True, STORED)
+    assert "rename it" in warning(account)
+    assert stored(account) == STORED
 
 
 def test_value_that_the_server_refuses_holds_a_new_object(env):
@@ -138,13 +140,16 @@ def test_value_that_the_server_refuses_holds_a_new_object(env):
     for text, fix in refused_by(env).items():
         env.annotate(role_settings=text)
         reason, message = env.settled_status()
-        assert (reason, fix in message, env.snapshot()) == ("InvalidSpec", True, NOTHING)
+        assert reason == "InvalidSpec"
+        assert fix in message
+        assert env.snapshot() == NOTHING
     env.annotate(role_settings=None)
     env.settle()
     close_public_schema(env)
     env.make_login()
     env.annotate("reader", kind=LOGINS, role_settings="timezone: Mars/Olympus")
-    assert (env.login_status("reader")[0], env.login_resources()) == ("InvalidSpec", set())
+    assert env.login_status("reader")[0] == "InvalidSpec"
+    assert env.login_resources() == set()
 
 
 @pytest.mark.exhaustive
@@ -186,7 +191,8 @@ def test_adoption_keeps_the_record_even_with_a_refused_value(env):
     assert run_adoption(env, "retained", "instance").problems == ()
     for each in accounts:
         each.reconcile()
-        assert ("Mars/Olympus" in warning(each), stored(each)) == (True, STORED)
+        assert "Mars/Olympus" in warning(each)
+        assert stored(each) == STORED
         each.annotate(role_settings=None)
         assert stored(each) == set()
 
@@ -202,7 +208,8 @@ def test_settings_hold_through_the_restore_of_a_dump(env, restore):
     assert run_adoption(env, "restored").problems == ()
     for each in accounts:
         each.reconcile()
-        assert (warning(each), shown(each, "search_path")) == (None, ("app, public",))
+        assert warning(each) is None
+        assert shown(each, "search_path") == ("app, public",)
         each.annotate(role_settings="statement_timeout: 30s")
         assert stored(each, each.credentials().name) == {"statement_timeout=30s"}
 
@@ -210,20 +217,20 @@ def test_settings_hold_through_the_restore_of_a_dump(env, restore):
 @pytest.mark.exhaustive
 def test_settings_apply_before_the_registry_is_migrated(env):
     env.create_ready_tenant()
-    account, rename = Account(env), "ALTER TABLE tenant_registry.tenant RENAME {} TO {}"
+    account = Account(env)
+    rename = "ALTER TABLE tenant_registry.tenant RENAME {} TO {}"
     env.as_superuser(rename.format("role_settings", "hidden"))
     try:
         account.annotate(role_settings=DECLARED)
-        assert ("until the registry is migrated" in warning(account), stored(account)) == (
-            True,
-            STORED,
-        )
+        assert "until the registry is migrated" in warning(account)
+        assert stored(account) == STORED
         assert_idle(account)
     finally:
         env.as_superuser(rename.format("hidden", "role_settings"))
     account.reconcile()
     account.annotate(role_settings=None)
-    assert (warning(account), stored(account)) == (None, set())
+    assert warning(account) is None
+    assert stored(account) == set()
 
 
 def test_value_in_another_encoding_is_corrected(env):
@@ -233,7 +240,8 @@ def test_value_in_another_encoding_is_corrected(env):
     env.as_owner("ALTER ROLE {me} IN DATABASE {me} SET search_path = 'é'")
     account = Account(env)
     account.reconcile()
-    assert (warning(account), stored(account)) == (None, STORED)
+    assert warning(account) is None
+    assert stored(account) == STORED
 
 
 @pytest.mark.exhaustive
@@ -245,7 +253,8 @@ def test_value_in_another_encoding_does_not_block_a_revocation(env):
     account = Account(env)
     leaked = account.credentials()
     current = account.annotate(rotate_now="leak")
-    assert (account.works(leaked), account.works(current)) == (False, True)
+    assert not account.works(leaked)
+    assert account.works(current)
     assert "reset some of them" in blocked(account)
 
 
@@ -276,7 +285,8 @@ def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
 
     env.edit(extensions=["citext", "hstore"])
     owner.annotate(schemas="trap, audit")
-    assert (other_warnings(owner), env.extensions()) == (None, {"citext", "hstore"})
+    assert other_warnings(owner) is None
+    assert env.extensions() == {"citext", "hstore"}
     assert env.query_column("SELECT to_regnamespace('audit')::text", database=env.name) == ["audit"]
 
     env.make_login(access="ReadWrite")
@@ -289,9 +299,12 @@ def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
     env.edit_login("reader", access="ReadOnly")
     for each in (reader, owner):
         assert each.credentials() != each.annotate(rotate_now="leak")
-        assert (other_warnings(each), stored(each, f"{each.role}_b")) == (None, stored(owner))
+        assert other_warnings(each) is None
+        assert stored(each, f"{each.role}_b") == stored(owner)
     assert env.query_column(may_insert, reader.role, database=env.name) == [False]
 
     env.delete_login()
     env.delete()
-    assert (env.settle(), owner.roles(), reader.roles()) == ({}, [], [])
+    assert env.settle() == {}
+    assert owner.roles() == []
+    assert reader.roles() == []
