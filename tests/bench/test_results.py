@@ -53,7 +53,8 @@ def test_latency_target_is_checked_against_p99() -> None:
 
     result = percentiles("customize", measured, Series([0.001]), 5.0)
 
-    assert (result.target, result.met) == ("p99 < 5 ms", False)
+    assert result.target == "p99 < 5 ms"
+    assert result.met is False
 
 
 def test_results_render_as_markdown_table() -> None:
