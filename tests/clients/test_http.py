@@ -113,7 +113,8 @@ def failure(target: Server, sent: Call, seconds: float) -> EffectError:
 def test_target_is_appended_to_base_path_unchanged(target: str) -> None:
     with echoing() as echo:
         reply = server(echo.server_port, path="/below/").send(call("POST", target, b"e"), 9)
-    assert (reply.status, reply.content.decode()) == (200, f"POST /below{target} e")
+    assert reply.status == 200
+    assert reply.content.decode() == f"POST /below{target} e"
 
 
 def test_redirects_and_proxy_variables_are_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -121,7 +122,9 @@ def test_redirects_and_proxy_variables_are_ignored(monkeypatch: pytest.MonkeyPat
         for name in ("http_proxy", "HTTP_PROXY", "ALL_PROXY"):
             monkeypatch.setenv(name, other.url)
         reply = server(echo.server_port).send(call(target="/moved"), 9)
-        assert (reply.status, reply.content, other.seen) == (307, b"GET /moved ", [])
+        assert reply.status == 307
+        assert reply.content == b"GET /moved "
+        assert other.seen == []
 
 
 def test_no_cookies_or_implicit_credentials_are_sent(
@@ -160,7 +163,8 @@ def test_oversized_response_is_truncated_and_next_request_succeeds(path: str) ->
     with echoing() as echo:
         target = server(echo.server_port)
         long = target.send(call("POST", path, b"x" * 500_000, limit=20), 9)
-        assert (long.content, long.whole) == (f"POST {path} ".encode().ljust(20, b"x"), False)
+        assert long.content == f"POST {path} ".encode().ljust(20, b"x")
+        assert long.whole is False
         assert target.send(call(), 9).content == b"GET / "
 
 

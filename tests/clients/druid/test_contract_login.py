@@ -56,7 +56,8 @@ def test_missing_or_invalid_credentials_are_unauthorized(
 
 
 def test_write_only_user_can_submit_but_not_read_status(druid: ContractServer) -> None:
-    task_id, cluster = name(), druid.cluster(WRITER)
+    task_id = name()
+    cluster = druid.cluster(WRITER)
     response = cluster.submit("task", native(name(), *ROWS, task_id=task_id), id=task_id)
     assert response.id == task_id
     assert failure(druid, WRITER, task_id) == CANNOT_READ
@@ -65,8 +66,10 @@ def test_write_only_user_can_submit_but_not_read_status(druid: ContractServer) -
 
 
 def test_read_only_user_cannot_submit_or_shut_down(druid: ContractServer) -> None:
-    task_id, body = name(), native(name(), *ROWS)
-    admin, reader = druid.cluster(), druid.cluster(READER)
+    task_id = name()
+    body = native(name(), *ROWS)
+    admin = druid.cluster()
+    reader = druid.cluster(READER)
     mine = native(name(), *ROWS, task_id=task_id)
     assert admin.submit("task", mine, id=task_id).id == task_id
     found = reader.task(task_id)

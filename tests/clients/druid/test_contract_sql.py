@@ -14,24 +14,30 @@ pytestmark = pytest.mark.matrix(druid=[SQL.version])
 
 
 def test_statement_runs_under_requested_id(druid: ContractServer) -> None:
-    cluster, query_id, datasource = druid.cluster(), name(), name()
+    cluster = druid.cluster()
+    query_id = name()
+    datasource = name()
     task_id = f"query-{query_id}"
     response = cluster.submit("sql", sql(datasource, query_id), id=task_id)
-    assert (response.code, response.id) == (202, task_id)
+    assert response.code == 202
+    assert response.id == task_id
     task = ended(druid, task_id)
-    assert (task.state, task.type) == ("SUCCESS", "query_controller")
+    assert task.state == "SUCCESS"
+    assert task.type == "query_controller"
     assert task.datasource == datasource
     druid.until(lambda: cluster.report(task_id) is not None)
     report = cluster.report(task_id)
     assert report is not None
-    assert (report.error, report.rows) == ("", Rows(2))
+    assert report.error == ""
+    assert report.rows == Rows(2)
     payload = cluster.payload(task_id)
     assert payload is not None
     assert payload["sqlQueryContext"]["sqlQueryId"] == query_id
 
 
 def test_duplicate_query_id_is_rejected(druid: ContractServer) -> None:
-    cluster, query_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    query_id = name()
     task_id = f"query-{query_id}"
     body = sql(name(), query_id)
     assert cluster.submit("sql", body, id=task_id).accepted
@@ -39,13 +45,18 @@ def test_duplicate_query_id_is_rejected(druid: ContractServer) -> None:
     ended(druid, task_id)
     afterwards = cluster.submit("sql", body, id=task_id)
     for response in (while_it_runs, afterwards):
-        assert (response.code, response.id, response.exists) == (500, None, True)
+        assert response.code == 500
+        assert response.id is None
+        assert response.exists is True
 
 
 def test_invalid_statement_is_rejected(druid: ContractServer) -> None:
-    cluster, query_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    query_id = name()
     response = cluster.submit("sql", sql(name(), query_id, partitioned=""), id=f"query-{query_id}")
-    assert (response.code, response.id, response.exists) == (400, None, False)
+    assert response.code == 400
+    assert response.id is None
+    assert response.exists is False
     assert "requires a PARTITIONED BY" in response.text
     assert cluster.task(f"query-{query_id}") is None
     assert cluster.submit("sql", b"{}").code == 400
@@ -54,7 +65,8 @@ def test_invalid_statement_is_rejected(druid: ContractServer) -> None:
 
 
 def test_statement_with_leading_comments_is_accepted(druid: ContractServer) -> None:
-    cluster, query_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    query_id = name()
     document = json.loads(sql(name(), query_id))
     document["query"] = f"-- it's nightly\n/* REPLACE\n */ {document['query']}"
     response = cluster.submit("sql", json.dumps(document).encode(), id=f"query-{query_id}")
@@ -64,4 +76,5 @@ def test_statement_with_leading_comments_is_accepted(druid: ContractServer) -> N
 
 def test_explain_creates_no_task(druid: ContractServer) -> None:
     response = druid.cluster().submit("sql", b'{"query": "EXPLAIN PLAN FOR SELECT 1"}')
-    assert (response.code, response.id) == (200, None)
+    assert response.code == 200
+    assert response.id is None

@@ -40,23 +40,32 @@ def terminate(druid: ContractServer, supervisor_id: str) -> None:
 
 
 def test_supervisor_id_defaults_to_datasource(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     assert cluster.submit("supervisor", kafka(datasource)).id == datasource
     found = seen(cluster, datasource)
-    assert (found.id, found.datasource, found.stream) == (datasource, datasource, "contract")
-    assert (found.suspended, found.healthy) == (False, True)
+    assert found.id == datasource
+    assert found.datasource == datasource
+    assert found.stream == "contract"
+    assert found.suspended is False
+    assert found.healthy is True
     terminate(druid, datasource)
 
 
 def test_stored_spec_has_submitted_fields_and_defaults(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     marker = {"owner": "a-uid"}
     assert cluster.submit("supervisor", kafka(datasource, context=marker, suspended=True)).accepted
     spec = cluster.supervisor_spec(datasource)
     assert spec is not None
-    assert (spec["type"], spec["context"], spec["suspended"]) == ("kafka", marker, True)
+    assert spec["type"] == "kafka"
+    assert spec["context"] == marker
+    assert spec["suspended"] is True
     io = spec["spec"]["ioConfig"]
-    assert (io["topic"], io["taskCount"], io["replicas"]) == ("contract", 1, 1)
+    assert io["topic"] == "contract"
+    assert io["taskCount"] == 1
+    assert io["replicas"] == 1
     assert io["taskDuration"] == "PT1800S"
     assert spec["dataSchema"] == spec["spec"]["dataSchema"]
     assert spec["dataSchema"]["dimensionsSpec"]["dimensions"][0]["name"] == "dock"
@@ -64,7 +73,8 @@ def test_stored_spec_has_submitted_fields_and_defaults(druid: ContractServer) ->
 
 
 def test_suspend_and_resume_are_idempotent(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
     assert seen(cluster, datasource).suspended
     cluster.suspend(datasource)
@@ -77,7 +87,8 @@ def test_suspend_and_resume_are_idempotent(druid: ContractServer) -> None:
 
 
 def test_resubmitting_without_suspended_resumes_supervisor(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
     assert cluster.submit("supervisor", kafka(datasource)).accepted
     assert not seen(cluster, datasource).suspended
@@ -85,7 +96,8 @@ def test_resubmitting_without_suspended_resumes_supervisor(druid: ContractServer
 
 
 def test_last_spec_is_available_until_termination(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     first, second = (kafka(datasource, task_count=n, suspended=True) for n in (1, 2))
     for body in (first, first, second):
         assert cluster.submit("supervisor", body).id == datasource
@@ -97,7 +109,8 @@ def test_last_spec_is_available_until_termination(druid: ContractServer) -> None
 
 
 def test_terminate_removes_spec_and_is_idempotent(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
     terminate(druid, datasource)
     cluster.terminate(datasource)
@@ -105,7 +118,8 @@ def test_terminate_removes_spec_and_is_idempotent(druid: ContractServer) -> None
 
 
 def test_unknown_supervisor_has_no_status_spec_or_history(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     assert cluster.supervisor(datasource) is None
     assert cluster.supervisor_spec(datasource) is None
     assert cluster.last_spec(datasource) is None
@@ -116,7 +130,8 @@ def test_scheduled_and_compaction_supervisors_keep_only_inner_context(
     druid: ContractServer,
 ) -> None:
     """Druid drops their top-level context, and returns the one inside `spec`."""
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     query = f"REPLACE INTO {datasource} OVERWRITE ALL SELECT 1 AS x PARTITIONED BY ALL"
     schedule = {
         "type": "scheduled_batch",
@@ -136,7 +151,8 @@ def test_scheduled_and_compaction_supervisors_keep_only_inner_context(
         assert supervisor_id is not None
         copy = cluster.supervisor_spec(supervisor_id)
         assert copy is not None
-        assert ("context" in copy, copy["spec"][key]) == (False, {"owner": "a-uid"})
+        assert "context" not in copy
+        assert copy["spec"][key] == {"owner": "a-uid"}
         assert copy["suspended"] is bool(document.get("suspended"))
         assert seen(cluster, supervisor_id).suspended is None
         terminate(druid, supervisor_id)
@@ -145,10 +161,13 @@ def test_scheduled_and_compaction_supervisors_keep_only_inner_context(
 def test_invalid_supervisor_spec_is_rejected(druid: ContractServer) -> None:
     cluster = druid.cluster()
     unknown = cluster.submit("supervisor", b'{"type": "no_such_type"}')
-    assert (unknown.code, unknown.accepted) == (400, False)
+    assert unknown.code == 400
+    assert unknown.accepted is False
     broken = cluster.submit("supervisor", b'{"type": ')
-    assert (broken.code, broken.accepted) == (500, False)
+    assert broken.code == 500
+    assert broken.accepted is False
     homeless = kafka(name()).replace(b'"bootstrap.servers"', b'"client.id"')
     response = cluster.submit("supervisor", homeless)
-    assert (response.code, response.accepted) == (400, False)
+    assert response.code == 400
+    assert response.accepted is False
     assert "bootstrap.servers" in response.text

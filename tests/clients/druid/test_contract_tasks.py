@@ -23,62 +23,80 @@ def is_accepted(write: Callable[[], WriteResult]) -> bool:
 
 
 def test_batch_task_runs_under_requested_id(druid: ContractServer) -> None:
-    cluster, task_id, datasource = druid.cluster(), name(), name()
+    cluster = druid.cluster()
+    task_id = name()
+    datasource = name()
     response = cluster.submit("task", native(datasource, *ROWS, task_id=task_id), id=task_id)
-    assert (response.accepted, response.id, response.exists) == (True, task_id, False)
+    assert response.accepted is True
+    assert response.id == task_id
+    assert response.exists is False
     task = ended(druid, task_id)
-    assert (task.id, task.state, task.type) == (task_id, "SUCCESS", "index_parallel")
-    assert (task.datasource, task.error) == (datasource, "")
+    assert task.id == task_id
+    assert task.state == "SUCCESS"
+    assert task.type == "index_parallel"
+    assert task.datasource == datasource
+    assert task.error == ""
     assert task.created.endswith("Z")
     druid.until(lambda: cluster.report(task_id) is not None)
     assert cluster.report(task_id) == Report(rows=Rows(2))
     payload = cluster.payload(task_id)
     assert payload is not None
-    assert (payload["id"], payload["type"]) == (task_id, "index_parallel")
+    assert payload["id"] == task_id
+    assert payload["type"] == "index_parallel"
 
 
 def test_duplicate_task_id_is_rejected(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     body = native(name(), *ROWS, task_id=task_id)
     assert cluster.submit("task", body, id=task_id).accepted
     while_it_runs = cluster.submit("task", body, id=task_id)
     ended(druid, task_id)
     afterwards = cluster.submit("task", body, id=task_id)
     for response in (while_it_runs, afterwards):
-        assert (response.code, response.id, response.exists) == (400, None, True)
+        assert response.code == 400
+        assert response.id is None
+        assert response.exists is True
 
 
 def test_unparseable_row_is_reported(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     rows = (ROWS[0], "not a time,B")
     body = native(name(), *rows, task_id=task_id, maxParseExceptions=0, maxSavedParseExceptions=5)
     assert cluster.submit("task", body, id=task_id).accepted
     error = "org.apache.druid.java.util.common.RE: Max parse exceptions[0] exceeded"
     druid.simulate_parse_failure(task_id, error, "Timestamp[not a time] is unparseable!")
     task = ended(druid, task_id)
-    assert (task.state, task.error.splitlines()[0]) == ("FAILED", error)
+    assert task.state == "FAILED"
+    assert task.error.splitlines()[0] == error
     druid.until(lambda: cluster.report(task_id) is not None)
     report = cluster.report(task_id)
     assert report is not None
-    assert (report.error.splitlines()[0], report.rows) == (error, Rows(1, unparseable=1))
+    assert report.error.splitlines()[0] == error
+    assert report.rows == Rows(1, unparseable=1)
     assert [one.startswith("Timestamp[not a time]") for one in report.parse_errors] == [True]
 
 
 def test_shut_down_fails_running_task(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     assert cluster.submit("task", noop(task_id), id=task_id).accepted
     running = cluster.task(task_id)
     assert running is not None
-    assert (running.state, running.duration_ms) == ("RUNNING", None)
+    assert running.state == "RUNNING"
+    assert running.duration_ms is None
     cluster.shut_down(task_id)
     stopped = ended(druid, task_id)
-    assert (stopped.state, stopped.error) == ("FAILED", "Shutdown request from user")
+    assert stopped.state == "FAILED"
+    assert stopped.error == "Shutdown request from user"
     cluster.shut_down(task_id)
     assert cluster.report(task_id) is None
 
 
 def test_unknown_task_has_no_status_payload_or_report(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     assert cluster.task(task_id) is None
     assert cluster.payload(task_id) is None
     assert cluster.report(task_id) is None
@@ -86,7 +104,8 @@ def test_unknown_task_has_no_status_payload_or_report(druid: ContractServer) -> 
 
 
 def test_task_id_may_contain_url_reserved_characters(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), f"lot 100% été 東京:1?x=#~+&{name()}"
+    cluster = druid.cluster()
+    task_id = f"lot 100% été 東京:1?x=#~+&{name()}"
     assert cluster.submit("task", noop(task_id), id=task_id).id == task_id
     found = cluster.task(task_id)
     assert found is not None
@@ -99,22 +118,26 @@ def test_task_id_may_contain_url_reserved_characters(druid: ContractServer) -> N
 def test_invalid_task_spec_is_rejected(druid: ContractServer) -> None:
     cluster = druid.cluster()
     unknown = cluster.submit("task", b'{"type": "no_such_type"}')
-    assert (unknown.code, unknown.accepted) == (400, False)
+    assert unknown.code == 400
+    assert unknown.accepted is False
     assert "Could not resolve type id 'no_such_type'" in unknown.text
     broken = cluster.submit("task", b'{"type": ')
-    assert (broken.code, broken.accepted) == (500, False)
+    assert broken.code == 500
+    assert broken.accepted is False
     assert "com.fasterxml.jackson" in broken.text
     assert not broken.transient
     assert cluster.submit("task", native("a/b", *ROWS)).code == 400
 
 
 def test_firehose_input_is_unsupported(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     document = json.loads(native(name(), *ROWS))
     io = document["spec"]["ioConfig"]
     io["firehose"] = io.pop("inputSource")
     refused = cluster.submit("task", json.dumps(document).encode())
-    assert (refused.code, refused.transient) == (400, False)
+    assert refused.code == 400
+    assert refused.transient is False
     # Newer versions accept a task of type index, and check its input source when it runs.
     spec = {
         **document["spec"],
@@ -128,9 +151,12 @@ def test_firehose_input_is_unsupported(druid: ContractServer) -> None:
 
 
 def test_compaction_is_written_and_removed(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     response = cluster.set_compaction(datasource, {"skipOffsetFromLatest": "P2D"})
-    assert (response.code, response.id, response.accepted) == (200, datasource, True)
+    assert response.code == 200
+    assert response.id == datasource
+    assert response.accepted is True
     assert cluster.supervisor_spec(f"autocompact__{datasource}") is None
     cluster.delete_compaction(datasource)
     cluster.delete_compaction(datasource)
@@ -140,7 +166,8 @@ def test_compaction_is_written_and_removed(druid: ContractServer) -> None:
 
 
 def test_rules_are_written_and_removed(druid: ContractServer) -> None:
-    cluster, datasource = druid.cluster(), name()
+    cluster = druid.cluster()
+    datasource = name()
     for rules in ([{"type": "loadForever"}, {"type": "dropForever"}], []):
         assert cluster.set_rules(datasource, rules) == WriteResult(200, datasource, "")
     assert not is_accepted(lambda: cluster.set_rules(datasource, [{"type": "no_such_rule"}]))
@@ -158,7 +185,8 @@ def test_datasource_may_share_name_with_api_route(druid: ContractServer, datasou
 
 
 def test_running_tasks_lists_task_until_it_ends(druid: ContractServer) -> None:
-    cluster, task_id = druid.cluster(), name()
+    cluster = druid.cluster()
+    task_id = name()
     assert cluster.submit("task", noop(task_id), id=task_id).accepted
     assert task_id in cluster.running_tasks("none")
     cluster.shut_down(task_id)
@@ -167,11 +195,15 @@ def test_running_tasks_lists_task_until_it_ends(druid: ContractServer) -> None:
 
 
 def test_tasks_are_listed_by_type_and_datasource(druid: ContractServer) -> None:
-    cluster, task_id, datasource = druid.cluster(), name(), name()
+    cluster = druid.cluster()
+    task_id = name()
+    datasource = name()
     assert cluster.submit("task", native(datasource, *ROWS, task_id=task_id), id=task_id).accepted
     assert [task.id for task in cluster.tasks("index_parallel", datasource)] == [task_id]
     created = ended(druid, task_id).created
     (listed,) = cluster.tasks("index_parallel", datasource)
-    assert (listed.id, listed.state, listed.created) == (task_id, "SUCCESS", created)
+    assert listed.id == task_id
+    assert listed.state == "SUCCESS"
+    assert listed.created == created
     assert listed in cluster.tasks("index_parallel")
     assert cluster.tasks("compact", datasource) + cluster.tasks("index_parallel", name()) == []

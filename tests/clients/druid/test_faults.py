@@ -252,7 +252,9 @@ def test_response_without_task_id_is_not_accepted(
 ) -> None:
     server.faults.append(Fault(status=200, body=body))
     response = cluster.submit("task", BATCH)
-    assert (response.code, response.id, response.accepted) == (200, None, False)
+    assert response.code == 200
+    assert response.id is None
+    assert response.accepted is False
 
 
 def test_long_error_message_is_truncated(server: DruidServer, cluster: Cluster) -> None:

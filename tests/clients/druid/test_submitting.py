@@ -67,7 +67,8 @@ def test_accepted_submission_returns_id_from_response(
 ) -> None:
     response = submitted(name, endpoint)
     assert isinstance(response, WriteResult)
-    assert (response.code, response.id) == (code, task_id)
+    assert response.code == code
+    assert response.id == task_id
     assert json.loads(response.text).items() <= json.loads(recording(name).body).items()
     assert list(json.loads(response.text).values()) == [task_id]
 
@@ -199,7 +200,8 @@ def test_server_state_error_is_transient(name: str) -> None:
     status, body = TRANSIENT[name]
     with replayed(Recording("POST", "/druid/indexer/v1/task", status, {}, body)) as cluster:
         response = cluster.submit("task", b"{}")
-    assert (response.accepted, response.transient) == (False, True)
+    assert response.accepted is False
+    assert response.transient is True
 
 
 REJECTED_BY_DRUID = {
@@ -217,7 +219,8 @@ REJECTED_BY_DRUID = {
 def test_invalid_spec_error_is_permanent(name: str) -> None:
     response = submitted(name, REJECTED_BY_DRUID[name])  # type: ignore[arg-type]  # one of its literals
     assert isinstance(response, WriteResult)
-    assert (response.accepted, response.transient) == (False, False)
+    assert response.accepted is False
+    assert response.transient is False
 
 
 @pytest.mark.parametrize(
@@ -240,7 +243,8 @@ def test_supervisor_creation_error_is_permanent_unless_from_metadata_store(
     page = uncaught(f"java.lang.RuntimeException: {exception}")
     with replayed(Recording("POST", path, 500, {}, page)) as cluster:
         response = cluster.submit(endpoint, b"{}")
-    assert (response.accepted, response.transient) == (False, transient)
+    assert response.accepted is False
+    assert response.transient == transient
 
 
 def test_unsupported_operation_is_permanent() -> None:

@@ -98,7 +98,8 @@ def test_rotated_service_account_token_is_reloaded(pod: Pod, server: Server) -> 
     first = kubernetes.list(TENANTS)
     server.token = "rotated"
     pod.token.write_text("rotated")
-    assert (first, kubernetes.list(TENANTS)) == ([], [])
+    assert first == []
+    assert kubernetes.list(TENANTS) == []
 
 
 @pytest.mark.parametrize("content", [None, "", f"{TOKEN}\nand more\n"])
@@ -169,7 +170,8 @@ def test_only_proxy_of_kubeconfig_is_used(
         for name in ("https_proxy", "all_proxy"):
             monkeypatch.setenv(name, proxy.url)
         monkeypatch.setenv("no_proxy", "elsewhere.test")
-        assert (client(server, tmp_path, {}).list(TENANTS), proxy.seen) == ([], [])
+        assert client(server, tmp_path, {}).list(TENANTS) == []
+        assert proxy.seen == []
         monkeypatch.setenv("no_proxy", "*")
         proxied = client(server, tmp_path, {"proxy-url": proxy.url})
         assert failure(proxied) == Unavailable(SYSTEM, "no connection")

@@ -78,7 +78,8 @@ def test_fault_maps_to_client_error(
 def test_retry_after_header_is_parsed(beside: Kubernetes, bare: HttpServer) -> None:
     bare.respond = lambda _request: Response(429, headers={"Retry-After": "7"})
     error = failure(beside)
-    assert (error, error.retry_after) == (Unavailable(SYSTEM, BUSY, code="429"), 7.0)
+    assert error == Unavailable(SYSTEM, BUSY, code="429")
+    assert error.retry_after == 7.0
 
 
 @rows(
@@ -94,7 +95,8 @@ def test_failed_request_is_not_retried(
     with Listener(response, every=every) as raw:
         api = connect(Path(kubeconfig(tmp_path, raw.url, token=TOKEN)))
         error = failure(api.bind(Deadline(1.0, clock=lambda: 0.0)))
-    assert (error, len(raw.seen)) == (Unavailable(SYSTEM, detail), 1)
+    assert error == Unavailable(SYSTEM, detail)
+    assert len(raw.seen) == 1
 
 
 def test_dots_in_name_do_not_select_another_path(tmp_path: Path) -> None:

@@ -67,7 +67,8 @@ def test_unserved_kind_raises_misconfigured(kubernetes: Kubernetes, resource: Re
         kubernetes.get(resource, "orders", "shop")
     with pytest.raises(EffectError) as listed:
         kubernetes.list(resource)
-    assert (got.value, listed.value) == (expected, expected)
+    assert got.value == expected
+    assert listed.value == expected
 
 
 def test_get_with_empty_name_is_an_error(kubernetes: Kubernetes) -> None:

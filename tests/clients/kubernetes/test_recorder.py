@@ -39,7 +39,8 @@ def record(server, cluster, tmp_path):
 
 
 def test_occurrence_is_written_once_for_each_object(record):
-    once, always = Event("NotReady", "", "noon"), Event("PasswordChanged", "")
+    once = Event("NotReady", "", "noon")
+    always = Event("PasswordChanged", "")
     stored, logs = record(
         *[(subject(), once), (subject(), always)] * 2, (subject(uid="recreated"), once)
     )
@@ -55,7 +56,8 @@ def test_occurrence_is_written_once_for_each_object(record):
 def test_longest_name_and_message_fit(record):
     name = f"{'a' * 235}-{'b' * 17}"
     (stored,), _ = record((subject(name), Event("Long", "x" * 5000)))
-    assert (stored["involvedObject"]["name"], len(stored["message"])) == (name, 1024)
+    assert stored["involvedObject"]["name"] == name
+    assert len(stored["message"]) == 1024
     assert stored["metadata"]["name"].partition(".")[0] == "a" * 235
 
 
@@ -64,7 +66,8 @@ def test_deleted_namespace_is_no_problem(record):
 
 
 def test_caller_does_not_wait_and_a_refusal_is_logged(bare, tmp_path):
-    released, received = threading.Event(), []
+    released = threading.Event()
+    received = []
 
     def refuse(request):
         released.wait()

@@ -88,7 +88,8 @@ def test_revoked_token_is_replaced(server: OpenBaoServer, approle: AppRole, path
     openbao = openbao_with(server, approle)
     before = reading(openbao, path)
     revoke(server, "approle")
-    assert (before, reading(openbao, path)) == (None, None)
+    assert before is None
+    assert reading(openbao, path) is None
 
 
 def test_denied_read_does_not_trigger_new_login(server: OpenBaoServer, approle: AppRole) -> None:
@@ -96,7 +97,8 @@ def test_denied_read_does_not_trigger_new_login(server: OpenBaoServer, approle: 
         root = server.client(server.root_token)
         return set(root.auth.token.list_accessors()["data"]["keys"])
 
-    openbao, before = openbao_with(server, approle), accessors()
+    openbao = openbao_with(server, approle)
+    before = accessors()
     assert [reading(openbao, "elsewhere/shop/orders") for _ in range(20)] == [DENIED] * 20
     assert len(accessors() - before) == 1
 
@@ -128,7 +130,8 @@ def test_token_is_reused_for_two_thirds_of_ttl(
     clock.now = 0.66 * HOUR
     before = reading(openbao, path)
     clock.now = 0.67 * HOUR
-    assert (before, reading(openbao, path)) == (None, INVALID)
+    assert before is None
+    assert reading(openbao, path) == INVALID
 
 
 def test_approle_files_are_reread_at_each_login(
@@ -145,7 +148,8 @@ def test_approle_files_are_reread_at_each_login(
 def test_expired_secret_id_avoids_lockout_and_replacement_works(
     server: OpenBaoServer, approle: AppRole, tmp_path: Path, path: str
 ) -> None:
-    api, valid = server.client(server.root_token).adapter, approle.secret_id_file.read_text()
+    api = server.client(server.root_token).adapter
+    valid = approle.secret_id_file.read_text()
     issued = api.post(f"/v1/auth/approle/role/{tmp_path.name}/secret-id", json={"ttl": "1s"})
     approle.secret_id_file.write_text(issued["data"]["secret_id"])
 
@@ -164,7 +168,8 @@ def test_expired_secret_id_avoids_lockout_and_replacement_works(
 def test_replicas_retry_together_so_that_the_failure_count_is_reset(
     proxy: HttpServer, approle: AppRole, path: str
 ) -> None:
-    clock, logins = Clock(), []
+    clock = Clock()
+    logins = []
 
     def reject(_: Request) -> Response:  # the real server's clock cannot be advanced
         logins.append(clock.now)
@@ -184,7 +189,8 @@ def test_replicas_retry_together_so_that_the_failure_count_is_reset(
 def test_lockout_is_reported_and_login_resumes_after_unlock(
     server: OpenBaoServer, approle: AppRole, path: str
 ) -> None:
-    clock, valid = Clock(), approle.secret_id_file.read_text()
+    clock = Clock()
+    valid = approle.secret_id_file.read_text()
     openbao = openbao_with(server, approle, clock)
     for attempt in range(5):
         approle.secret_id_file.write_text(f"mistyped-{attempt}")
@@ -219,7 +225,10 @@ def test_replaced_token_file_applies_to_next_request(
     gone = reading(openbao, path)
     token_file.write_text(server.token(RULES))
     missing = Misconfigured(SYSTEM, "the token file is missing, empty or holds something else")
-    assert (good, powerless, unknown, gone) == (None, DENIED, DENIED, missing)
+    assert good is None
+    assert powerless == DENIED
+    assert unknown == DENIED
+    assert gone == missing
     assert reading(openbao, path) is None
 
 
@@ -260,7 +269,8 @@ def test_kubernetes_login_rereads_service_account_token(
     other_token = reading(openbao, path)
     file.write_text(jwt("hooks"))
     ours = reading(openbao, path)
-    assert (other_token, ours) == (Refused(SYSTEM, REJECTED, code="403"), None)
+    assert other_token == Refused(SYSTEM, REJECTED, code="403")
+    assert ours is None
 
 
 def test_login_with_unknown_role_is_rejected(

@@ -29,7 +29,8 @@ LOGIN = Credentials("orders", "a-password")
 )
 def test_product_and_edition_are_recognized(response, is_vault, has_namespaces, has_stale_standbys):
     health = Health.of(response)
-    assert (health.is_vault, health.has_namespaces) == (is_vault, has_namespaces)
+    assert health.is_vault == is_vault
+    assert health.has_namespaces == has_namespaces
     assert health.has_stale_standbys == has_stale_standbys
 
 

@@ -19,7 +19,8 @@ from tests.support.postgres.relay import Relay
 from tests.support.server.process import until
 
 OWNER = {"tenant-uid": "4f1c"}
-KNOWN, REWRITTEN = f"{BASE}/shop/known", f"{BASE}/shop/remade"
+KNOWN = f"{BASE}/shop/known"
+REWRITTEN = f"{BASE}/shop/remade"
 FIRST = Credentials("orders", "first-password")
 SECOND = Credentials("orders", "second-password")
 LATE = Unavailable("OpenBao", "stale read from a standby: point OPENBAO_ADDRESS at the active node")

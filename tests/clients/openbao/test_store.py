@@ -180,4 +180,5 @@ def test_openbao_namespaces_are_isolated(
         namespace="team",
     ).bind(Deadline())
     team.store(path, FIRST, after=0)
-    assert (team.read(path), store.read(path)) == (StoredCredential(1, {}, FIRST), None)
+    assert team.read(path) == StoredCredential(1, {}, FIRST)
+    assert store.read(path) is None

@@ -395,7 +395,8 @@ def test_work_that_psql_skips_without_an_error_is_not_detected(
 @pytest.mark.parametrize("options", ["", " (FORMAT csv)", " (ENCODING 'LATIN1')"])
 def test_unterminated_copy_data_inserts_no_rows(db: Database, options: str) -> None:
     script = f"CREATE TABLE t (n text);\nCOPY t FROM STDIN{options};\n1\n2"
-    assert (db.fails(script), db.rows("SELECT n FROM t")) == (UNFINISHED, [])
+    assert db.fails(script) == UNFINISHED
+    assert db.rows("SELECT n FROM t") == []
 
 
 @pytest.mark.parametrize("cut", [0, 10, 40])

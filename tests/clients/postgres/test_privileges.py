@@ -192,7 +192,8 @@ def test_grant_and_revoke_do_not_break_concurrent_alter_table(team: Team) -> Non
         "DO $$ BEGIN FOR i IN 1..50 LOOP"
         " EXECUTE format('CREATE TABLE many%s (a int)', i); END LOOP; END $$"
     )
-    login, stop = team.login(), threading.Event()
+    login = team.login()
+    stop = threading.Event()
     altered: list[str] = []
 
     def migrate() -> None:
@@ -219,10 +220,8 @@ def test_tables_of_other_owners_are_not_granted(team: Team) -> None:
     database = team.row.database
     team.env.sql("CREATE TABLE public.foreigner (a int)", database=database)
     _, reader = team.reader()
-    assert (try_sql(reader, "SELECT FROM foreigner"), try_sql(reader, "SELECT FROM one")) == (
-        DENIED,
-        "yes",
-    )
+    assert try_sql(reader, "SELECT FROM foreigner") == DENIED
+    assert try_sql(reader, "SELECT FROM one") == "yes"
 
 
 def test_login_deletion_ends_sessions_and_keeps_database(team: Team) -> None:
@@ -293,7 +292,8 @@ def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     login, idle = team.reader("ReadWrite")
     team.app.execute("BEGIN; ALTER TABLE app.two ADD b int")
     assert not_none(error_of(lambda: team.grant(login, "ReadOnly"))).code == "55P03"
-    assert (try_sql(idle, "TABLE one"), try_sql(idle, "DELETE FROM one")) == ("yes", DENIED)
+    assert try_sql(idle, "TABLE one") == "yes"
+    assert try_sql(idle, "DELETE FROM one") == DENIED
     assert try_sql(team.app, "COMMIT") == "yes"
 
 
@@ -307,13 +307,15 @@ def test_only_the_session_that_blocks_a_change_is_terminated(team, blocking):
     holder.execute(f"BEGIN; {blocking}")
     team.grant(login, "ReadOnly")
     assert try_sql(holder, "SELECT 1") in ("57P01", "lost")
-    assert (try_sql(reading, "COMMIT"), try_sql(reading, "DELETE FROM one")) == ("yes", DENIED)
+    assert try_sql(reading, "COMMIT") == "yes"
+    assert try_sql(reading, "DELETE FROM one") == DENIED
 
 
 def test_owner_revokes_every_grant_type_without_membership(team):
     team.app.execute(CREATE_OBJECTS)
     login, session = team.reader()
-    role, other = login.role, team.login("other").role
+    role = login.role
+    other = team.login("other").role
     team.app.execute(f"""
         CREATE TYPE mood AS ENUM (); GRANT USAGE ON TYPE mood TO {role};
         CREATE DOMAIN age AS int; GRANT USAGE ON DOMAIN age TO {role};
@@ -420,20 +422,21 @@ def test_registry_without_login_table_serves_tenants_and_migrates(
     late = not_none(error_of(lambda: team.logins.snapshot(row.uid)))
     assert "its PostgreSQLInstance has not migrated the registry yet" in str(late)
     admin.registry.migrate()
-    assert (not_none(admin.registry.info()).outdated, team.logins.snapshot(row.uid).row) == (
-        False,
-        None,
-    )
+    assert not_none(admin.registry.info()).outdated is False
+    assert team.logins.snapshot(row.uid).row is None
     team.login()
 
 
 def test_version_5_keeps_its_logins_and_gains_the_record_of_function_grants(env, admin, team):
-    login, rows = team.login(), team.logins.rows
+    login = team.login()
+    rows = team.logins.rows
     env.sql("ALTER TABLE {}.login DROP had_function_grants", env.schema)
     env.sql("UPDATE {}.meta SET schema_version = 5", env.schema)
     before = not_none(rows.row(login.uid))
-    assert (not_none(admin.registry.info()).outdated, before.had_function_grants) == (True, False)
+    assert not_none(admin.registry.info()).outdated is True
+    assert before.had_function_grants is False
     admin.registry.migrate()
-    assert (not_none(admin.registry.info()).outdated, rows.row(login.uid)) == (False, before)
+    assert not_none(admin.registry.info()).outdated is False
+    assert rows.row(login.uid) == before
     rows.record_function_grants(login.uid)
     assert rows.row(login.uid) == replace(before, had_function_grants=True)

@@ -58,11 +58,13 @@ def test_reused_oid_is_not_reported_as_rename(
     env: ServerEnvironment, admin: Admin, row: Row, retained: Row
 ) -> None:
     held = admin.tenants.snapshot(retained.uid)
-    assert (held.renamed_role, held.renamed_database) == (None, None)
+    assert held.renamed_role is None
+    assert held.renamed_database is None
     provision(admin, row)
     record(env, retained.uid, row.role, row.database)
     held = admin.tenants.snapshot(retained.uid)
-    assert (held.renamed_role, held.renamed_database) == (None, None)
+    assert held.renamed_role is None
+    assert held.renamed_database is None
 
 
 def test_membership_in_unmanaged_role_with_reused_oid_is_ignored(

@@ -191,7 +191,9 @@ def test_untrusted_extension_requires_superuser(
     env: ServerEnvironment, admin: Admin, row: Row
 ) -> None:
     row = provision(admin, row)
-    servers, endpoint, name = env.bind(), database_endpoint(env, row), "pg_stat_statements"
+    servers = env.bind()
+    endpoint = database_endpoint(env, row)
+    name = "pg_stat_statements"
     by_admin = error_of(lambda: servers.create_extension(endpoint, env.login, name))
     assert by_admin == (None if env.admin_kind == "superuser" else untrusted(row))
     servers.create_extension(endpoint, env.superuser, name)

@@ -191,7 +191,8 @@ def test_server_without_tls_is_rejected_unless_sslmode_is_disable(env: ServerEnv
 
 def signed_with_ed25519(directory: Path) -> CertificateFiles:
     """Create a self-signed certificate for localhost."""
-    key, name = Ed25519PrivateKey.generate(), Name([NameAttribute(NameOID.COMMON_NAME, "ed25519")])
+    key = Ed25519PrivateKey.generate()
+    name = Name([NameAttribute(NameOID.COMMON_NAME, "ed25519")])
     names = [DNSName("localhost"), IPAddress(ip_address("127.0.0.1"))]
     certificate = (
         CertificateBuilder(name, name, key.public_key(), random_serial_number())

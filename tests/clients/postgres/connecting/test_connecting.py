@@ -65,12 +65,10 @@ def test_server_info_reports_unprivileged_role(env: ServerEnvironment) -> None:
     login = make_role(env, "plain", "LOGIN NOINHERIT")
     with env.bind().administer(env.endpoint, login) as session:
         found = session.server()
-    assert (found.superuser, found.createdb, found.createrole, found.inherit) == (
-        False,
-        False,
-        False,
-        False,
-    )
+    assert found.superuser is False
+    assert found.createdb is False
+    assert found.createrole is False
+    assert found.inherit is False
     assert found.registry_creatable is False
 
 

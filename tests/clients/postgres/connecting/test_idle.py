@@ -168,7 +168,8 @@ def test_snapshot_query_is_planned_once_per_session(
 def test_newly_available_extension_is_found(
     env: ServerEnvironment, connection: PostgresConnection
 ) -> None:
-    admin, extensions = Admin(connection, env.schema, frozenset()), frozenset({"hstore"})
+    admin = Admin(connection, env.schema, frozenset())
+    extensions = frozenset({"hstore"})
     admin.databases.available(extensions)
     del connection.extensions["hstore"]  # as if its package had just been installed
     assert admin.databases.available(extensions) == [Available("hstore", by_owner=True)]

@@ -42,4 +42,5 @@ def test_pooler_is_detected_as_misconfiguration(
         assert error_of(lambda: env.bind().log_in(endpoint, env.login)) == noticed
         assert error_of(lambda: env.bind().create_extension(endpoint, env.login)) == noticed
         names = env.bind().certificate(endpoint)
-    assert (names.covers_host, names.covers_hostaddr) == (True, True)
+    assert names.covers_host is True
+    assert names.covers_hostaddr is True

@@ -28,7 +28,8 @@ def test_owner_timeout_settings_do_not_end_session(env, admin, row):
 
 
 def test_session_opens_after_server_downgrade(env):
-    servers, key = env.servers(), (env.endpoint.host, env.endpoint.port)
+    servers = env.servers()
+    key = (env.endpoint.host, env.endpoint.port)
     servers.versions[key] = 990000
     with servers.bind(Deadline()).administer(env.endpoint, env.login) as admin:
         assert servers.versions[key] == admin.server().version_num

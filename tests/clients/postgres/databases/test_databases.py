@@ -414,7 +414,8 @@ def test_extension_that_needs_server_configuration_is_reported(
         env.sql(statement, database=row.database)
     make = env.bind().create_extension
     ended_by = error_of(lambda: make(database_endpoint(env, row), credentials_of(row), "citext"))
-    assert (type(ended_by), str(ended_by).endswith(expected)) == (Misconfigured, True)
+    assert type(ended_by) == Misconfigured
+    assert str(ended_by).endswith(expected)
 
 
 def test_tenant_defined_operator_is_not_run_as_superuser(

@@ -76,7 +76,8 @@ def test_migrated_registry_matches_new_registry(env: ServerEnvironment, admin: A
     migrated = columns(env)
     env.sql("DROP SCHEMA {} CASCADE", env.schema)
     admin.registry.create()
-    assert (columns(env), admin.registry.info()) == (migrated, CURRENT)
+    assert columns(env) == migrated
+    assert admin.registry.info() == CURRENT
 
 
 @pytest.mark.variants("exhaustive")
@@ -118,7 +119,8 @@ def test_concurrent_and_repeated_migrations_are_idempotent(
     assert race(*(each.registry.migrate for each in (admin, *more))) == [None] * 4
     migrated = contents(env)
     admin.registry.migrate()
-    assert (contents(env), admin.registry.info()) == (migrated, CURRENT)
+    assert contents(env) == migrated
+    assert admin.registry.info() == CURRENT
 
 
 @pytest.mark.variants("exhaustive")
@@ -192,12 +194,12 @@ def test_legacy_controller_works_on_migrated_registry(
     admin.registry.migrate()
     stored.run("program.sql", env.server, env.server.admin, env.schema)
     late = tenants(env, admin)[0]
-    assert (late.name, late.state, late.extensions) == ("late", "managed", frozenset({"hstore"}))
-    assert (late.was_enabled, late.role_oid is None, late.database_oid is None) == (
-        True,
-        False,
-        False,
-    )
+    assert late.name == "late"
+    assert late.state == "managed"
+    assert late.extensions == frozenset({"hstore"})
+    assert late.was_enabled is True
+    assert late.role_oid is not None
+    assert late.database_oid is not None
 
 
 @pytest.mark.variants("exhaustive")

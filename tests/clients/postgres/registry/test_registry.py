@@ -148,7 +148,8 @@ def test_conflicting_rows_are_ordered_by_uid(admin: Admin) -> None:
         row = replace(planned(f"one{number}"), namespace=wanted.namespace, name=wanted.name)
         admin.tenants.rows.insert_row(row)
     found = [row.uid for row in conflicts(admin, wanted)]
-    assert (len(found), found) == (6, sorted(found))
+    assert len(found) == 6
+    assert found == sorted(found)
 
 
 @rows(
@@ -178,7 +179,8 @@ def test_only_one_concurrent_insert_of_name_succeeds(
     env: ServerEnvironment, admin: Admin, sessions: ExitStack
 ) -> None:
     second = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
-    one, two = planned("same"), planned("same")
+    one = planned("same")
+    two = planned("same")
     outcomes = race(
         lambda: admin.tenants.rows.insert_row(one), lambda: second.tenants.rows.insert_row(two)
     )
@@ -208,7 +210,8 @@ def test_provisioned_row_cannot_be_renamed(admin: Admin, change: dict[str, objec
 
 
 def test_rename_to_registered_name_raises_taken(admin: Admin) -> None:
-    row, conflicting = planned("one"), planned("two")
+    row = planned("one")
+    conflicting = planned("two")
     admin.tenants.rows.insert_row(row)
     admin.tenants.rows.insert_row(conflicting)
     assert isinstance(
@@ -274,14 +277,13 @@ def test_retained_row_releases_secret_name(admin: Admin) -> None:
 
 
 def test_retain_marks_row_unmanaged_or_deletes_it_without_role(admin: Admin) -> None:
-    nothing, role = planned("one"), replace(planned("two"), role_oid=20000)
+    nothing = planned("one")
+    role = replace(planned("two"), role_oid=20000)
     for row in (nothing, role):
         admin.tenants.rows.insert_row(row)
         admin.tenants.rows.retain(row.uid)
-    assert (admin.tenants.rows.row(nothing.uid), admin.tenants.rows.row(role.uid)) == (
-        None,
-        replace(role, state="unmanaged"),
-    )
+    assert admin.tenants.rows.row(nothing.uid) is None
+    assert admin.tenants.rows.row(role.uid) == replace(role, state="unmanaged")
     assert isinstance(error_of(lambda: admin.tenants.rows.discard_row(role.uid)), Taken)
 
 

@@ -342,10 +342,5 @@ def test_provider_rejection_of_hashed_password_is_reported_without_retry(
         " passwords: use another server",
         code="XX000",
     )
-    assert (
-        env.sql("SELECT last_value FROM {}.attempts", env.schema),
-        admin.tenants.roles.role(row.role),
-    ) == (
-        [1],
-        None,
-    )
+    assert env.sql("SELECT last_value FROM {}.attempts", env.schema) == [1]
+    assert admin.tenants.roles.role(row.role) is None
