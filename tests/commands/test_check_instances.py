@@ -17,7 +17,8 @@ def env(postgres, openbao, authority, tmp_path):
 
 
 def check(env, seconds=60):
-    hooks, bind = env.shared_env.instances, lambda _: env.shared_env.services(20)
+    hooks = env.shared_env.instances
+    bind = lambda _: env.shared_env.services(20)
     (found,) = instances.check(hooks.explain, bind, Deadline(seconds), CONTROLLER)
     assert found.subject == "shared"
     return found
@@ -26,23 +27,23 @@ def check(env, seconds=60):
 def test_instance_fails_until_it_is_synced_and_after_it_breaks(env):
     admin = env.make_admin()
     env.make()
-    assert (check(env).state, check(env).message[:13]) == ("failed", "not Ready yet")
+    assert check(env).state == "failed"
+    assert check(env).message[:13] == "not Ready yet"
     env.call()
     assert check(env).state == "passed"
 
     env.superuser("ALTER ROLE {} NOCREATEDB", admin)
     failure = check(env)
-    assert (failure.state, failure.message[:22]) == ("failed", "InsufficientPrivileges")
+    assert failure.state == "failed"
+    assert failure.message[:22] == "InsufficientPrivileges"
     env.superuser("ALTER ROLE {} CREATEDB", admin)
     assert check(env).state == "passed"
 
     misspelt = {"metadata": {"annotations": {"database.ddupan.top/max-login": "2"}}}
     env.cluster.replace(merged(env.get(), misspelt))
     warning = check(env)
-    assert (warning.state, warning.message.split()[-1]) == (
-        "warning",
-        "database.ddupan.top/max-logins",
-    )
+    assert warning.state == "warning"
+    assert warning.message.split()[-1] == "database.ddupan.top/max-logins"
     assert check(env, seconds=1).state == "not checked"
 
 

@@ -162,7 +162,8 @@ def test_login_policy_and_mount_are_fixed_in_turn(openbao_or_vault, reviewer, tm
     assert states(found) == ["passed"] * 3 + ["failed"] + ["not checked"] * 2
     controller.apply_fix(only_failure(found))
     mount = only_failure(controller.check())
-    assert (mount.name, mount.message) == ("VaultMount", f"there is no mount {controller.name}")
+    assert mount.name == "VaultMount"
+    assert mount.message == f"there is no mount {controller.name}"
     controller.apply_fix(mount)
     assert_healthy(controller)
 
@@ -227,10 +228,8 @@ def test_old_release_fails(controller):
     with HttpServer(lambda _: Response.of(health)) as old:
         controller.variables["OPENBAO_ADDRESS"] = old.url
         failure = only_failure(controller.check())
-    assert (failure.message, failure.fix) == (
-        "OpenBao 2.3.2 is too old",
-        ("upgrade it to 2.4 or later",),
-    )
+    assert failure.message == "OpenBao 2.3.2 is too old"
+    assert failure.fix == ("upgrade it to 2.4 or later",)
 
 
 @pytest.mark.exhaustive
@@ -263,7 +262,8 @@ def test_standby_and_sealed_server_fail(authority, reviewer, tmp_path):
 def test_role_of_the_cluster_store_is_verified_by_a_login(openbao, reviewer, tmp_path):
     controller = configured(openbao, reviewer, tmp_path)
     controller.run(onboard.for_controller(controller.settings))
-    role, policy = controller.store_role, f"{controller.store_role}@{controller.name}"
+    role = controller.store_role
+    policy = f"{controller.store_role}@{controller.name}"
     openbao.write_policy("whole-base-path", onboard.reader_policy(MOUNT, "postgresql"))
     faults = {
         "was rejected": "true",  # onboard ran without --all-namespaces
@@ -277,7 +277,8 @@ def test_role_of_the_cluster_store_is_verified_by_a_login(openbao, reviewer, tmp
     for problem, script in faults.items():
         controller.run(script)
         failure = only_failure(controller.check_store(controller.store()))
-        assert (failure.name, failure.message.endswith(problem)) == ("StoreLogin", True)
+        assert failure.name == "StoreLogin"
+        assert failure.message.endswith(problem)
         controller.apply_fix(failure)
         assert states(controller.check_store(controller.store())) == ["passed"] * 3
 
@@ -288,7 +289,8 @@ def test_cluster_store_must_exist_name_the_mount_and_be_ready(controller):
 
 
 def test_cluster_store_that_cannot_be_examined_does_not_pass(controller):
-    found, forbidden = controller.store(), {"get": Denied("Kubernetes", "forbidden")}
+    found = controller.store()
+    forbidden = {"get": Denied("Kubernetes", "forbidden")}
     assert states(controller.check_store(found, token=""))[1:] == ["passed", "not checked"]
     assert states(controller.check_store(found | {"status": {}}))[::2] == ["not checked", "passed"]
     assert states(controller.check_store(controller.store(auth={})))[1:] == [
@@ -302,7 +304,8 @@ def test_cluster_store_must_trust_the_server(controller, tmp_path):
     def connection(*objects, **changes):
         return controller.check_store(controller.store(**changes), *objects)[1]
 
-    right, wrong = controller.server.ca_file, Authority(tmp_path / "other").ca_file
+    right = controller.server.ca_file
+    wrong = Authority(tmp_path / "other").ca_file
     for bundle in (
         encoded(wrong),
         "bm90IFBFTQ==",
@@ -310,7 +313,8 @@ def test_cluster_store_must_trust_the_server(controller, tmp_path):
         base64.b64encode(b"-----BEGIN \xff").decode(),
     ):
         failure = connection(caBundle=bundle)
-        assert (failure.name, failure.state) == ("StoreConnection", "failed")
+        assert failure.name == "StoreConnection"
+        assert failure.state == "failed"
     assert failure.fix[0].startswith("set the store's caBundle to the server's CA in base64")
     assert connection(caBundle=encoded(right)).state == "passed"
     assert connection(caBundle=base64.b64encode(encoded(right).encode()).decode()).state == "passed"
@@ -350,6 +354,7 @@ def test_each_namespace_with_a_tenant_needs_a_secret_store(controller):
     controller.variables["SECRET_STORE_KIND"] = "SecretStore"
     assert states(controller.check_store()) == ["not checked"]
     (failure,) = controller.check_store(tenant())
-    assert (failure.subject, failure.fix) == ("team-a", ("run kubectl hooks onboard team-a | sh",))
+    assert failure.subject == "team-a"
+    assert failure.fix == ("run kubectl hooks onboard team-a | sh",)
     for name in ("database-hooks", "openbao"):
         assert states(controller.check_store(tenant(), secret_store(name))) == ["passed"]

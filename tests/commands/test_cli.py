@@ -53,10 +53,11 @@ def request_on_stdin(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_serve_lists_settings_errors(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["serve"]) == 2
     printed = capsys.readouterr()
-    assert (printed.out, printed.err.splitlines()[:2]) == (
-        "",
-        ["hooks: HOOK_TOKEN_FILES: is required", "hooks: CONTROLLER_NAMESPACE: is required"],
-    )
+    assert printed.out == ""
+    assert printed.err.splitlines()[:2] == [
+        "hooks: HOOK_TOKEN_FILES: is required",
+        "hooks: CONTROLLER_NAMESPACE: is required",
+    ]
 
 
 @pytest.mark.parametrize("typed", ["adopt team-a/orders --apply=lost", "onboard team-a"])
@@ -129,7 +130,8 @@ def test_customize_reads_request_from_stdin(capsys: pytest.CaptureFixture[str]) 
     assert main(["customize", "tenant"]) == 0
     printed = capsys.readouterr()
     rules = json.loads(printed.out)["relatedResources"]
-    assert ([rule["names"] for rule in rules], printed.err) == ([["main"]], "")
+    assert [rule["names"] for rule in rules] == [["main"]]
+    assert printed.err == ""
 
 
 @pytest.mark.usefixtures("settings")
@@ -160,7 +162,8 @@ def test_unknown_option_prints_subcommand_usage(capsys: pytest.CaptureFixture[st
 def test_version_flag_prints_version(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as ended:
         main(["--version"])
-    assert (ended.value.code, capsys.readouterr().out) == (0, f"database-hooks {__version__}\n")
+    assert ended.value.code == 0
+    assert capsys.readouterr().out == f"database-hooks {__version__}\n"
 
 
 @pytest.mark.parametrize("command", [name for name, one in COMMANDS.items() if one.summary])
@@ -231,7 +234,8 @@ def test_missing_parent_or_api_server_error_suggests_local_flag(monkeypatch, tmp
     missing, unreachable = printed.err.splitlines()
     assert missing.startswith("hooks: tenant team-a/orders is not in the cluster")
     assert unreachable.startswith("hooks: cannot read from the API server")
-    assert (printed.out, printed.err.count("--local")) == ("", 2)
+    assert printed.out == ""
+    assert printed.err.count("--local") == 2
 
 
 @pytest.mark.usefixtures("settings")

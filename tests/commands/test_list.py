@@ -32,9 +32,11 @@ def test_list_shows_database_usage_and_state(env):
 
 def test_list_shows_no_size_for_inaccessible_database(shared_env):
     shared_env.as_superuser('CREATE DATABASE "a\nb"', 'REVOKE ALL ON DATABASE "a\nb" FROM PUBLIC')
-    entry, (_, table) = listed(shared_env)["a\nb"], run_cli(shared_env, "list")
+    entry = listed(shared_env)["a\nb"]
+    (_, table) = run_cli(shared_env, "list")
     shared_env.as_superuser('DROP DATABASE "a\nb"')
-    assert (entry["tenant"], entry["sizeBytes"]) == (None, None)
+    assert entry["tenant"] is None
+    assert entry["sizeBytes"] is None
     assert re.search(r"\n'a\\nb' +postgres +- +not managed +unknown +0 +-\n", table)
 
 

@@ -65,14 +65,16 @@ def test_concurrent_runs_generate_one_token_and_certificate(
     require("openssl")
     with ThreadPoolExecutor(2) as pods:
         assert list(pods.map(make_secrets, range(2))) == [0, 0]
-    token, pair = secret_data(cluster, TOKEN), secret_data(cluster, CERTIFICATE)
+    token = secret_data(cluster, TOKEN)
+    pair = secret_data(cluster, CERTIFICATE)
     assert token["token"] == token["previous"]
     assert len(token["token"]) == 64
     for key, text in pair.items():
         (tmp_path / key).write_text(text)
     ssl.create_default_context().load_cert_chain(tmp_path / "tls.crt", tmp_path / "tls.key")
     assert make_secrets() == 0
-    assert (secret_data(cluster, TOKEN), secret_data(cluster, CERTIFICATE)) == (token, pair)
+    assert secret_data(cluster, TOKEN) == token
+    assert secret_data(cluster, CERTIFICATE) == pair
 
 
 def test_missing_secret_is_reported_as_error(

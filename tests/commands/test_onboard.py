@@ -79,7 +79,8 @@ def test_existing_auth_method_config_is_preserved(
     assert run_script(shell, printed)[0] == 0
     host = run_script(shell, "bao read -field=kubernetes_host auth/onboarded/config")
     role = run_script(shell, "bao read -field=token_policies auth/onboarded/role/database-hooks")
-    assert (host, role) == ((0, OTHERS), (0, "[database-hooks]"))
+    assert host == (0, OTHERS)
+    assert role == (0, "[database-hooks]")
     assert run_script(shell, "bao auth disable onboarded")[0] == 0
 
 
@@ -94,7 +95,8 @@ def test_script_finds_existing_objects_under_pipefail(onboard: Printer) -> None:
     ended = subprocess.run(
         ["/bin/bash", "-o", "pipefail"], input=script, text=True, capture_output=True, check=False
     )
-    assert (ended.returncode, ended.stdout.count("kind: SecretStore\n")) == (0, 2)
+    assert ended.returncode == 0
+    assert ended.stdout.count("kind: SecretStore\n") == 2
 
 
 @pytest.mark.variants("exhaustive")
@@ -169,7 +171,8 @@ def test_second_cluster_preserves_policies_of_first(
     assert before[0] == 0
     role = "bao read auth/onboarded/role/database-hooks"
     bound = run_script(shell, role)
-    assert (run_script(patched_shell, onboard(**place))[0], run_script(shell, role)) == (1, bound)
+    assert run_script(patched_shell, onboard(**place))[0] == 1
+    assert run_script(shell, role) == bound
     second = {"OPENBAO_AUTH_MOUNT": "cluster-b", **place}
     assert run_script(patched_shell, onboard(**second) + onboard("team-a", **second))[0] == 0
     assert run_script(shell, permissions) == before
@@ -196,7 +199,8 @@ def test_legacy_secret_store_keeps_working(
     accounts = "auth/onboarded/role/database-hooks-team-a"
     bound = run_script(shell, f"bao read -field=bound_service_account_names {accounts}")
     assert run_script(shell, "bao auth disable onboarded")[0] == 0
-    assert (code, applied.count("kind: SecretStore\n")) == (0, stores)
+    assert code == 0
+    assert applied.count("kind: SecretStore\n") == stores
     assert bound == (0, "[database-hooks openbao]")
 
 
@@ -206,7 +210,8 @@ def test_each_namespace_of_two_clusters_reads_only_its_own_path(
     openbao_or_vault, onboard, tmp_path
 ):
     server = openbao_or_vault
-    root, shell = server.client(server.root_token), shell_of(server, tmp_path)
+    root = server.client(server.root_token)
+    shell = shell_of(server, tmp_path)
     bases = {"all-blue": "all/blue", "all/green": "all/green"}
     paths = [f"{base}/{name}/orders" for base in bases.values() for name in ("pr-1", "pr-10")]
     for path in paths:
@@ -257,7 +262,9 @@ def test_all_namespaces_role_of_another_base_path_is_not_overwritten(shell, onbo
     second = run_script(shell, onboard("--all-namespaces", OPENBAO_BASE_PATH="other", **token))[0]
     policies = run_script(shell, role)[1]
     assert run_script(shell, "bao auth disable kubernetes")[0] == 0
-    assert (first, second, policies) == (0, 1, "[guarded_all-namespaces@kubernetes]")
+    assert first == 0
+    assert second == 1
+    assert policies == "[guarded_all-namespaces@kubernetes]"
 
 
 def test_namespace_can_be_onboarded_before_switching_back_to_secret_stores(onboard):

@@ -202,7 +202,8 @@ def test_ready_objects_show_an_action_that_needs_a_sync(env):
     ):
         shown = explained(env, found)
         assert "A sync is needed, which starts with: setting the connection limit of" in shown
-        assert (" is Ready" in shown, f"Next: kubectl hooks sync {target}" in shown) == (True, True)
+        assert " is Ready" in shown
+        assert f"Next: kubectl hooks sync {target}" in shown
     env.sync_instance()
     assert "Next:" not in explained(env, env.tenant())
 
@@ -222,7 +223,8 @@ def test_why_reports_a_pause_instead_of_suggesting_a_sync(env):
     env.make_tenant()
     settings = Manual(env, env.directory).settings() | {"PAUSED": "true"}
     code, shown = run_why("pgtenant", f"team-a/{env.name}", settings)
-    assert (code, "Paused: the controller is paused" in shown) == (1, True)
+    assert code == 1
+    assert "Paused: the controller is paused" in shown
     assert "hooks sync" not in shown
 
 
@@ -280,7 +282,8 @@ def test_why_outside_pod_uses_conditions_and_suggests_the_plugin(
             == 1
         )
         expected = json.loads(capsys.readouterr().out)
-        assert (expected["name"], expected["reason"]) == ("far", "InstanceNotReady")
+        assert expected["name"] == "far"
+        assert expected["reason"] == "InstanceNotReady"
         assert expected["next"] == [line.strip() for line in lines[4:6]]
         assert main(["why", "pgtenant", "far", "-n", "team-a", "--context=nowhere"]) == 2
         assert "the kubeconfig has no usable context nowhere" in capsys.readouterr().err

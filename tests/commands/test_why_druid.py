@@ -123,7 +123,9 @@ def test_why_is_read_only(env: IngestionEnvironment) -> None:
     env.make()
     sent = env.requests_of(lambda: diagnose(env))
     assert [request for request in sent if not request.startswith("GET ")] == []
-    assert (env.runs, env.effects, "status" in env.parents["load"]) == ([], [], False)
+    assert env.runs == []
+    assert env.effects == []
+    assert "status" not in env.parents["load"]
 
 
 def test_why_shows_pending_action_until_ready(env: IngestionEnvironment) -> None:
@@ -194,7 +196,10 @@ def test_why_in_pod_queries_druid(authority: Authority, tmp_path: Path) -> None:
             "SERVE_POSTGRESQL": "false",
         }
         code, shown = run_why("druidin", "team-a/load", environment)
-        assert (code, "-> SubmissionRecorded" in shown, druid.seen != []) == (1, True, True)
+        assert code == 1
+        assert "-> SubmissionRecorded" in shown
+        assert druid.seen != []
         api.faults.append(Fault("GET", "/services", times=9, status=403))
         code, shown = run_why("druidin", "team-a/load", environment)
-    assert (code, shown.splitlines()[-1]) == (1, why.NOT_ALLOWED)
+    assert code == 1
+    assert shown.splitlines()[-1] == why.NOT_ALLOWED

@@ -135,11 +135,13 @@ def test_why_falls_back_to_status_without_rbac_permission(env: InitSqlEnvironmen
     env.settle()
     user = {"KUBECONFIG": str(env.api.kubeconfig(env.directory / "user"))}
     code, shown = run_why("postgrescluster", f"{TEAM}/{HIPPO}", user)
-    assert (code, "-> PrimaryRunning" in shown) == (1, True)
+    assert code == 1
+    assert "-> PrimaryRunning" in shown
 
     env.api.faults.append(Fault("GET", "/pods", times=9, status=403))
     code, shown = run_why("postgrescluster", f"{TEAM}/{HIPPO}", user)
-    assert (code, "-> " in shown) == (1, False)
+    assert code == 1
+    assert "-> " not in shown
     assert "Reconciling: no writable primary is running" in shown
     assert " ".join(shown.split()).endswith(why.NOT_ALLOWED)
 
