@@ -121,7 +121,8 @@ def test_wrong_controller_type_is_rejected_before_sync(
     reply: Response | Decoration,
     decorates: bool,  # noqa: FBT001  a column of the table
 ) -> None:
-    request, either = Request(parent=OBJECT, decorates=decorates), Either(reply)
+    request = Request(parent=OBJECT, decorates=decorates)
+    either = Either(reply)
     with pytest.raises(BadRequest):
         respond(either, "sync", request, lambda: nowhere(Deadline()))
     assert not either.was_called

@@ -60,5 +60,6 @@ def test_name_without_prefix_is_noted_and_sets_nothing():
 def test_unknown_annotations_never_affect_a_valid_one(others):
     annotations = others | {f"{PREFIX}max-items": "3"}
     options = parsed(annotations)
-    assert (options.max_items, options.invalid) == (3, frozenset())
+    assert options.max_items == 3
+    assert options.invalid == frozenset()
     assert len(options.problems) == min(len(annotations) - 1, MAX_UNKNOWN)

@@ -94,7 +94,8 @@ def test_writes_use_facts_read_under_lock() -> None:
 def test_nothing_is_written_while_lock_is_busy() -> None:
     system = FakeSystem(free=False)
     outcome = system.run()
-    assert (outcome.busy, system.created) == (True, [])
+    assert outcome.busy is True
+    assert system.created == []
 
 
 def test_failed_write_ends_loop_with_its_reason() -> None:
