@@ -51,4 +51,6 @@ def test_hooks_pass_conformance_checks(tmp_path: Path) -> None:
             api=sandbox.api,
         )
         verdict = run_suite(setup)
-    assert (verdict.findings, verdict.without_parents, verdict.objects) == ([], [], len(SAMPLES))
+    assert verdict.findings == []
+    assert verdict.without_parents == []
+    assert verdict.objects == len(SAMPLES)

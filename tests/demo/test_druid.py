@@ -216,12 +216,14 @@ def test_external_druid_url_replaces_simulator(tmp_path: Path) -> None:
 def test_ingestions_with_and_without_auth_share_router(tmp_path: Path) -> None:
     with ExitStack() as stack:
         druids = LocalDruids.start(Authority(tmp_path), "", stack)
-        plain, login = ingestion("druid"), ingestion("druid")
+        plain = ingestion("druid")
+        login = ingestion("druid")
         login["spec"]["auth"] = {"secretRef": {"name": "login"}}
         created = druids.needed([plain, login, plain])
         (service,) = (each for each in created if each["kind"] == "Service")
         (port,) = service["spec"]["ports"]
-        ca_file, logins = str(druids.ca_file), (None, (USER, "not it"))
+        ca_file = str(druids.ca_file)
+        logins = (None, (USER, "not it"))
         url = f"https://localhost:{port['port']}/status"
         responses = [requests.get(url, auth=login, verify=ca_file, timeout=9) for login in logins]
     assert [response.status_code for response in responses] == [200, 401]

@@ -136,7 +136,8 @@ def test_demo_once_reports_objects_that_cannot_become_ready(
     monkeypatch.setattr(ui, "QUIET_SECONDS", 0.0)
     wanted = [tenant("lost", instanceRef="nowhere"), tenant("misnamed", loginRole="No-Role")]
     (tmp_path / "tenants.yaml").write_text(yaml.safe_dump_all(wanted))
-    demo, output = Demo.of(live.sandbox, Files((tmp_path,))), io.StringIO()
+    demo = Demo.of(live.sandbox, Files((tmp_path,)))
+    output = io.StringIO()
     demo.session.apply()
     live.settle()
     live.outlast_grace(TENANTS, TEAM, "lost")
@@ -180,7 +181,8 @@ def test_instances_are_supplied_only_to_files_without_one(live, objects, expecte
 
 def test_pipe_gets_the_message_of_a_state_only_once_it_has_lasted(live, tmp_path, monkeypatch):
     (tmp_path / "tenant.yaml").write_text(yaml.safe_dump(tenant("waits", instanceRef="later")))
-    demo, output = Demo.of(live.sandbox, Files((tmp_path,))), io.StringIO()
+    demo = Demo.of(live.sandbox, Files((tmp_path,)))
+    output = io.StringIO()
     demo.session.apply()
     live.settle()
     view = ui.View(demo, Console(file=output, soft_wrap=True))
@@ -204,7 +206,8 @@ def test_demo_once_logs_in_to_a_tenant_that_becomes_ready_after_an_observation(t
             environment.settle()
             return changed
 
-    file, output = tmp_path / "objects.yaml", io.StringIO()
+    file = tmp_path / "objects.yaml"
+    output = io.StringIO()
     file.write_text(yaml.safe_dump_all([shared(), tenant("late")]))
     console = Console(file=output, soft_wrap=True, force_terminal=True, color_system=None)
     with started(tmp_path, live=False) as sandbox:
@@ -282,7 +285,8 @@ def readable_texts(live: DemoEnvironment) -> dict[str, str]:
 
 def test_passwords_tokens_and_verifiers_do_not_leak(live: DemoEnvironment) -> None:
     live.apply(tenant("discreet"))
-    secret, output = secrets_of(live), readable_texts(live)
+    secret = secrets_of(live)
+    output = readable_texts(live)
     assert "password in shared-discreet-postgresql" in secret
     assert [
         where for where in ("app log", "PostgreSQL log", "OpenBao audit log") if not output[where]

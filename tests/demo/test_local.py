@@ -91,7 +91,9 @@ def test_instance_addresses_are_shown_but_never_contacted(servers, listener, hos
     }
     result = run(servers, "tenant", request)
     template = result.response["children"][0]["spec"]["target"]["template"]["data"]
-    assert (reason(result), result.effects, template["port"]) == ("Ready", [], str(listener))
+    assert reason(result) == "Ready"
+    assert result.effects == []
+    assert template["port"] == str(listener)
 
 
 def test_fixture_router_is_never_contacted(servers, listener):
@@ -105,7 +107,8 @@ def test_fixture_router_is_never_contacted(servers, listener):
 @pytest.mark.parametrize(("policy", "is_kept"), [("retain", True), ("delete", False)])
 def test_finalize_applies_deletion_policy_to_provisioned_database(servers, policy, is_kept):
     result = run(servers, "tenant", request_of(f"tenant-finalize-{policy}"), "finalize")
-    assert (result.response["finalized"], has_database(servers, "orders")) == (True, is_kept)
+    assert result.response["finalized"] is True
+    assert has_database(servers, "orders") == is_kept
     assert ("database dropped: database=orders" in result.effects) != is_kept
 
 
@@ -114,7 +117,8 @@ def test_edit_of_ready_object_is_reconciled_as_update(servers):
     request = request_of("tenant-ready")
     request["parent"]["spec"]["database"] = "renamed"
     assert reason(run(servers, "tenant", request)) == "ImmutableField"
-    assert (has_database(servers, "orders"), has_database(servers, "renamed")) == (True, False)
+    assert has_database(servers, "orders")
+    assert not has_database(servers, "renamed")
 
 
 def test_edited_supervisor_is_resubmitted(servers):
@@ -139,7 +143,8 @@ def test_finalize_shuts_down_task_by_recorded_id(servers):
 @pytest.mark.parametrize("resource", ["login", "ingestion"])
 def test_ready_parent_syncs_without_related_objects(servers, resource):
     result = run(servers, resource, {"parent": request_of(f"{resource}-ready")["parent"]})
-    assert (manifests.condition(result.response, "Ready")["status"], result.effects) == ("True", [])
+    assert manifests.condition(result.response, "Ready")["status"] == "True"
+    assert result.effects == []
 
 
 REQUEST = request_of("tenant-first-sync")
@@ -189,7 +194,9 @@ def test_invalid_input_reports_file_and_cause_in_one_line(message, tmp_path, cap
     file.write_text(BAD_INPUT[message])
     assert main(["sync", "tenant", "--local", str(file)]) == 2
     out, err = capsys.readouterr()
-    assert (out, err.count("\n"), err.startswith(f"hooks: {file}: ")) == ("", 1, True)
+    assert out == ""
+    assert err.count("\n") == 1
+    assert err.startswith(f"hooks: {file}: ")
     assert message in err
 
 
@@ -254,7 +261,8 @@ def test_unknown_action_is_listed_without_secrets():
 
 def run_files(servers, resource, text, name=""):
     """Return the call on the manifests in a text, and the lines about its setup."""
-    lines, given = [], fixture.select(fixture.parse(text.encode()), resource, "sync", name)
+    lines = []
+    given = fixture.select(fixture.parse(text.encode()), resource, "sync", name)
     return call.run(servers, resource, "sync", given, lines.append), lines
 
 
@@ -267,7 +275,8 @@ def run_files(servers, resource, text, name=""):
     ],
 )
 def test_name_of_a_ready_object_in_the_input_is_a_conflict(servers, holder, spec):
-    request, new = request_of(f"{holder}-ready"), yaml.safe_load(TENANT)
+    request = request_of(f"{holder}-ready")
+    new = yaml.safe_load(TENANT)
     new["metadata"] = {"name": "other", "namespace": "team-b"}
     new["spec"] |= spec
     others = [each for group in request["related"].values() for each in group.values()]
@@ -355,4 +364,5 @@ def test_login_that_was_edited_from_or_to_custom_is_provisioned_first(servers, n
     request = request_of(name)
     request["parent"]["spec"] = {"tenantRef": request["parent"]["spec"]["tenantRef"], **spec}
     result = run(servers, "login", request)
-    assert (reason(result), result.response["status"]["access"]) == ("Ready", spec["access"])
+    assert reason(result) == "Ready"
+    assert result.response["status"]["access"] == spec["access"]

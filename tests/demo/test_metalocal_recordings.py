@@ -49,7 +49,9 @@ def recorded(path, parent, *config_maps):
 def test_free_form_maps_of_an_ingestion_spec_are_masked(fields):
     recording = recorded("/ingestion/sync", ingestion(**fields))
     text = recording.text()
-    assert (MARKER in text, str(NUMBER) in text, "127.0.0.1:9092" in text) == (False, False, True)
+    assert MARKER not in text
+    assert str(NUMBER) not in text
+    assert "127.0.0.1:9092" in text
     assert recording.cleaned() == recording
 
 
@@ -57,7 +59,8 @@ def test_free_form_maps_of_an_ingestion_spec_are_masked(fields):
 @given(statements | urls, st.sampled_from([str, lambda text: json.dumps({"query": text})]))
 def test_credentials_in_statements_and_urls_are_masked(text, form):
     once = Masker(INGESTION_SPEC).masked(form(text))
-    assert (MARKER in once, str(NUMBER) in once) == (False, False)
+    assert MARKER not in once
+    assert str(NUMBER) not in once
     assert Masker(INGESTION_SPEC).masked(once) == once
 
 

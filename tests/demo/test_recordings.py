@@ -43,7 +43,8 @@ def hooks_test(*arguments, cwd=ROOT):
 
 def test_all_fixtures_replay_without_a_difference():
     result = hooks_test(CALLS)
-    assert (result.returncode, result.stderr) == (0, ""), result.stdout
+    assert result.returncode == 0, result.stdout
+    assert result.stderr == "", result.stdout
 
 
 @pytest.mark.exhaustive
