@@ -87,7 +87,8 @@ def test_hooks_why_shows_blocking_check_for_init_sql(env, manual, monkeypatch, c
     program, *words = commands("When it fails", INIT_SQL)[0].split()
     monkeypatch.setenv("KUBECONFIG", str(manual.home / "kubeconfig"))
     with restored_logging():
-        assert (program, main(words)) == ("hooks", 1)
+        assert program == "hooks"
+        assert main(words) == 1
     assert "-> SQLReadable" in capsys.readouterr().out
 
 
@@ -103,7 +104,8 @@ def test_tls_command_shows_certificate_dns_name_and_ip(
     server = env.postgres
     manual.placeholders = {"192.0.2.10:5432": f"{server.hostaddr}:{server.port}"}
     shown = manual.follow(*commands("TLS"))
-    assert (f"DNS:{server.host}" in shown, f"IP Address:{server.hostaddr}" in shown) == (True, True)
+    assert f"DNS:{server.host}" in shown
+    assert f"IP Address:{server.hostaddr}" in shown
 
 
 def test_rotated_admin_password_takes_effect_on_next_sync(
@@ -116,7 +118,8 @@ def test_rotated_admin_password_takes_effect_on_next_sync(
     manual.follow(*commands("Rotate an admin password"))
     env.sync_instance()
     ready = manifests.condition(env.get(INSTANCES, "shared"), "Ready")
-    assert (ready["reason"], "28P01" in ready["message"]) == ("AuthenticationFailed", True)
+    assert ready["reason"] == "AuthenticationFailed"
+    assert "28P01" in ready["message"]
 
 
 def test_namespace_restriction_applies_to_new_tenants_only(
@@ -146,7 +149,8 @@ def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: 
     manual.follow(*commands("Keep the Secret", DATABASES))
     gone = env.cluster.get(TENANTS, NAMESPACE, env.name)
     left = [len(env.cluster.list(kind, NAMESPACE)) for kind in (EXTERNAL_SECRET, SECRET)]
-    assert (gone, left) == (None, [1, 1])
+    assert gone is None
+    assert left == [1, 1]
 
 
 def test_rotation_commands_start_the_schedule(env: TenantEnvironment, manual: Manual) -> None:
@@ -185,7 +189,8 @@ def test_no_request_is_rejected_during_a_token_rotation(
     old = {"apiVersion": "v1", "kind": "Secret", "metadata": meta}
     api = cluster(old | {"stringData": {"token": "old", "previous": "old"}})
     files = {key: tmp_path / key for key in ("token", "previous")}
-    accepted, sent = TokenFiles(files.values()), [b"old"]
+    accepted = TokenFiles(files.values())
+    sent = [b"old"]
 
     def restarted(what: str) -> None:
         held = (api.get(SECRET, "database-hooks", meta["name"]) or {})["data"]
@@ -209,9 +214,12 @@ def test_no_request_is_rejected_during_a_token_rotation(
     code = int(Shell(tmp_path, kubectl).run_shell(f"set +e\n{rotate}echo $?"))
     restarted("deployment/database-hooks")
     if failing:
-        assert (code != 0, sent) == (True, [b"old"])
+        assert code != 0
+        assert sent == [b"old"]
     else:
-        assert (code, len(sent), set(accepted())) == (0, 2, {sent[-1]})
+        assert code == 0
+        assert len(sent) == 2
+        assert set(accepted()) == {sent[-1]}
 
 
 def test_argo_cd_command_adds_customization_for_every_kind(tmp_path: Path) -> None:
@@ -224,7 +232,10 @@ def test_argo_cd_command_adds_customization_for_every_kind(tmp_path: Path) -> No
     customized = {
         key.rpartition("_")[2] for key in data if key.startswith("resource.customizations")
     }
-    assert (data["url"], customized) == (
-        "a",
-        {"PostgreSQLInstance", "PostgreSQLTenant", "PostgreSQLLogin", "DruidIngestion"},
-    )
+    assert data["url"] == "a"
+    assert customized == {
+        "PostgreSQLInstance",
+        "PostgreSQLTenant",
+        "PostgreSQLLogin",
+        "DruidIngestion",
+    }

@@ -48,12 +48,14 @@ def table(env, *arguments):
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("kinds", [(SECRET, EXTERNAL_SECRET), (SECRET,)], ids=["all", "secrets"])
 def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds):
-    drill, manual = Drill(env), Manual(env, env.directory)
+    drill = Drill(env)
+    manual = Manual(env, env.directory)
     _, _, owner, (kept, previous, _) = drill.clients
     delete_and_restore(env, *kinds)
     restored = secret_uids(env)
     assert env.settled_status()[1].endswith("adopt pgtenant/NAME -n team-a --apply lost")
-    assert (env.snapshot()["database"], drill.failures([owner])) == ([], [])
+    assert env.snapshot()["database"] == []
+    assert drill.failures([owner]) == []
 
     dry_run, _ = follow_steps("Restore the namespace from a backup", manual.follow)
     listed = [line.split(": ")[1] for line in dry_run.splitlines()]
@@ -63,17 +65,20 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     recreated = Account(env), Account(env, drill.logins[0])
     assert [each.works(each.credentials()) for each in recreated] == [True, True]
     current = env.credentials_of(drill.logins[1])
-    assert (current.name, current == previous) == (previous.name, False)
+    assert current.name == previous.name
+    assert current != previous
     assert drill.failures([owner, (kept, current, 3)]) == []  # the policy that hid two rows is lost
 
 
 @pytest.mark.exhaustive
 def test_procedure_for_git_adopts_only_the_retained_database(env):
-    drill, manual = Drill(env), Manual(env, env.directory)
+    drill = Drill(env)
+    manual = Manual(env, env.directory)
     _, _, owner, (kept, previous, _) = drill.clients
     delete_and_restore(env)
     env.settle(kept)
-    assert (env.settled_status()[0], env.ready(kept)["reason"]) == ("Ready", "Conflict")
+    assert env.settled_status()[0] == "Ready"
+    assert env.ready(kept)["reason"] == "Conflict"
     assert env.login_status(drill.logins[1])[0] == "TenantNotReady"
 
     dry_run, _ = follow_steps("Recreate the namespace from Git", manual.follow)
@@ -82,7 +87,8 @@ def test_procedure_for_git_adopts_only_the_retained_database(env):
     recreated = Account(env), Account(env, drill.logins[0])
     assert [each.works(each.credentials()) for each in recreated] == [True, True]
     current = env.credentials_of(drill.logins[1])
-    assert (current.name, current == previous) == (previous.name, False)
+    assert current.name == previous.name
+    assert current != previous
     assert drill.failures([owner, (kept, current, 3)]) == []
 
 
@@ -98,11 +104,13 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     env = retained
     delete_and_restore(env, SECRET)
     code, rows, output = table(env, "--apply", "retained")
-    assert (code, rows) == (1, [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")])
+    assert code == 1
+    assert rows == [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")]
     assert output.endswith(f"adopt pgtenant/{env.name} -n team-a --apply retained,lost\n")
     env.settle()
     reason, message = env.login_status("reader")
-    assert (reason, env.login_resources()) == ("Conflict", set())
+    assert reason == "Conflict"
+    assert env.login_resources() == set()
     Manual(env, env.directory).follow(message.partition(", run ")[2])
     assert table(env)[1][1] == ("pglogin", "-", "nothing to adopt")
     assert env.login_status("reader")[0] == "Ready"
@@ -114,8 +122,10 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
 def test_login_without_a_restored_secret_is_listed_as_new(retained):
     delete_and_restore(retained)
     code, rows, _ = table(retained, "--apply", "retained")
-    assert (code, rows) == (0, [("pgtenant", "retained", "done"), ("pglogin", "-", "new")])
-    assert (retained.settled_status()[0], retained.login_status("reader")[0]) == ("Ready", "Ready")
+    assert code == 0
+    assert rows == [("pgtenant", "retained", "done"), ("pglogin", "-", "new")]
+    assert retained.settled_status()[0] == "Ready"
+    assert retained.login_status("reader")[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -124,15 +134,19 @@ def test_restored_secret_does_not_admit_a_namespace_that_is_not_allowed(env):
     delete_and_restore(env, SECRET)
     set_policy(env, allowed_namespaces="team-b")
     code, output = adopt(env, "--apply", "lost")
-    assert (code, "does not accept new Tenants" in output, env.snapshot()["row"]) == (1, True, [])
+    assert code == 1
+    assert "does not accept new Tenants" in output
+    assert env.snapshot()["row"] == []
 
 
 @pytest.mark.exhaustive
 def test_dropped_database_keeps_the_password_of_a_restored_vault(env):
     env.create_ready_tenant()
-    stored, before = env.credential(), env.login()
+    stored = env.credential()
+    before = env.login()
     delete_and_restore(env, SECRET)
     env.put(username=before.name, password=before.password)
     env.set_ownership(**stored.owner)
     assert adopt(env, "--apply", "lost")[0] == 0
-    assert (env.settled_status()[0], Account(env).credentials()) == ("Ready", before)
+    assert env.settled_status()[0] == "Ready"
+    assert Account(env).credentials() == before

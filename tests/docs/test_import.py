@@ -67,7 +67,8 @@ def users(env):
         ("ALL", "TABLES", "group"),
         ("ALL", "SEQUENCES", "group"),
     ):
-        grant, to = f"GRANT {privileges} ON", f'TO "billing-{group}"'
+        grant = f"GRANT {privileges} ON"
+        to = f'TO "billing-{group}"'
         run_as_superuser(env, f"{grant} ALL {kind} IN SCHEMA app {to}")
         run_as_superuser(env, f"ALTER DEFAULT PRIVILEGES IN SCHEMA app {grant} {kind} {to}")
     yield created
@@ -95,7 +96,8 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
         return [attempt(env, login, task) for login, task in zip(logins, tasks, strict=True)]
 
     import_database(env, Manual(env, env.directory, {"billing": env.name}))
-    assert (env.reason(), work(*users)) == ("Ready", ["yes"] * 3)
+    assert env.reason() == "Ready"
+    assert work(*users) == ["yes"] * 3
     run_as_superuser(env, *sql_blocks(MOVETOKUBE))
     assert work(*users) == ["yes"] * 3
 
@@ -116,9 +118,11 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
         for role in ("api-x7Kq2p", "bi-x7Kq2p", "jobs-x7Kq2p", "reader", "writer"):
             run_as_superuser(env, removal.replace("api-x7Kq2p", role))
         assert try_sql(forgotten, READ) != "yes"
-    assert (work(*users), unexpected_members(env)) == (["no login"] * 3, [])
+    assert work(*users) == ["no login"] * 3
+    assert unexpected_members(env) == []
     assert work(tenant, *logins) == ["yes"] * 3
-    assert [env.settled_status()[0], env.login_status("worker")[0]] == ["Ready", "Ready"]
+    assert env.settled_status()[0] == "Ready"
+    assert env.login_status("worker")[0] == "Ready"
 
 
 @pytest.mark.exhaustive

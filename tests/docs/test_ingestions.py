@@ -69,10 +69,8 @@ def test_deletion_command_sets_let_go_annotation(api: MemoryCluster, shell: Shel
     manifest = example(api, INGESTION)
     (block,) = commands("A deletion waits for Druid")
     shell.run_shell(block)
-    assert (has_let_go_annotation(manifest), has_let_go_annotation(live(api, manifest))) == (
-        False,
-        True,
-    )
+    assert not has_let_go_annotation(manifest)
+    assert has_let_go_annotation(live(api, manifest))
 
 
 def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, shell: Shell) -> None:
@@ -84,7 +82,8 @@ def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, sh
     for block in (*metadata_commands(title, page), *commands(title, page)):
         shell.run_shell(block)
     now = live(api, manifest)
-    assert (is_operator_managed(manifest), is_operator_managed(now)) == (True, False)
+    assert is_operator_managed(manifest)
+    assert not is_operator_managed(now)
     assert Owner.of(now).approved == {"what-runs"}
     assert "finalizers" not in now["metadata"]
 
@@ -100,7 +99,8 @@ def test_schedule_command_changes_spec_but_keeps_query(api: MemoryCluster, shell
     manifest = example(api, INGESTION)
     (block,) = commands("Run a batch on a schedule", INGESTION)
     shell.run_shell(block)
-    before, after = parse_ingestion(manifest), parse_ingestion(live(api, manifest))
+    before = parse_ingestion(manifest)
+    after = parse_ingestion(live(api, manifest))
     assert isinstance(before, Spec)
     assert isinstance(after, Spec)
     assert before.document["query"] == after.document["query"]
@@ -144,8 +144,6 @@ def test_pgo_commands_enable_init_sql(api: MemoryCluster, shell: Shell) -> None:
     (block,) = metadata_commands("With Crunchy PGO", INIT_SQL)
     shell.run_shell(block)
     now = live(api, manifest)
-    assert (parse(manifest).source, parse(now).source) == (
-        None,
-        DatabaseInitSQL("hippo-init-sql", "init.sql"),
-    )
+    assert parse(manifest).source is None
+    assert parse(now).source == DatabaseInitSQL("hippo-init-sql", "init.sql")
     assert now["metadata"]["labels"] == {"database.ddupan.top/init-sql": "enabled"}

@@ -88,8 +88,10 @@ def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_
         env.make_instance()
         env.create_ready_tenant()
         env.create_ready_login()
-        root, accounts = openbao.client(openbao.root_token), (Account(env), Account(env, "reader"))
-        stored, backup = env.credential(), root.sys.take_raft_snapshot().content
+        root = openbao.client(openbao.root_token)
+        accounts = (Account(env), Account(env, "reader"))
+        stored = env.credential()
+        backup = root.sys.take_raft_snapshot().content
         current = [each.annotate(rotate_now="leak") for each in accounts]
         until(lambda: root.list(f"sys/leases/lookup/{MOUNT}/") is None)  # see the page
         root.sys.restore_raft_snapshot(backup)
@@ -109,7 +111,8 @@ def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_
 
 @pytest.mark.exhaustive
 def test_secrets_name_the_old_server_until_a_dump_is_adopted(env, manual, restore):
-    drill, old = Drill(env), str(env.postgres.port)
+    drill = Drill(env)
+    old = str(env.postgres.port)
     roles, _ = drill.state()
     restore()
     assert advised_steps(env)[:2] == [("Conflict", "restored")] * 2
@@ -134,7 +137,8 @@ def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
     (fix,) = re.findall(rf"team-a/{login} +{env.name} +(ALTER .*)", listed)
     assert fix in instance_message(env)
     manual.run_sql(fix)
-    assert (len(drill.failures([leftover])), drill.failures(others)) == (1, [])
+    assert len(drill.failures([leftover])) == 1
+    assert drill.failures(others) == []
     assert login not in instance_message(env)
     databases = json.loads(run_cli(env, "list", "-o", "json")[1])["databases"]
     (entry,) = (each for each in databases if each["database"] == env.name)

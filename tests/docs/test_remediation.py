@@ -54,7 +54,8 @@ def message(env: TenantEnvironment, reason: str = "Conflict") -> str:
     """Settle the Tenant, assert Ready=False with this reason, and return the message."""
     env.settle()
     ready = env.ready()
-    assert (ready["status"], ready["reason"]) == ("False", reason)
+    assert ready["status"] == "False"
+    assert ready["reason"] == reason
     return str(ready["message"])
 
 
@@ -88,7 +89,8 @@ def test_retained_database_is_adopted_then_deleted_with_tenant(
     adopt(manual, "retained")
     assert password(env) == before
     manual.follow(*commands("Remove what was retained"))
-    assert (remaining_objects(env), credential(env)) == ([], None)
+    assert remaining_objects(env) == []
+    assert credential(env) is None
 
 
 @pytest.mark.exhaustive
@@ -128,7 +130,8 @@ def test_deleted_or_overwritten_credential_is_restored(
         assert expected in message(env)
         manual.follow(inspect, repair)
         env.settle()
-        assert (env.ready()["status"], password(env)) == ("True", before)
+        assert env.ready()["status"] == "True"
+        assert password(env) == before
 
 
 @pytest.mark.exhaustive
@@ -146,7 +149,8 @@ def test_documented_commands_change_tenant_password(env: TenantEnvironment, manu
     before = password(env)
     manual.follow(*commands("Change a password"))
     env.settle()
-    assert (env.ready()["status"], password(env) != before) == ("True", True)
+    assert env.ready()["status"] == "True"
+    assert password(env) != before
 
 
 @pytest.mark.exhaustive
@@ -172,7 +176,8 @@ def test_documented_commands_change_login_password(env: TenantEnvironment, manua
     manual.placeholders['"orders"'] = f'"{env.name}_reader"'
     manual.follow(*commands("Change a password"))
     ready = manifests.condition(env.settle("reader", kind=LOGINS), "Ready")
-    assert (ready["status"], password(env, "/reader") != before) == ("True", True)
+    assert ready["status"] == "True"
+    assert password(env, "/reader") != before
 
 
 def test_credential_ownership_metadata_is_restored(env: TenantEnvironment, manual: Manual) -> None:

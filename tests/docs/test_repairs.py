@@ -53,7 +53,8 @@ def server(
 @pytest.fixture
 def admin(server: PostgresServer) -> Iterator[Admin]:
     """An admin session with an empty registry; teardown drops it and the test's objects."""
-    endpoint, login = endpoint_of(server), server.admin
+    endpoint = endpoint_of(server)
+    login = server.admin
     servers = PostgresServers(ca_file=server.ca_file).bind(Deadline(60))
     with servers.administer(endpoint, Credentials(login.name, login.password)) as session:
         session.registry.create()
@@ -104,7 +105,8 @@ def test_removal_sql_drops_retained_database_role_and_row(
     _rename, look_up, remove = sql_blocks("Retained data without a Tenant")
     command_tags = ["SELECT 1", "SELECT 0", "DROP DATABASE", "DROP ROLE", "DELETE 1"]
     assert run(server, look_up + remove) == command_tags
-    assert (admin.tenants.rows.row(OLD), names(server)) == (None, set())
+    assert admin.tenants.rows.row(OLD) is None
+    assert names(server) == set()
 
 
 def test_cleanup_sql_keeps_managed_registry_row(server: PostgresServer, admin: Admin) -> None:
@@ -124,7 +126,8 @@ def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, adm
     admin.tenants.rows.insert_row(RETAINED)
     rename, _look_up, _remove = sql_blocks("Retained data without a Tenant")
     assert run(server, rename) == ["ALTER DATABASE", "ALTER ROLE", "DELETE 1"]
-    assert (admin.tenants.rows.row(OLD), names(server)) == (None, {"orders_2025"})
+    assert admin.tenants.rows.row(OLD) is None
+    assert names(server) == {"orders_2025"}
 
 
 def test_registry_query_returns_row(server: PostgresServer, admin: Admin) -> None:
@@ -146,7 +149,8 @@ def test_documented_admin_role_has_sufficient_privileges(server: PostgresServer)
         server.sql("DROP ROLE hooks_admin")
     spec = Spec(uid=INSTANCE, name="shared", endpoint=endpoint_of(server))
     verdict = privileges_sufficient(Facts(spec=spec, credentials=Credentials("", ""), server=info))
-    assert (info.superuser, type(verdict).__name__) == (False, "Met")
+    assert info.superuser is False
+    assert type(verdict).__name__ == "Met"
 
 
 def server_info(server: PostgresServer, login: Credentials) -> ServerInfo:

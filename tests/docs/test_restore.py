@@ -64,4 +64,5 @@ def test_restored_batch_does_not_run_again(tmp_path: Path, *, ended: bool) -> No
         restored = {"uid": "restored-from-a-backup", "annotations": notes}
         env.parents["load"] = merged(created, {"metadata": restored, "status": None})
         env.settle()
-        assert (env.runs, env.status()["taskId"]) == ([first], first)
+        assert env.runs == [first]
+        assert env.status()["taskId"] == first

@@ -61,7 +61,8 @@ def run_shell(home: Path, text: str) -> subprocess.CompletedProcess[str]:
 
 def kubectl_get(words: Sequence[str], _: str) -> str:
     """Respond to `kubectl get` with two Tenants, of which `orders` has an invalid spec."""
-    assert (words[0], "-o yaml" in " ".join(words)) == ("get", True), words
+    assert words[0] == "get", words
+    assert "-o yaml" in " ".join(words), words
     stuck = yaml.safe_load((ROOT / "samples" / "postgresqltenant-minimal.yaml").read_text())
     stuck["spec"]["loginRole"] = "pg_orders"
     other = yaml.safe_load((ROOT / "samples" / "postgresqltenant-full.yaml").read_text())
