@@ -76,7 +76,8 @@ def _router(namespace: str, port: int) -> Manifest:
 def submitted(operation: Operation, ingestion: Manifest) -> Manifest:
     """Create an ingestion, and return it once Druid has accepted it."""
     operation.administrator.apply(ingestion)
-    name, namespace = manifests.name(ingestion), manifests.namespace(ingestion)
+    name = manifests.name(ingestion)
+    namespace = manifests.namespace(ingestion)
     operation.administrator.kubectl(
         *("wait", f"druidin/{name}", "-n", namespace, "--timeout=60s"),
         "--for=condition=Submitted",

@@ -45,7 +45,8 @@ def running_init_sql(
     installation = InitSqlInstallation(
         managed, Administrator(ROOT, environment), control_plane, directory
     )
-    address, token = f"127.0.0.1:{free_port()}", secrets.token_urlsafe(16)
+    address = f"127.0.0.1:{free_port()}"
+    token = secrets.token_urlsafe(16)
     controller = _install(installation, address, token)
     with (
         _hooks_server(installation, address, token),

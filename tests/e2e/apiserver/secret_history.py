@@ -15,7 +15,8 @@ _LINE = '{.type} {.object.metadata.name} {.object.data.username} {.object.data.p
 @contextmanager
 def secret_history(admin, namespace):
     """Yield a dict that is filled afterwards: by name, each credential, and None for a deletion."""
-    marker, history = f"marker-{token_hex(4)}", defaultdict(list)
+    marker = f"marker-{token_hex(4)}"
+    history = defaultdict(list)
     log = admin.checkout / f"{marker}.log"
     watch = ["kubectl", "get", "secret", "-n", namespace, "--watch", "--output-watch-events"]
     with (

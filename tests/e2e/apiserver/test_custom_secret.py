@@ -32,7 +32,8 @@ def example_with(texts):
 
 
 def test_entries_are_escaped_never_evaluated_and_removed(shared):
-    name, installed = manifests.name(create_ready_tenant(shared)), shared.installation
+    name = manifests.name(create_ready_tenant(shared))
+    installed = shared.installation
     target = f"shared-{name}-postgresql"
     standard = shared.secret("team-a", target).keys()
     texts = {f"text{n}": text for n, text in enumerate(["{{ . }}", "{", *random_texts(40)])}
@@ -46,7 +47,8 @@ def test_entries_are_escaped_never_evaluated_and_removed(shared):
     shared.administrator.kubectl(*annotate, *map("=".join, annotations.items()))
     until(lambda: "connection" in shared.secret("team-a", target))
     shared.await_ready("pgtenant", name, "team-a")
-    secret, found = shared.secret("team-a", target), shared.get("secret", target, "team-a")
+    secret = shared.secret("team-a", target)
+    found = shared.get("secret", target, "team-a")
     assert {key: secret[key] for key in texts} == {k: f"{v}{{{name}}}" for k, v in texts.items()}
     assert texts.items() <= manifests.annotations(found).items()
     assert found["metadata"]["labels"]["app.kubernetes.io/part-of"] == "shop"
@@ -67,8 +69,10 @@ def test_entries_are_escaped_never_evaluated_and_removed(shared):
 
 
 def test_ca_placeholder_follows_the_controllers_ca(shared):
-    name, admin = manifests.name(create_ready_tenant(shared)), shared.administrator
-    target, keys = f"shared-{name}-postgresql", f"{PREFIX}secret-keys=root.crt: $(ca.crt)"
+    name = manifests.name(create_ready_tenant(shared))
+    admin = shared.administrator
+    target = f"shared-{name}-postgresql"
+    keys = f"{PREFIX}secret-keys=root.crt: $(ca.crt)"
     ca = shared.installation.postgres.ca_file.read_text()
     admin.kubectl("annotate", "pgtenant", name, "-n", "team-a", keys)
     until(lambda: shared.secret("team-a", target).get("root.crt") == ca)

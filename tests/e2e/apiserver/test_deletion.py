@@ -64,14 +64,16 @@ def test_instance_deletion_waits_for_tenants(shared: Operation) -> None:
     admin.kubectl("delete", "pginstance", "spare", "--wait=false")
     admin.kubectl("wait", "pginstance/spare", "--for=jsonpath={.status.phase}=Deleting")
     ready = manifests.condition(admin.get("pginstance", "spare"), "Ready")
-    assert (ready["reason"], ready["status"]) == ("Reconciling", "Unknown")
+    assert ready["reason"] == "Reconciling"
+    assert ready["status"] == "Unknown"
     assert f"team-a/{name}" in ready["message"]
     admin.kubectl("delete", "pgtenant", name, "-n", "team-a", "--timeout=60s")
     admin.kubectl("wait", "pginstance/spare", "--for=delete", "--timeout=90s")
 
 
 def test_accidentally_deleted_instance_can_be_restored(shared: Operation) -> None:
-    admin, spare = shared.administrator, manifests.name(tenant())
+    admin = shared.administrator
+    spare = manifests.name(tenant())
     instance = admin.get("pginstance", "shared")
     admin.apply({key: instance[key] for key in ("apiVersion", "kind", "spec")} | named(spare))
     shared.await_ready("pginstance", spare)
@@ -87,7 +89,9 @@ def test_accidentally_deleted_instance_can_be_restored(shared: Operation) -> Non
     message = manifests.condition(admin.get("pginstance", spare), "Ready")["message"]
     shared.follow(approve)
     ready = manifests.condition(shared.get(*place), "Ready")["status"]
-    assert (served, f"adopt pginstance/{spare}" in message, ready) == ("True", True, "True")
+    assert served == "True"
+    assert f"adopt pginstance/{spare}" in message
+    assert ready == "True"
 
 
 def named(name: str) -> Manifest:
@@ -97,7 +101,8 @@ def named(name: str) -> Manifest:
 def test_namespace_deletion_honors_deletion_policies(shared: Operation) -> None:
     admin = shared.administrator
     set_up_team(shared.installation, "leaving")
-    kept, dropped = tenant(), tenant(deletionPolicy="Delete")
+    kept = tenant()
+    dropped = tenant(deletionPolicy="Delete")
     for wanted in (kept, dropped):
         wanted["metadata"]["namespace"] = "leaving"
     admin.apply(kept, dropped)

@@ -20,13 +20,15 @@ def reasons(operation, found):
 
 def test_only_the_server_and_an_applied_adoption_write_events(shared):
     found = create_ready_tenant(shared, deletionPolicy="Delete")
-    name, admin = manifests.name(found), shared.administrator
+    name = manifests.name(found)
+    admin = shared.administrator
     until(lambda: reasons(shared, found))
     described = admin.kubectl("describe", "pgtenant", name, "-n", "team-a")
     shown = f"database-hooks Created database '{name}', owned by role '{name}'"
     assert shown in " ".join(described.split())
 
-    role, syncs = found["status"]["loginRole"], shared.syncs(name)
+    role = found["status"]["loginRole"]
+    syncs = shared.syncs(name)
     shared.installation.postgres.sql(f"ALTER ROLE {role} NOLOGIN")
     assert "NOLOGIN" in run_why("pgtenant", f"team-a/{name}", shared.pod.environment)[1]
     replayed = subprocess.run(
@@ -57,7 +59,8 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
 
 
 def test_warning_of_an_instance_is_in_namespace_default(shared):
-    admin, name = shared.administrator, manifests.name(tenant())
+    admin = shared.administrator
+    name = manifests.name(tenant())
     spec = shared.get("pginstance", "shared")["spec"]
     wanted = {"apiVersion": API, "kind": "PostgreSQLInstance", "metadata": {"name": name}}
     admin.apply(wanted | {"spec": spec})
@@ -68,16 +71,15 @@ def test_warning_of_an_instance_is_in_namespace_default(shared):
     reason = manifests.condition(shared.get("pginstance", name), "Ready")["reason"]
     selector = f"involvedObject.name={name},source=database-hooks"
     (event,) = admin.get("events", "-n", "default", "--field-selector", selector)["items"]
-    assert (event["type"], event["message"]) == (
-        "Warning",
-        f"Ready became False with the reason {reason}",
-    )
+    assert event["type"] == "Warning"
+    assert event["message"] == f"Ready became False with the reason {reason}"
     assert event["message"] in admin.kubectl("describe", "pginstance", name)
     admin.kubectl("delete", "pginstance", name)
 
 
 def test_missing_permission_is_only_logged(shared):
-    admin, wanted = shared.administrator, tenant(deletionPolicy="Delete")
+    admin = shared.administrator
+    wanted = tenant(deletionPolicy="Delete")
     name = manifests.name(wanted)
     with revoked(shared, Permission("clusterrole/database-hooks-events", "create", "events")):
         admin.apply(wanted)

@@ -51,7 +51,8 @@ def test_sample_passes_server_dry_run(operation: Operation, name: str) -> None:
 def test_sample_becomes_ready_and_is_deleted(
     operation: Operation, server: DruidServer, kind: str
 ) -> None:
-    admin, wanted = operation.administrator, sample(kind)
+    admin = operation.administrator
+    wanted = sample(kind)
     name = manifests.name(wanted)
     before = len(server.submissions)
     admin.apply(wanted)
@@ -79,8 +80,10 @@ def test_idle_ingestion_causes_no_status_writes(operation: Operation) -> None:
             operation.trigger_sync(*named)
         return operation.get(*named)["status"]
 
-    before, writes = rest(), operation.status_writes()
-    assert (rest(), operation.status_writes()) == (before, writes)
+    before = rest()
+    writes = operation.status_writes()
+    assert rest() == before
+    assert operation.status_writes() == writes
 
 
 @pytest.mark.usefixtures("server")

@@ -144,7 +144,8 @@ def test_job_blocked_by_quota_reports_waiting_for_pod(env: InitSqlInstallation) 
     until(lambda: any("exceeded quota" in event["message"] for event in env.events("Job")))
     env.resync_twice("kudu")
     expected = "Reconciling: waiting for the Pod of the init SQL Job"
-    assert (env.state("kudu"), env.created("kudu", "pods")) == (expected, [])
+    assert env.state("kudu") == expected
+    assert env.created("kudu", "pods") == []
     env.admin.kubectl("delete", "resourcequota", "no-more-pods", "-n", TEAM)
     env.report_exit(env.attempt("kudu"), APPLIED)
     becomes_applied(env, "kudu")

@@ -93,7 +93,8 @@ def suggested_command(user: User) -> str:
 def test_operator_crd_is_not_replaced_or_deleted(user: User) -> None:
     before = user.sees(CRD)["spec"], user.sees("postgrescluster/hippo")
     succeeded, output = user.run(suggested_command(user))
-    assert (succeeded, "AlreadyExists" in output) == (False, True)
+    assert succeeded is False
+    assert "AlreadyExists" in output
     assert not user.run("kubectl delete -k crds/init-sql")[0]
     assert (user.sees(CRD)["spec"], user.sees("postgrescluster/hippo")) == before
 

@@ -93,8 +93,10 @@ def test_idle_tenant_causes_no_status_writes(shared: Operation) -> None:
                 shared.trigger_sync(*named)
         return [shared.get(*named)["status"] for named in objects]
 
-    before, writes = resync(), shared.status_writes()
-    assert (resync(), shared.status_writes()) == (before, writes)
+    before = resync()
+    writes = shared.status_writes()
+    assert resync() == before
+    assert shared.status_writes() == writes
 
 
 def test_field_selector_filters_tenants_by_instance(shared: Operation) -> None:

@@ -52,9 +52,11 @@ def in_use(shared: Operation) -> Manifest:
 
 
 def test_login_is_created_updated_and_deleted(shared: Operation) -> None:
-    admin, tenant = shared.administrator, create_ready_tenant(shared)
+    admin = shared.administrator
+    tenant = create_ready_tenant(shared)
     wanted = login(tenant)
-    name, database = manifests.name(wanted), manifests.name(tenant)
+    name = manifests.name(wanted)
+    database = manifests.name(tenant)
     admin.apply(wanted)
     found = shared.await_ready("pglogin", name, "team-a")
     assert log_in(shared, found) == (f"{database}_{database}_reader", database)
@@ -83,8 +85,10 @@ def test_idle_login_causes_no_status_writes(shared: Operation, in_use: Manifest)
         found: Manifest = shared.get(*named)["status"]
         return found
 
-    before, writes = rest(), shared.status_writes()
-    assert (rest(), shared.status_writes()) == (before, writes)
+    before = rest()
+    writes = shared.status_writes()
+    assert rest() == before
+    assert shared.status_writes() == writes
 
 
 def test_login_created_before_its_tenant_becomes_ready(shared: Operation) -> None:
@@ -122,7 +126,8 @@ def test_ready_login_rejects_immutable_field_changes(
 
 
 def test_grants_are_validated_and_applied(shared: Operation) -> None:
-    tenant, grants = create_ready_tenant(shared), [{"schema": "public", "tables": ['É "1"']}]
+    tenant = create_ready_tenant(shared)
+    grants = [{"schema": "public", "tables": ['É "1"']}]
     for spec, message in (
         ({"access": "Custom"}, UNPAIRED),
         ({"grants": grants}, UNPAIRED),
@@ -161,7 +166,8 @@ def test_all_tables_is_never_null_but_allows_a_list_without_names(shared: Operat
 
 
 APPLY, CREATE = "kubectl apply -f $FILE", "kubectl create -f $FILE"
-KUSTOMIZE, SERVER_SIDE = "kubectl apply -k $DIR", f"{APPLY} --server-side"
+KUSTOMIZE = "kubectl apply -k $DIR"
+SERVER_SIDE = f"{APPLY} --server-side"
 HELM = "$HELM upgrade --install $NAME $DIR -n team-a"
 HELM_CLIENT_SIDE = f"{HELM} --server-side=false"
 NULL, LISTED, WHOLE = "a null, with a warning", "a list", "the whole schema"

@@ -51,7 +51,9 @@ ANYTHING = {
 @pytest.fixture
 def kubeconfig(tmp_path: Path) -> Iterator[str]:
     """Run the example on a real API server, and return the KUBECONFIG that is printed."""
-    port, hook, log = free_port(), tmp_path / "hook.py", tmp_path / "log"
+    port = free_port()
+    hook = tmp_path / "hook.py"
+    log = tmp_path / "log"
     hook.write_text((EXAMPLE / "hook.py").read_text().replace("8080", str(port)))
     reached = ["--hook", f"http://127.0.0.1:{port}", "--start", f"{PYTHON} {hook}"]
     running = Process(
@@ -93,8 +95,10 @@ def test_exported_cluster_objects_pass_check(
     take, *_ = commands("From a stuck object to the reason")
     shared.administrator.run_shell(take)
     stuck = shared.administrator.checkout / "stuck.yaml"
-    code, output = main(["check", str(ROOT / "crds"), str(stuck)]), capsys.readouterr().out
-    assert (code, "PostgreSQLInstance" in stuck.read_text()) == (0, True), output
+    code = main(["check", str(ROOT / "crds"), str(stuck)])
+    output = capsys.readouterr().out
+    assert code == 0, output
+    assert "PostgreSQLInstance" in stuck.read_text(), output
 
 
 def rounded(found: dict[str, object]) -> dict[str, object]:

@@ -8,17 +8,14 @@ from tests.support.server.process import until
 
 
 def test_refused_password_does_not_reach_the_secret(shared):
-    tenant, installed, kubectl = (
-        create_ready_tenant(shared),
-        shared.installation,
-        shared.administrator.kubectl,
-    )
+    tenant = create_ready_tenant(shared)
+    installed = shared.installation
+    kubectl = shared.administrator.kubectl
     name = manifests.name(tenant)
-    target, path = f"shared-{name}-postgresql", f"{BASE_PATH}/team-a/{name}"
-    kv, before = (
-        installed.openbao.client(installed.openbao.root_token).secrets.kv.v2,
-        shared.secret("team-a", target),
-    )
+    target = f"shared-{name}-postgresql"
+    path = f"{BASE_PATH}/team-a/{name}"
+    kv = installed.openbao.client(installed.openbao.root_token).secrets.kv.v2
+    before = shared.secret("team-a", target)
 
     def store(password):
         kv.create_or_update_secret(

@@ -72,7 +72,8 @@ def orders(shared):
 
 
 def test_commands_run_in_the_pod_with_their_exit_codes(shared, orders):
-    hooks, name = shared.administrator.hooks, manifests.name(orders[0])
+    hooks = shared.administrator.hooks
+    name = manifests.name(orders[0])
     listed = json.loads(hooks("list", "shared", "-o", "json").stdout)
     assert f"team-a/{name}" in [each["tenant"] for each in listed["databases"]]
     assert "ok LoginWorks" in hooks("-n", "team-a", "why", f"pgtenant/{name}").stdout
@@ -89,12 +90,15 @@ def test_why_runs_locally_for_a_team(shared, team, orders):
     for options in (team, (*team, f"--controller-namespace={NAMESPACE}")):
         result = shared.administrator.hooks("why", "pgtenant", name, *options)
         assert result.stdout.startswith(f"PostgreSQLTenant team-a/{name} is Ready"), result.stderr
-        assert (result.returncode, "sees less" in result.stderr) == (0, True)
+        assert result.returncode == 0
+        assert "sees less" in result.stderr
 
 
 def test_import_reads_the_password_from_stdin(shared):
-    wanted, password = tenant(), token_hex(12)
-    name, postgres = manifests.name(wanted), shared.installation.postgres
+    wanted = tenant()
+    password = token_hex(12)
+    name = manifests.name(wanted)
+    postgres = shared.installation.postgres
     for statement in (
         f"CREATE ROLE {name} LOGIN PASSWORD '{password}'",
         f"GRANT {name} TO CURRENT_USER",
@@ -118,7 +122,8 @@ def test_sync_returns_when_recreated_table_is_readable(shared, team, orders):
 
     sql(shared, owner, "DROP TABLE orders")
     code, printed = sync()
-    assert (code, printed.split(": ")[1]) == (1, "Ready, but MissingPrivileges")
+    assert code == 1
+    assert printed.split(": ")[1] == "Ready, but MissingPrivileges"
     postgres = shared.installation.postgres
     waiting = (
         "SELECT 1 FROM pg_locks WHERE relation = 'tenant_registry.login'::regclass AND NOT granted"
@@ -147,7 +152,8 @@ def requested(operation, name):
 
 
 def test_sync_reports_objects_that_are_not_ready_or_missing(shared, orders):
-    admin, namespace = shared.administrator, f"t{token_hex(4)}"
+    admin = shared.administrator
+    namespace = f"t{token_hex(4)}"
     admin.kubectl("create", "namespace", namespace)
     assert "has no PostgreSQLTenant" in admin.hooks("sync", "--all", "-n", namespace).stderr
     assert "there is no pgtenant/a" in admin.hooks("sync", "pgtenant/a", "-n", namespace).stderr
@@ -156,22 +162,22 @@ def test_sync_reports_objects_that_are_not_ready_or_missing(shared, orders):
     admin.apply(wanted, login(wanted))
     code, printed = outcome(admin.hooks("sync", "--all", "-n", namespace))
     name = f"{namespace}/{manifests.name(wanted)}"
-    assert (code, [line.split(": ")[:2] for line in printed.splitlines()]) == (
-        1,
-        [
-            [f"pgtenant {name}", "Conflict"],
-            [f"pglogin {name}-reader", "waits for its Tenant"],
-            ["0 of 2 objects are Ready."],
-        ],
-    )
+    assert code == 1
+    assert [line.split(": ")[:2] for line in printed.splitlines()] == [
+        [f"pgtenant {name}", "Conflict"],
+        [f"pglogin {name}-reader", "waits for its Tenant"],
+        ["0 of 2 objects are Ready."],
+    ]
     assert outcome(admin.hooks("sync", "pginstance/shared")) == (0, "pginstance shared: Ready\n")
     admin.kubectl("delete", "pglogin,pgtenant", "--all", "-n", namespace)
 
 
 def test_sync_names_an_older_crd(shared, team, orders):
-    admin, words = shared.administrator, ("sync", f"pglogin/{manifests.name(orders[1])}", *team)
+    admin = shared.administrator
+    words = ("sync", f"pglogin/{manifests.name(orders[1])}", *team)
     status = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties"
-    field, other = f"{status}/lastHandledSyncRequest", f"{status}/other"
+    field = f"{status}/lastHandledSyncRequest"
+    other = f"{status}/other"
 
     def move(source, path):
         patch = json.dumps([{"op": "move", "from": source, "path": path}])
@@ -184,7 +190,8 @@ def test_sync_names_an_older_crd(shared, team, orders):
         result = admin.hooks(*words)
     finally:
         move(other, field)
-    assert (result.returncode, "CRD of PostgreSQLLogin is too old" in result.stderr) == (1, True)
+    assert result.returncode == 1
+    assert "CRD of PostgreSQLLogin is too old" in result.stderr
 
 
 class Restored:
@@ -228,8 +235,10 @@ class Restored:
 
 def test_adopt_hands_over_only_what_needs_no_further_step(shared):
     restored = Restored(shared, 1, with_login=True)
-    admin, before = shared.administrator, restored.uids("externalsecret")
-    (owner,), (reader,) = restored.objects("pgtenant"), restored.objects("pglogin")
+    admin = shared.administrator
+    before = restored.uids("externalsecret")
+    (owner,) = restored.objects("pgtenant")
+    (reader,) = restored.objects("pglogin")
     names = [f"{restored.name}/{manifests.name(each)}" for each in (owner, reader)]
 
     dry_run = admin.hooks("adopt", restored.name)
@@ -237,23 +246,23 @@ def test_adopt_hands_over_only_what_needs_no_further_step(shared):
     assert restored.uids("externalsecret") == before
 
     code, printed = outcome(admin.hooks("adopt", restored.name, "--apply", "retained"))
-    assert (code, printed.splitlines()[-3:]) == (
-        1,
-        [
-            f"pgtenant {names[0]}: Ready",
-            f"pglogin {names[1]}: not adopted: --apply lacks lost",
-            "1 of 2 objects are Ready.",
-        ],
-    )
+    assert code == 1
+    assert printed.splitlines()[-3:] == [
+        f"pgtenant {names[0]}: Ready",
+        f"pglogin {names[1]}: not adopted: --apply lacks lost",
+        "1 of 2 objects are Ready.",
+    ]
     kept = dict(restored.uids("externalsecret").items() & before.items())
     assert list(kept) == [f"{manifests.name(reader)}-login"]
 
     with scaled_to_zero(shared):
         result = admin.hooks("adopt", restored.name, "--apply", "lost")
-    assert (result.returncode, "external-secrets --replicas=1" in result.stderr) == (1, True)
+    assert result.returncode == 1
+    assert "external-secrets --replicas=1" in result.stderr
 
     code, printed = outcome(admin.hooks("adopt", restored.name, "--apply", "lost"))
-    assert (code, printed.splitlines()[-1]) == (0, "2 of 2 objects are Ready.")
+    assert code == 0
+    assert printed.splitlines()[-1] == "2 of 2 objects are Ready."
     assert restored.uids("secret") == restored.secrets
     assert log_in(shared, restored.objects("pglogin")[0])[1] == manifests.name(owner)
     restored.delete()
@@ -279,7 +288,8 @@ def test_external_secret_with_another_uid_is_not_deleted(shared, orders, monkeyp
         monkeypatch.setenv(variable, shared.administrator.environment[variable])
     external_secrets.orphan(Kubectl(), Reference("ExternalSecret", "team-a", name, "another"))
     after = shared.get("externalsecret", name, "team-a")
-    assert (manifests.uid(after), manifests.deleting(after)) == (before, False)
+    assert manifests.uid(after) == before
+    assert manifests.deleting(after) is False
 
 
 def paused_values(admin):
@@ -289,7 +299,8 @@ def paused_values(admin):
 
 
 def sync_during_deletion(operation):
-    admin, wanted = operation.administrator, tenant()
+    admin = operation.administrator
+    wanted = tenant()
     named = (f"pgtenant/{manifests.name(wanted)}", "-n", "team-a")
     admin.apply(wanted)
     with ThreadPoolExecutor() as pool:
@@ -301,7 +312,8 @@ def sync_during_deletion(operation):
 
 
 def test_pause_holds_objects_until_resume(shared, team, orders):
-    admin, name = shared.administrator, manifests.name(orders[0])
+    admin = shared.administrator
+    name = manifests.name(orders[0])
     with shared.rollouts():
         try:
             assert 'PAUSED: "true"' in admin.kubectl("hooks", "pause")
@@ -311,15 +323,18 @@ def test_pause_holds_objects_until_resume(shared, team, orders):
             code, printed = outcome(
                 admin.hooks("sync", f"tenant/{name}", "-nteam-a", "--timeout=1s")
             )
-            assert (code, "controller is paused" in printed) == (1, True)
+            assert code == 1
+            assert "controller is paused" in printed
             result = admin.hooks("why", f"pgtenant/{name}", "-n", "team-a", *team)
             assert "may be paused or stopped" in " ".join(result.stdout.split())
             result = admin.hooks("adopt", f"team-a/{name}", "--apply=retained")
-            assert (result.returncode, "run kubectl hooks resume" in result.stderr) == (1, True)
+            assert result.returncode == 1
+            assert "run kubectl hooks resume" in result.stderr
             assert sync_during_deletion(shared) in ("deleted", "being deleted")
         finally:
             resumed = admin.kubectl("hooks", "resume")
-    assert (resumed, paused_values(admin)) == ("The controller is not paused.\n", [None, None])
+    assert resumed == "The controller is not paused.\n"
+    assert paused_values(admin) == [None, None]
     admin.kubectl("hooks", "sync", f"pgtenant/{name}", "-n", "team-a")
 
 
@@ -338,7 +353,8 @@ def pod_with(operation, **variables):
 def test_resume_fails_if_the_setting_comes_from_elsewhere(shared):
     with shared.rollouts(), pod_with(shared, PAUSED="true"):
         result = shared.administrator.hooks("resume")
-    assert (result.returncode, "from a ConfigMap or Secret" in result.stderr) == (1, True)
+    assert result.returncode == 1
+    assert "from a ConfigMap or Secret" in result.stderr
 
 
 def test_older_controller_is_named_and_left_unchanged(shared, tmp_path):
@@ -353,7 +369,8 @@ def test_older_controller_is_named_and_left_unchanged(shared, tmp_path):
 
 def test_interrupted_adoption_ends_with_all_ready(shared):
     count = int(os.environ.get("ADOPTED_TENANTS", "3"))  # noqa: TID251  a setting of the test suite
-    restored, admin = Restored(shared, count), shared.administrator
+    restored = Restored(shared, count)
+    admin = shared.administrator
     command = ["kubectl", "hooks", "adopt", restored.name, "--apply=retained"]
     before = restored.uids("externalsecret").items()
     options = {"env": admin.environment, "stdout": subprocess.DEVNULL}
@@ -362,6 +379,7 @@ def test_interrupted_adoption_ends_with_all_ready(shared):
         first.send_signal(signal.SIGKILL)
     result = subprocess.run(command, env=admin.environment, capture_output=True, check=False)
     assert result.stdout.decode().endswith(f"{count} of {count} objects are Ready.\n"), result
-    assert (result.returncode, restored.count_ready()) == (0, count)
+    assert result.returncode == 0
+    assert restored.count_ready() == count
     assert restored.uids("secret") == restored.secrets
     restored.delete()

@@ -24,7 +24,8 @@ def orders(shared):
 @pytest.fixture(scope="module")
 def team(shared):
     """A namespace that MEMBER may edit, with objects whose Instance or Tenant is missing."""
-    admin, name = shared.administrator, f"t{token_hex(4)}"
+    admin = shared.administrator
+    name = f"t{token_hex(4)}"
     admin.kubectl("create", "namespace", name)
     admin.kubectl(
         "create", "rolebinding", "edit", "-n", name, "--clusterrole=edit", "--group=developers"
@@ -39,7 +40,8 @@ def team(shared):
 @pytest.fixture(scope="module")
 def stopped(shared, tmp_path_factory):
     """An administrator with the real `kubectl exec`, and the namespace of a second Deployment."""
-    installation, name = shared.installation, f"t{token_hex(4)}"
+    installation = shared.installation
+    name = f"t{token_hex(4)}"
     servers = installation.control_plane, installation.openbao
     admin = administrator(tmp_path_factory.mktemp("stopped"), *servers, has_node=True)
     admin.kubectl("create", "namespace", name)
@@ -62,7 +64,8 @@ def stopped(shared, tmp_path_factory):
 )
 def test_why_gives_the_cause_of_a_stopped_controller(stopped, orders, status, cause):
     admin, namespace = stopped
-    here, replicas = ("-n", namespace), 1 if status else 0
+    here = ("-n", namespace)
+    replicas = 1 if status else 0
     admin.kubectl("scale", "deployment", NAMESPACE, *here, f"--replicas={replicas}")
     until(lambda: len(admin.get("pods", *here)["items"]) == replicas)
     for pod in admin.kubectl("get", "pods", *here, "-o", "name").split():
@@ -71,7 +74,8 @@ def test_why_gives_the_cause_of_a_stopped_controller(stopped, orders, status, ca
     options = ("-n", "team-a", f"--controller-namespace={namespace}")
     result = admin.hooks("why", f"pgtenant/{orders}", *options)
     first, _, heading, *_ = result.stdout.splitlines()
-    assert (result.returncode, cause in first) == (1, True), result
+    assert result.returncode == 1, result
+    assert cause in first, result
     assert heading.startswith(f"PostgreSQLTenant team-a/{orders} is Ready")
     assert [line.split(",")[0] for line in result.stderr.splitlines()] == [
         "hooks: the controller has no running Pod"
@@ -89,7 +93,8 @@ def test_team_gets_a_result_for_missing_dependencies(shared, team):
     names = admin.kubectl("get", "pgtenant,pglogin", "-o", "name", *options)
     result = admin.hooks("sync", names, *options)
     reasons = [line.split(": ")[1] for line in result.stdout.splitlines()[:-1]]
-    assert (result.returncode, reasons) == (1, ["InstanceNotReady", "TenantNotReady"])
+    assert result.returncode == 1
+    assert reasons == ["InstanceNotReady", "TenantNotReady"]
     result = admin.hooks("why", *options)
     assert [line.split(": ")[:2] for line in result.stdout.splitlines()] == [
         ["pgtenant/lost", "InstanceNotReady"],
@@ -100,17 +105,20 @@ def test_team_gets_a_result_for_missing_dependencies(shared, team):
     installed = admin.kubectl("get", "crd", "-o", "name")
     left_out = ["hooks: PostgresCluster"] if "/postgresclusters." in installed else []
     notes = [line.partition(" is left out: ")[0] for line in result.stderr.splitlines()]
-    assert (result.returncode, notes) == (1, left_out)
+    assert result.returncode == 1
+    assert notes == left_out
 
 
 def test_impersonation_applies_to_every_request(shared, team, orders):
     hooks = shared.administrator.hooks
     own = hooks(*MEMBER, "why", "pgtenant/lost", "-n", team)
-    assert (own.returncode, "sees less" in own.stderr) == (1, True)
+    assert own.returncode == 1
+    assert "sees less" in own.stderr
     assert own.stdout.startswith(f"PostgreSQLTenant {team}/lost is not Ready")
     for words in (("why", f"pgtenant/{orders}"), ("why",), ("sync", "--all")):
         other = hooks(*words, "-n", "team-a", *MEMBER)
-        assert (other.returncode > 0, other.stdout) == (True, ""), other
+        assert other.returncode > 0, other
+        assert other.stdout == "", other
     assert hooks("list", f"--controller-namespace={NAMESPACE}", *MEMBER).returncode == 1
     script = hooks("onboard", "--as=root", "--as-group=system:masters").stdout
     assert script.startswith("kubectl() { command kubectl --as=root --as-group=system:masters ")
@@ -120,7 +128,9 @@ def test_name_that_the_pod_does_not_find_is_an_error(shared):
     for command in ("why", "list"):
         result = shared.administrator.hooks(command, "pginstance/typo")
         (line,) = result.stderr.splitlines()
-        assert (result.returncode > 0, result.stdout, "typo" in line) == (True, "", True)
+        assert result.returncode > 0
+        assert result.stdout == ""
+        assert "typo" in line
 
 
 def test_version_includes_the_controller(shared):

@@ -149,7 +149,8 @@ def test_adopt_requires_permission_to_list_instances(narrow: Operation) -> None:
     found = create_ready_tenant(narrow)
     with revoked(narrow, LIST_INSTANCES):
         code, output = run_adopt(narrow, found)
-    assert (code, f"no RBAC permission to list {INSTANCES}" in output) == (1, True)
+    assert code == 1
+    assert f"no RBAC permission to list {INSTANCES}" in output
 
 
 def test_ingestion_requires_permission_to_read_its_secret(narrow: Operation) -> None:
@@ -204,7 +205,8 @@ def instance(operation: Operation) -> Manifest:
 
 def await_reason(operation: Operation, wanted: Manifest, words: str) -> None:
     """Wait until an object is not Ready for this reason."""
-    kind, name = wanted["kind"], manifests.name(wanted)
+    kind = wanted["kind"]
+    name = manifests.name(wanted)
     namespace = manifests.namespace(wanted) or "default"
     until(
         lambda: (

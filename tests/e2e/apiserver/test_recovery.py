@@ -33,10 +33,13 @@ class Clusters:
     """`blue` is simulated and has provisioned everything; `green` has a real API server."""
 
     def __init__(self, blue, green):
-        self.blue, self.green, self.instance = blue, green, f"i{blue.name}"
+        self.blue = blue
+        self.green = green
+        self.instance = f"i{blue.name}"
         blue.make_instance(name=self.instance)
         self.drill = Drill(blue, self.instance)
-        self.admin, self.selector = green.administrator, f"-l drill={blue.name}"
+        self.admin = green.administrator
+        self.selector = f"-l drill={blue.name}"
         self._is_stopped, self._last_approval = False, ""
         self.in_blue = Manual(blue, blue.directory, {"shared": self.instance}).follow
 
@@ -54,9 +57,11 @@ class Clusters:
         expected = r"Waiting for|Replacing|hooks: pg\w+ team-a/x-"
         errors = [each for each in result.stderr.splitlines() if not re.match(expected, each)]
         if self._is_stopped and "--apply" in block:
-            assert (result.returncode, ["--replicas=1" in e for e in errors]) == (1, [True]), result
+            assert result.returncode == 1, result
+            assert ["--replicas=1" in e for e in errors] == [True], result
         else:
-            assert (result.returncode, errors) == (0, []), result
+            assert result.returncode == 0, result
+            assert errors == [], result
         return result.stdout
 
     def _scale_external_secrets(self, command):
@@ -78,7 +83,8 @@ class Clusters:
     @contextmanager
     def invalid_objects(self):
         """Yield the manifests of objects that cannot be provisioned, and delete them afterwards."""
-        tenant, typo = self.drill.databases[0], {f"{PREFIX}rotate-every": "soon"}
+        tenant = self.drill.databases[0]
+        typo = {f"{PREFIX}rotate-every": "soon"}
         invalid = [
             {"apiVersion": GROUP, "kind": kind.kind, "spec": spec}
             | {"metadata": {"name": name, "namespace": NAMESPACE, "annotations": annotations}}
@@ -175,7 +181,8 @@ def two_clusters(operation, authority, directory):
 @pytest.fixture(scope="module")
 def clusters(operation, authority, tmp_path_factory):
     """Objects in the real cluster, which each test damages and recovers."""
-    admin, directory = operation.administrator, tmp_path_factory.mktemp("recovery")
+    admin = operation.administrator
+    directory = tmp_path_factory.mktemp("recovery")
     admin.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": ESO}})
     admin.kubectl("create", "deployment", ESO, "-n", ESO, "--image=none")
     with operation.rollouts(), two_clusters(operation, authority, directory) as clusters:
@@ -205,8 +212,10 @@ def test_lost_cluster_is_rebuilt_and_runs_no_batch_again(clusters):
                 {"Apply your manifests": lambda: admin.apply(*in_git, *invalid)},
             )
 
-        assert (listed_steps(printed), skipped(printed)) == (STEPS, INVALID)
-        assert (green.await_ready(*place)["status"]["taskId"], len(druid.submissions)) == (task, 1)
+        assert listed_steps(printed) == STEPS
+        assert skipped(printed) == INVALID
+        assert green.await_ready(*place)["status"]["taskId"] == task
+        assert len(druid.submissions) == 1
         admin.kubectl("delete", "druidin", "--all", "-n", namespace)
 
 
@@ -257,14 +266,16 @@ def test_restored_vault_is_refilled_from_the_secrets(clusters, is_refresh_pendin
 
     checked = re.findall(rf"^team-a +\S*{clusters.blue.name}\S* +(.*)", "".join(printed), re.M)
     assert [each.split() for each in checked] == [["OnChange", "True"]] * 4
-    assert (listed_steps(printed), skipped(printed)) == (["refill"] * 4, INVALID)
+    assert listed_steps(printed) == ["refill"] * 4
+    assert skipped(printed) == INVALID
 
 
 def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
     blue = clusters.blue
     with clusters.drill.undisturbed():
         reason, message = blue.settled_status()
-        assert (reason, message.partition(" --apply ")[2]) == ("Conflict", "retained,instance")
+        assert reason == "Conflict"
+        assert message.partition(" --apply ")[2] == "retained,instance"
         assert "is now registered for another Tenant of this name" in message
         clusters.in_blue(*commands("Blue/green and back"))
         assert blue.cluster.list(TENANTS) + blue.cluster.list(LOGINS) == []
@@ -282,8 +293,10 @@ class Team:
     """A namespace with a `Retain` Tenant, a `Delete` Tenant, and a login of the first."""
 
     def __init__(self, operation):
-        self.operation, self.name = operation, f"t{uuid.uuid4().hex[:10]}"
-        kept, dropped = f"{self.name}kept", f"{self.name}dropped"
+        self.operation = operation
+        self.name = f"t{uuid.uuid4().hex[:10]}"
+        kept = f"{self.name}kept"
+        dropped = f"{self.name}dropped"
         self.secrets = f"shared-{kept}-postgresql", f"shared-{dropped}-postgresql", "reader-login"
         set_up_team(operation.installation, self.name)
         self._create(TENANTS, kept, instanceRef="shared", deletionPolicy="Retain")
@@ -298,7 +311,8 @@ class Team:
 
     def sql(self, secret, statement):
         held = self.operation.secret(self.name, secret)
-        login, server = Credentials(held["username"], held["password"]), self.operation.installation
+        login = Credentials(held["username"], held["password"])
+        server = self.operation.installation
         return server.postgres.sql(statement, database=held["database"], login=login)
 
     def delete(self, kinds):
@@ -320,7 +334,8 @@ def test_deleted_namespace_is_restored(shared):
         kubectl("wait", "pgtenant", "--all", "-n", team.name, conflict, "--timeout=60s")
         assert team.sql(owner, "TABLE orders") == [(1,)]
 
-    team, kubectl = Team(shared), shared.administrator.kubectl
+    team = Team(shared)
+    kubectl = shared.administrator.kubectl
     owner, dropped, reader = team.secrets
     team.sql(owner, "CREATE TABLE orders AS SELECT 1")
     backup = team.delete("secret,configmap,serviceaccount,secretstore,pgtenant,pglogin")

@@ -76,14 +76,13 @@ def collected(operation: Operation, *tenants: Manifest) -> None:
 
 
 def test_documented_uninstall_leaves_no_objects(cleared: Installation) -> None:
-    before, admin = everything(cleared), cleared.administrator
+    before = everything(cleared)
+    admin = cleared.administrator
     install(cleared)
     with run_installation(cleared) as operation:
         with_an_instance(operation)
-        kept, dropped = (
-            create_ready_tenant(operation),
-            create_ready_tenant(operation, deletionPolicy="Delete"),
-        )
+        kept = create_ready_tenant(operation)
+        dropped = create_ready_tenant(operation, deletionPolicy="Delete")
         inspect = commands("Uninstall")[0]
         shown = [line.split() for line in admin.run_shell(inspect).splitlines()]
         assert sorted(shown[1:]) == sorted(
@@ -101,7 +100,8 @@ def test_documented_uninstall_leaves_no_objects(cleared: Installation) -> None:
 
 
 def test_finalizer_removal_completes_out_of_order_uninstall(cleared: Installation) -> None:
-    before, admin = everything(cleared), cleared.administrator
+    before = everything(cleared)
+    admin = cleared.administrator
     install(cleared)
     with run_installation(cleared) as operation:
         with_an_instance(operation)

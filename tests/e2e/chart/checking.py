@@ -35,7 +35,8 @@ def deploy(  # noqa: PLR0913
 ):
     """Apply the Deployment of a dependency, by default as advised and under its own name."""
     advised_tag, advised = DEPENDENCIES[name]
-    labels, image = {"app.kubernetes.io/name": name}, f"registry.example:5000/{name}"
+    labels = {"app.kubernetes.io/name": name}
+    image = f"registry.example:5000/{name}"
     container = {"name": "main", "image": f"{image}:{tag or advised_tag}"}
     container["args"] = advised if args is None else args
     labels["instance"] = title = title or name
@@ -57,7 +58,8 @@ def check(admin, *options):
     ended = admin.hooks("check", "-o", "json", *options)
     document = json.loads(ended.stdout)
     has_failed = any(each["state"] == "failed" for each in document["checks"])
-    assert (ended.returncode, ended.stderr) == (int(has_failed), "")
+    assert ended.returncode == int(has_failed)
+    assert ended.stderr == ""
     titled = {f"{each['name']} {each['subject']}".strip(): each for each in document["checks"]}
     return titled, document["next"]
 

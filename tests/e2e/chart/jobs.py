@@ -9,8 +9,10 @@ from hooks.shared import manifests
 
 def run_job(operation, pod, directory):
     """Run a Pod's PostgreSQL client with its one Secret, which must succeed, and report that."""
-    (container,), (volume,) = pod["spec"]["containers"], _secret_volumes(pod)
-    namespace, programs = manifests.namespace(pod), operation.installation.postgres.programs
+    (container,) = pod["spec"]["containers"]
+    (volume,) = _secret_volumes(pod)
+    namespace = manifests.namespace(pod)
+    programs = operation.installation.postgres.programs
     for key, value in operation.secret(namespace, volume["secret"]["secretName"]).items():
         (directory / key).write_text(value)
     (mount,) = (each for each in container["volumeMounts"] if each["name"] == volume["name"])

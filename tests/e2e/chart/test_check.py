@@ -57,7 +57,8 @@ def prepared(control_plane, postgres, openbao, tmp_path_factory):
     """Install the prerequisites. Yields the installation, and what each step's check found."""
     directory = tmp_path_factory.mktemp("check")
     admin = administrator(directory, control_plane, openbao, "helm")
-    address, seen = f"127.0.0.1:{free_port()}", {"empty": check(admin)}
+    address = f"127.0.0.1:{free_port()}"
+    seen = {"empty": check(admin)}
     installation = Installation(directory, control_plane, admin, postgres, openbao, address)
     supply_platform(installation)
     with kubelet.running(installation, None, "platform"):
@@ -106,16 +107,16 @@ def problems(kubectl, dependency, store_kind="ClusterSecretStore"):
 
 def test_each_step_of_an_installation_names_the_next(first_hour):
     (empty, retry), (ready, missing), (installed, _), (fixed, provision) = first_hour[1].values()
-    assert (named(empty, "passed"), named(empty, "failed")) == (
-        ["Kubernetes"],
-        ["Metacontroller", "ExternalSecrets"],
-    )
+    assert named(empty, "passed") == ["Kubernetes"]
+    assert named(empty, "failed") == ["Metacontroller", "ExternalSecrets"]
     assert retry == "fix the failures, and run this command again"
-    assert (named(ready, "passed"), len(ready)) == (list(ready), 11)
+    assert named(ready, "passed") == list(ready)
+    assert len(ready) == 11
     assert missing.startswith("install the controller")
     assert named(installed, "failed") == ["NetworkPolicy", "VaultLogin"]
     # No External Secrets runs, which would validate the store, and there is no object to sync.
-    assert (fixed.keys() - named(fixed, "passed"), len(fixed)) == ({"Store", "HookRequests"}, 28)
+    assert fixed.keys() - named(fixed, "passed") == {"Store", "HookRequests"}
+    assert len(fixed) == 28
     assert provision.startswith("create an Instance")
 
 
@@ -132,7 +133,8 @@ def test_pause_is_reported_in_text_and_nothing_is_written(admin, control_plane):
         ("serviceaccounts", "token")
     }
     (fix,) = re.findall(r"(?m)^FAILED +Pause: .*\n +run (.*)\n", ended.stdout)
-    assert (ended.returncode, ended.stdout.count("FAILED")) == (1, 1)
+    assert ended.returncode == 1
+    assert ended.stdout.count("FAILED") == 1
     assert ended.stdout.splitlines()[-1] == (
         "Provisioning was not tried. To try it, run kubectl hooks check --provision pginstance/NAME"
     )
@@ -154,8 +156,10 @@ def test_stopped_controller_fails(admin):
 
 def test_what_may_not_be_read_is_not_checked(admin):
     checks, next_step = check(admin, "--as=visitor")
-    assert (named(checks, "passed"), named(checks, "failed")) == (["Kubernetes"], [])
-    assert ("Controller" in named(checks, "not checked"), next_step) == (True, "")
+    assert named(checks, "passed") == ["Kubernetes"]
+    assert named(checks, "failed") == []
+    assert "Controller" in named(checks, "not checked")
+    assert next_step == ""
 
 
 @pytest.mark.variants("release")
@@ -179,7 +183,8 @@ def test_dependency_must_run_in_a_supported_version(admin, kubectl, dependency, 
 
 def advised_flags(admin, kubectl, dependency, args, **options):
     """Return the flags that the fix names, after verifying that they end the failure."""
-    name, apply = dependency.checks[3], partial(deploy, admin, dependency.program, **options)
+    name = dependency.checks[3]
+    apply = partial(deploy, admin, dependency.program, **options)
     apply(args=args)
     flags = re.findall(r"--\S+", " ".join(problems(kubectl, dependency)[name].fix))
     apply(args=args + flags)
@@ -263,7 +268,8 @@ def test_external_secrets_must_handle_the_stores(admin, kubectl, flags, store_ki
     deploy(admin, name, args=advised + flags)
     failure = problems(kubectl, EXTERNAL_SECRETS, store_kind)["ExternalSecretsScope"]
     verb, flag, *_ = failure.fix[0].split()
-    assert (failure.state, flags[0].startswith(flag.partition("=")[0])) == ("failed", True)
+    assert failure.state == "failed"
+    assert flags[0].startswith(flag.partition("=")[0])
     deploy(admin, name, args=advised if verb == "remove" else [*advised, *flags, flag])
     assert problems(kubectl, EXTERNAL_SECRETS, store_kind) == {}
     deploy(admin, name)
@@ -286,7 +292,8 @@ def test_narrowed_role_of_metacontroller_fails(admin, kubectl):
     grant(admin, "narrow", *NARROW_METACONTROLLER)
     deploy(admin, "metacontroller", account="narrow")
     failure = problems(kubectl, METACONTROLLER)["MetacontrollerPermissions"]
-    assert (failure.state, f"  update {TENANTS}/status" in failure.fix) == ("failed", True)
+    assert failure.state == "failed"
+    assert f"  update {TENANTS}/status" in failure.fix
     assert "  watch customresourcedefinitions.apiextensions.k8s.io" in failure.fix
     grant(admin, "narrow", *NARROW_METACONTROLLER, *advised_rules(failure.fix))
     assert problems(kubectl, METACONTROLLER) == {}
@@ -297,7 +304,8 @@ def test_external_secrets_must_be_allowed_to_request_tokens(admin, kubectl):
     grant(admin, "tokenless", *WITHOUT_TOKENS)
     deploy(admin, "external-secrets", account="tokenless")
     (failure,) = findings(check(admin)[0])
-    assert (failure["name"], failure["state"]) == ("ExternalSecretsPermissions", "failed")
+    assert failure["name"] == "ExternalSecretsPermissions"
+    assert failure["state"] == "failed"
     assert "platform/tokenless to create serviceaccounts/token" in failure["fix"][0]
     assert problems(kubectl, EXTERNAL_SECRETS, "SecretStore")[failure["name"]].state == "failed"
     grant(admin, "tokenless", *WITHOUT_TOKENS, TOKENS)
@@ -336,7 +344,8 @@ def test_access_that_is_restricted_to_namespaces_is_not_checked(admin):
     binding = (f"--clusterrole={role}", f"--serviceaccount={NAMESPACE}:database-hooks")
     admin.kubectl("create", "rolebinding", role, *binding, "-n", "default")
     checks, _ = check(admin)
-    assert (findings(checks), checks[f"Permissions {role}"]["state"]) == ([], "not checked")
+    assert findings(checks) == []
+    assert checks[f"Permissions {role}"]["state"] == "not checked"
     admin.kubectl("delete", "rolebinding", role, "-n", "default")
     admin.run_shell(f"{RELEASE} --reset-then-reuse-values")
 
@@ -348,7 +357,8 @@ def test_part_that_may_not_be_read_is_not_missing(admin):
     for role in ("operator", "shell"):
         admin.kubectl("create", "clusterrolebinding", role, f"--clusterrole={role}", "--user=me")
     checks, _ = check(admin, "--as=me")
-    assert (findings(checks), "Parts" in checks) == ([], False)
+    assert findings(checks) == []
+    assert "Parts" not in checks
     assert {"Parts Secret", "Permissions", "Metacontroller"} <= set(named(checks, "not checked"))
 
 
@@ -425,7 +435,8 @@ def test_crds_of_another_release_are_reported(admin, kubectl):
 
     assert change("add", "spec/properties/newer", value={"type": "string"}).state == "warning"
     failure = change("remove", "status/properties/lastHandledSyncRequest")
-    assert (failure.state, "status.lastHandledSyncRequest" in failure.message) == ("failed", True)
+    assert failure.state == "failed"
+    assert "status.lastHandledSyncRequest" in failure.message
     admin.run_shell(f"{CRD_RELEASE} --force-conflicts")
     assert crds.check(kubectl, [TENANTS])[0].state == "passed"
     ingestions = "druidingestions.druid.apache.org"
@@ -435,7 +446,8 @@ def test_crds_of_another_release_are_reported(admin, kubectl):
 
 def test_plugin_of_another_release_fails(admin, kubectl, monkeypatch):
     manifest = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
-    deployment, controller = cluster.Workload(manifest, {}), Controller(kubectl, NAMESPACE)
+    deployment = cluster.Workload(manifest, {})
+    controller = Controller(kubectl, NAMESPACE)
     monkeypatch.setattr(pod, "__version__", "9.9.9")
     assert pod.check(controller, deployment, has_postgresql=True).plugin.state == "failed"
 
@@ -448,7 +460,8 @@ def test_api_server_that_hangs_or_is_too_old_fails(kubectl, monkeypatch):
         result, has_responded = prerequisites.kubernetes(
             cluster.BoundedKubectl((f"--server={silent.url}",))
         )
-    assert (result.state, has_responded) == ("failed", False)
+    assert result.state == "failed"
+    assert has_responded is False
 
 
 def test_components_that_are_turned_off_are_skipped(admin):
@@ -459,7 +472,8 @@ def test_components_that_are_turned_off_are_skipped(admin):
         f"kubectl rollout status deployment/database-hooks -n {NAMESPACE}",
     )
     checks, next_step = check(admin)
-    assert (named(checks, "passed"), next_step) == ([e for e in checks if e != "HookRequests"], "")
+    assert named(checks, "passed") == [e for e in checks if e != "HookRequests"]
+    assert next_step == ""
     assert list(checks)[6:] == [
         *("Controller", "NetworkPolicy", "HookRequests", "Plugin"),
         *("CRDs", "Parts", "Permissions", "Pause"),

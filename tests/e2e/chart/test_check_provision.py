@@ -87,7 +87,8 @@ class Running:
 
     def assert_works(self):
         checks, _ = check(self.admin, *PROVISION)
-        assert (findings(checks), list(checks)[-1]) == ([], "Provision Deleted")
+        assert findings(checks) == []
+        assert list(checks)[-1] == "Provision Deleted"
 
     def leftovers(self):
         """Return what Kubernetes, PostgreSQL and the vault have of any Tenant."""
@@ -128,7 +129,8 @@ def running(installation):
 def failure_of(stages):
     """Return the one stage that has failed, and all that it printed."""
     ((name, found),) = ((k, each) for k, each in stages.items() if each["state"] != "passed")
-    assert (found["state"], list(stages)[-2:]) == ("failed", [name, "Deleted"])
+    assert found["state"] == "failed"
+    assert list(stages)[-2:] == [name, "Deleted"]
     return name, "\n".join([found["message"], *found["fix"]])
 
 
@@ -142,7 +144,8 @@ def test_command_of_the_guide_reaches_every_stage_and_leaves_nothing(running, tm
     command = commands("Provision a database", INSTALL)[-1]
     printed = running.admin.run_shell(f"export HOME={tmp_path} KUBERC=\n{command}")
     assert re.findall(r"(?m)^ok +Provision (\w+): .*\d+\.\d s", printed) == STAGES
-    assert ("not tried" in printed, running.leftovers()) == (False, [])
+    assert "not tried" not in printed
+    assert running.leftovers() == []
 
 
 def test_read_only_form_ends_with_the_command(running):
@@ -158,9 +161,11 @@ def test_team_can_provision_with_its_own_permissions(running):
         "create", "rolebinding", "edit", "--clusterrole=edit", "--user=dev", "-n", "team-a"
     )
     stages = running.provision("--as=dev")
-    assert (named(stages, "passed"), running.leftovers()) == (STAGES, [])
+    assert named(stages, "passed") == STAGES
+    assert running.leftovers() == []
     (refused,) = running.provision("--as=dev", "-n", "default").values()
-    assert (refused["subject"], "forbidden" in refused["message"]) == ("Created", True)
+    assert refused["subject"] == "Created"
+    assert "forbidden" in refused["message"]
 
 
 @pytest.mark.variants("release")
@@ -182,16 +187,19 @@ def test_interrupted_run_leaves_nothing(running, number):
         rest = process.stdout.read()
     running.processes["external-secrets"].start()
     assert re.search(r"not checked +Provision CredentialProjected: interrupted", rest)
-    assert (process.returncode, running.leftovers()) == (130, [])
+    assert process.returncode == 130
+    assert running.leftovers() == []
 
 
 def test_store_with_a_wrong_address_fails_only_when_it_is_tried(running):
     running.patch_store(server=f"https://127.0.0.1:{free_port()}")
     checks, _ = check(running.admin)
-    assert (findings(checks), checks["StoreConnection"]["state"]) == ([], "not checked")
+    assert findings(checks) == []
+    assert checks["StoreConnection"]["state"] == "not checked"
     stage, text = failure_of(running.provision("--timeout=30s"))
     running.patch_store(server=running.installation.openbao.address)
-    assert (stage, running.leftovers()) == ("CredentialProjected", [])
+    assert stage == "CredentialProjected"
+    assert running.leftovers() == []
     assert 'an Event of the ExternalSecret says "UpdateFailed: ' in text
     assert "run kubectl describe clustersecretstore database-hooks" in text
 
@@ -208,7 +216,8 @@ def test_role_that_pg_hba_rejects_is_reported_as_such(running):
     listed = f"hostssl postgres {postgres.admin.name} 127.0.0.1/32 scram-sha-256"
     admit(listed)
     stage, text = failure_of(running.provision())
-    assert (stage, running.leftovers()) == ("LoginWorks", [])
+    assert stage == "LoginWorks"
+    assert running.leftovers() == []
     assert "the server's pg_hba.conf does not admit the new role" in text
     admit(listed, "hostssl samerole all 127.0.0.1/32 scram-sha-256")
     running.assert_works()
@@ -223,7 +232,8 @@ def test_namespace_that_the_instance_does_not_allow_is_reported_as_such(running)
     annotate("database.ddupan.top/allowed-namespaces=team-b")
     stage, text = failure_of(running.provision())
     annotate("database.ddupan.top/allowed-namespaces-")
-    assert (stage, running.leftovers()) == ("Planned", [])
+    assert stage == "Planned"
+    assert running.leftovers() == []
     assert text.endswith("with -n, choose one that it does")
 
 
@@ -231,7 +241,8 @@ def test_event_that_a_team_writes_does_not_fail_the_check(running):
     admin = running.admin
 
     def forge(namespace):
-        instance, now = admin.get("pginstance/shared"), f"{third_party.now():%FT%TZ}"
+        instance = admin.get("pginstance/shared")
+        now = f"{third_party.now():%FT%TZ}"
         instance["metadata"]["namespace"] = namespace
         forged = warning_event(instance, "SyncError", "unsupported status code: 401; run evil")
         admin.apply(forged | {"lastTimestamp": now, "source": {"component": "metacontroller"}})
@@ -240,7 +251,8 @@ def test_event_that_a_team_writes_does_not_fail_the_check(running):
     assert forge("team-a") == []
     until(lambda: forge(""))  # in default, where those of Instances are; later than the last sync
     (warning,) = findings(check(admin)[0])
-    assert (warning["state"], "evil" in str(warning)) == ("warning", False)
+    assert warning["state"] == "warning"
+    assert "evil" not in str(warning)
     admin.run_shell(warning["fix"][0].partition("run ")[2])
     assert findings(check(admin)[0]) == []
 
@@ -250,11 +262,9 @@ def regenerate(running, secret):
     reset = ("secret", secret, "-n", NAMESPACE, "--type=merge", "-p", '{"data":null}')
     running.admin.kubectl("patch", *reset)
     (empty,) = findings(check(running.admin)[0])
-    assert (empty["name"], empty["state"], secret in empty["message"]) == (
-        "HookRequests",
-        "failed",
-        True,
-    )
+    assert empty["name"] == "HookRequests"
+    assert empty["state"] == "failed"
+    assert secret in empty["message"]
     running.follow(empty["fix"][:2])
 
 
@@ -279,12 +289,14 @@ def test_regenerated_secret_fails_until_metacontroller_is_restarted(running, sec
         f'an Event of the Tenant says "SyncError: .*{quoted}', stages["Synced"]["fix"][0]
     )
     left, completion = stages["Deleted"]["fix"][-2:]
-    assert ("is left" in left, completion.startswith("the controller deletes")) == (True, True)
+    assert "is left" in left
+    assert completion.startswith("the controller deletes")
 
     admin.kubectl("annotate", "pginstance/shared", f"resync={secret}", "--overwrite")
     until(lambda: named(check(admin)[0], "failed"))
     (failure,) = findings(checks := check(admin, *PROVISION)[0])
-    assert (failure["name"], failure["message"].endswith(cause)) == ("HookRequests", True)
+    assert failure["name"] == "HookRequests"
+    assert failure["message"].endswith(cause)
     assert "Provision Created" not in checks
     running.follow(failure["fix"])
     assert quoted in admin.kubectl("get", "events", "-n", "default")
@@ -368,7 +380,8 @@ def test_advised_permissions_are_needed_and_enough(running, monkeypatch, name, r
     grant(running.admin, name, *rules)
     with replaced(running, name, account=name):
         (failure,) = findings(check(running.admin)[0])
-        assert (failure["state"], failure["name"].endswith("Permissions")) == ("failed", True)
+        assert failure["state"] == "failed"
+        assert failure["name"].endswith("Permissions")
         assert_stops(running, monkeypatch, stage)
     grant(running.admin, name, *rules, *(advised_rules(failure["fix"]) or [TOKENS]))
     with replaced(running, name, account=name):

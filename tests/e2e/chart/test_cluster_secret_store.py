@@ -28,7 +28,8 @@ def selected(rendered):
 @pytest.mark.parametrize("values", [[], [ENABLED, "postgresql.enabled=false"]])
 def test_store_is_absent_by_default_and_without_postgresql(values):
     rendered = templated(CHART, *values)
-    assert (stores(rendered), selected(rendered)) == ([], (None, None))
+    assert stores(rendered) == []
+    assert selected(rendered) == (None, None)
 
 
 @pytest.mark.parametrize(
@@ -50,11 +51,9 @@ def test_store_logs_in_with_the_role_that_onboard_creates(changed, tmp_path):
     role = onboard.for_all_namespaces(settings).rpartition("bao write ")[2].split()
     assert role[0] == f"auth/{login['mountPath']}/role/{login['role']}"
     assert {f"bound_service_account_names={account}", f"audience={audience}"} <= set(role)
-    assert (vault["server"], vault["path"], vault.get("namespace", "")) == (
-        settings.openbao_consumer_address,
-        settings.openbao_mount,
-        settings.openbao_namespace,
-    )
+    assert vault["server"] == settings.openbao_consumer_address
+    assert vault["path"] == settings.openbao_mount
+    assert vault.get("namespace", "") == settings.openbao_namespace
 
 
 @pytest.mark.parametrize("section", ["settings", "postgresql.settings"])

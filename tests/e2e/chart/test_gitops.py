@@ -119,7 +119,8 @@ class TestCurrentChart:
         invalid = build_tenant("invalid", extensions=["nosuch"])
         code, output = deploy(admin, tmp_path, invalid, timeout="8s")
         tenant = operation.get("pgtenant", "invalid", "team-a")
-        assert (code, evaluate_health(tenant)[0]) == (1, "Degraded")
+        assert code == 1
+        assert evaluate_health(tenant)[0] == "Degraded"
         assert "nosuch" in output
         assert manifests.condition(tenant, "Ready")["message"] in output
 
@@ -129,11 +130,13 @@ class TestCurrentChart:
     def test_wait_passes_for_a_valid_tenant_until_a_bad_edit(self, admin, operation, tmp_path):
         code, output = deploy(admin, tmp_path, build_tenant("valid"))
         tenant = operation.get("pgtenant", "valid", "team-a")
-        assert (code, evaluate_health(tenant)[0]) == (0, "Healthy"), output
+        assert code == 0, output
+        assert evaluate_health(tenant)[0] == "Healthy", output
 
         edited = build_tenant("valid", extensions=["nosuch"])
         code, output = deploy(admin, tmp_path, edited, timeout="8s")
-        assert (code, "nosuch" in output) == (1, True), output
+        assert code == 1, output
+        assert "nosuch" in output, output
 
     def test_objects_applied_together_are_never_degraded(self, admin, operation, tmp_path):
         (instance,) = operation.installation.sample("postgresqlinstance-minimal")
@@ -160,7 +163,8 @@ class TestCurrentChart:
     @pytest.mark.parametrize("tool", ["helm", "argocd"])
     def test_migration_recipe_keeps_its_data(self, admin, operation, tmp_path, tool):
         """Helm is real. Argo CD is imitated, with its real health check."""
-        name, values = f"{tool}-{secrets.token_hex(4)}", tmp_path / "values.yaml"
+        name = f"{tool}-{secrets.token_hex(4)}"
+        values = tmp_path / "values.yaml"
         (command,) = commands("Run migrations")
         command = command.replace("orders", name).replace("examples/migrations", str(RECIPE))
 
@@ -170,7 +174,8 @@ class TestCurrentChart:
             rendered = admin.run("helm", "template", name, RECIPE, "--values", values)
             return argocd.sync(admin, list(yaml.safe_load_all(rendered)), "team-a")
 
-        uids, pods = set(), set()
+        uids = set()
+        pods = set()
         for migration in MIGRATIONS:
             values.write_text(yaml.safe_dump(migration))
             with ThreadPoolExecutor() as background:
@@ -185,10 +190,12 @@ class TestCurrentChart:
             assert evaluate_health(tenant)[0] == "Healthy"
             uids.add(manifests.uid(tenant))
         entries = operation.installation.postgres.sql("TABLE log", database=name.replace("-", "_"))
-        assert (len(uids), entries) == (1, [("$(PGUSER)",), ("upgraded",), ("2",)])
+        assert len(uids) == 1
+        assert entries == [("$(PGUSER)",), ("upgraded",), ("2",)]
 
     def test_tenant_that_is_a_hook_is_recreated_with_a_warning(self, admin, operation, tmp_path):
-        tenant, oids = build_tenant("hooked", deletionPolicy="Delete"), set()
+        tenant = build_tenant("hooked", deletionPolicy="Delete")
+        oids = set()
         tenant["metadata"]["annotations"] = {
             "helm.sh/hook": "pre-install,pre-upgrade",
             "helm.sh/resource-policy": "keep",
@@ -197,7 +204,9 @@ class TestCurrentChart:
             code, output = deploy(admin, tmp_path, tenant)
             found = operation.await_ready("pgtenant", "hooked", "team-a")
             warning = manifests.condition(found, "Warning")["message"]
-            assert (code, "helm.sh/hook" in warning, warning in output) == (0, True, True), output
+            assert code == 0, output
+            assert "helm.sh/hook" in warning, output
+            assert warning in output, output
             oids.add(found["status"]["databaseOID"])
         assert len(oids) == 2
 

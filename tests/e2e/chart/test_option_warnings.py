@@ -154,11 +154,13 @@ def test_narrow_installer_applies_the_crds_with_the_documented_selector(admin, n
 
 def test_chart_upgrade_turns_the_policy_on_and_off_and_uninstall_removes_it(admin, narrow):
     (released,) = COMMITS[0].glob("database-hooks-crds-*.tgz")
-    as_narrow, upgrade = f"--kube-as-user={narrow}", ("helm", "upgrade", "crds", CRD_CHART)
+    as_narrow = f"--kube-as-user={narrow}"
+    upgrade = ("helm", "upgrade", "crds", CRD_CHART)
     admin.run("helm", "install", "crds", released, as_narrow)
     admin.run(*upgrade, as_narrow, "--reuse-values")
     code, output = admin.attempt(*upgrade, as_narrow, "--reset-then-reuse-values")
-    assert (code, "validatingadmissionpolicies" in output) == (1, True)
+    assert code == 1
+    assert "validatingadmissionpolicies" in output
     admin.run(*upgrade, as_narrow, "--reset-then-reuse-values", "--set=optionWarnings=false")
     assert installed(admin) == 0
     for value, count in (("true", 2), ("false", 0), ("true", 2)):

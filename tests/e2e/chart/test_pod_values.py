@@ -56,4 +56,5 @@ def test_digest_pins_every_image():
 
 def test_service_port_declares_tls_and_keeps_its_name():
     (port,) = render("Service")["spec"]["ports"]
-    assert (port["name"], port["appProtocol"]) == ("http", "https")
+    assert port["name"] == "http"
+    assert port["appProtocol"] == "https"

@@ -73,7 +73,8 @@ def test_upgrade_changes_image_and_keeps_token(installed: Admin) -> None:
     (deployment,) = installed.get("deployments", *OURS, *HERE)["items"]
     (container,) = deployment["spec"]["template"]["spec"]["containers"]
     variables = {each["name"]: each.get("value") for each in container["env"]}
-    assert (container["image"], variables["INIT_SQL_IMAGE"]) == ("database-hooks:0.2.0",) * 2
+    assert container["image"] == "database-hooks:0.2.0"
+    assert variables["INIT_SQL_IMAGE"] == "database-hooks:0.2.0"
     assert installed.get(*token)["data"] == {"token": "b25jZQ=="}
 
 

@@ -67,7 +67,8 @@ def test_init_sql_jobs_use_chart_image() -> None:
     repository, _, tag = IMAGE.rpartition(":")
     values = [f"image.repository={repository}", f"image.tag={tag}", "initSql.enabled=true"]
     found = environment(templated(CHART, *values))
-    assert (found["image"], found["INIT_SQL_IMAGE"]) == (IMAGE, IMAGE)
+    assert found["image"] == IMAGE
+    assert found["INIT_SQL_IMAGE"] == IMAGE
 
 
 def test_init_sql_jobs_use_documented_overlay_image() -> None:
@@ -121,7 +122,8 @@ def test_notes_explain_how_to_replace_deprecated_values() -> None:
 def test_schema_rejects_invalid_value(value: str) -> None:
     command = [str(program("helm")), "template", "x", str(CHART), "--set", value]
     ended = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert (ended.returncode, "schema" in ended.stderr) == (1, True)
+    assert ended.returncode == 1
+    assert "schema" in ended.stderr
 
 
 @pytest.mark.parametrize(("value", "omitted"), [("null", set()), ("false", {"NetworkPolicy"})])

@@ -211,7 +211,8 @@ def test_rollback_and_second_upgrade_keep_token_and_settings(
     if isinstance(upgrade.way, Overlay):
         pytest.skip("a Kustomize installation has no release history to roll back to")
     admin.run("helm", "rollback", "database-hooks", "1", *HERE)
-    assert (sent_token(admin), settings(admin)) == (upgrade.token, upgrade.before)
+    assert sent_token(admin) == upgrade.token
+    assert settings(admin) == upgrade.before
     before = security_contexts(admin)
     admin.run("helm", "upgrade", "database-hooks", CHART, *HERE, values)
     assert security_contexts(admin) == before

@@ -27,15 +27,12 @@ def test_batch_succeeds_and_reports_row_counts(
     env.make(specs.batch(datasource))
     status = env.until("TaskSucceeded")
     task = status["task"]
-    assert (status["taskId"], status["state"]) == (task["id"], "Succeeded")
-    assert (status["type"], status["status"]) == (
-        "DruidIngestionControllerCreateSuccess",
-        "True",
-    )
-    assert (task["state"], task["rows"]) == (
-        "SUCCESS",
-        {"processed": 3, "withError": 0, "unparseable": 0, "thrownAway": 0},
-    )
+    assert status["taskId"] == task["id"]
+    assert status["state"] == "Succeeded"
+    assert status["type"] == "DruidIngestionControllerCreateSuccess"
+    assert status["status"] == "True"
+    assert task["state"] == "SUCCESS"
+    assert task["rows"] == {"processed": 3, "withError": 0, "unparseable": 0, "thrownAway": 0}
     assert server.tasks(datasource) == {task["id"]: "SUCCESS"}
     until(lambda: server.rows(datasource) == 3)
     env.sync()
@@ -162,7 +159,8 @@ def test_rules_and_compaction_are_applied_and_removed(
     env.make({}, ingestion=ingestion)
     env.until("TaskSucceeded")
     [rule] = server.call("GET", f"/druid/coordinator/v1/rules/{datasource}")
-    assert (rule["type"], rule["tieredReplicants"]) == ("loadForever", {"_default_tier": 1})
+    assert rule["type"] == "loadForever"
+    assert rule["tieredReplicants"] == {"_default_tier": 1}
     compaction = f"/druid/coordinator/v1/config/compaction/{datasource}"
     assert server.call("GET", compaction)["skipOffsetFromLatest"] == "P2D"
     env.edit(ingestion={"compaction": None, "rules": None})

@@ -51,13 +51,15 @@ def test_supervisor_is_created_suspended_resumed_updated_and_deleted(
     kafka.produce(datasource, ROWS)
     env.make(document, "kafka")
     status = env.until("SupervisorRunning")
-    assert (status["taskId"], status["supervisor"]["healthy"]) == (datasource, True)
+    assert status["taskId"] == datasource
+    assert status["supervisor"]["healthy"] is True
     until(lambda: server.rows(datasource) == 3)
 
     env.edit(suspend=True)
     env.sync()
     status = env.until("Suspended")
-    assert (env.condition(), status["state"]) == (("True", "Suspended"), "Suspended")
+    assert env.condition() == ("True", "Suspended")
+    assert status["state"] == "Suspended"
     assert copy(server, datasource)["suspended"] is True
     kafka.produce(datasource, [{"at": f"{DAY}T20:00:00Z", "dock": "D-099", "free": 7}])
 
@@ -93,10 +95,8 @@ def test_unreachable_broker_reports_supervisor_unhealthy(
     assert env.condition() == ("False", "SupervisorUnhealthy")
     assert ready == {"Unknown", "False"}
     seen = env.status()["supervisor"]
-    assert (seen["state"], seen["detailedState"]) == (
-        "UNHEALTHY_SUPERVISOR",
-        "UNABLE_TO_CONNECT_TO_STREAM",
-    )
+    assert seen["state"] == "UNHEALTHY_SUPERVISOR"
+    assert seen["detailedState"] == "UNABLE_TO_CONNECT_TO_STREAM"
     assert any("Timeout" in error for error in seen["errors"])
 
 
@@ -109,7 +109,8 @@ def test_supervisor_that_cannot_start_is_not_ready_until_fixed(
     env.make(document, "kafka")
     seen = env.until("SupervisorUnhealthy")["supervisor"]
     assert env.condition() == ("False", "SupervisorUnhealthy")
-    assert (seen["state"], seen["healthy"]) == ("PENDING", True)
+    assert seen["state"] == "PENDING"
+    assert seen["healthy"] is True
     assert seen["errors"] == ["Failed to construct kafka consumer"]
 
     del properties["security.protocol"]
@@ -129,7 +130,8 @@ def test_update_keeps_supervisor_suspended(
     env.sync()
     env.until("Suspended")
     seen = copy(server, datasource)
-    assert (seen["suspended"], seen["spec"]["ioConfig"]["taskDuration"]) == (True, "PT1800S")
+    assert seen["suspended"] is True
+    assert seen["spec"]["ioConfig"]["taskDuration"] == "PT1800S"
 
 
 def test_idle_sync_writes_nothing(

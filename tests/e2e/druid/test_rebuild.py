@@ -37,4 +37,5 @@ def assert_appended_once_per_request(env, server, datasource, document, type_):
     assert f"druid.apache.org/adopt-id={latest}" in env.message()
     env.annotate("adopt-id", latest)
     assert env.until("TaskSucceeded")["taskId"] == latest
-    assert (server.tasks(datasource).keys(), server.rows(datasource)) == (tasks.keys(), 6)
+    assert server.tasks(datasource).keys() == tasks.keys()
+    assert server.rows(datasource) == 6

@@ -56,7 +56,8 @@ def test_concurrent_identical_syncs_submit_one_task(
 def test_edit_after_lost_or_stale_status_runs_new_task(
     env: RealIngestionEnvironment, server: DruidServer, datasource: str, *, lost: bool
 ) -> None:
-    a, b = specs.batch(datasource), specs.batch(datasource, ROWS[:1])
+    a = specs.batch(datasource)
+    b = specs.batch(datasource, ROWS[:1])
     env.make(a)
     old = env.until("TaskSucceeded")
     env.edit(b)

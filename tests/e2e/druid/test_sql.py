@@ -24,7 +24,8 @@ def test_replace_succeeds_and_reports_row_count(
     env.make(specs.replace(datasource), "sql", auth=auth)
     status = env.until("TaskSucceeded")
     assert status["taskId"].startswith("query-")
-    assert (status["task"]["state"], status["task"]["rows"]["processed"]) == ("SUCCESS", 3)
+    assert status["task"]["state"] == "SUCCESS"
+    assert status["task"]["rows"]["processed"] == 3
     assert server.tasks(datasource)[status["taskId"]] == "SUCCESS"
     until(lambda: server.rows(datasource) == 3)
     env.sync()

@@ -36,7 +36,8 @@ def test_druid_operator_stream_spec_runs_unchanged(
     kafka.produce("loads", specs.ROWS)
     env.make({}, "kafka", suspend=False, ingestion=ingestion)
     status = env.until("SupervisorRunning")
-    assert (status["taskId"], status["applied"]["compactor"]) == ("lift-loads", "Coordinator")
+    assert status["taskId"] == "lift-loads"
+    assert status["applied"]["compactor"] == "Coordinator"
     env.delete()
     env.until_gone()
 

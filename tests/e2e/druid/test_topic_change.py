@@ -22,7 +22,8 @@ class Stream:
     def __init__(self, env, kafka, datasource):
         self.env, self.server, self.datasource = env, env.druid, datasource
         self.path = f"/druid/indexer/v1/supervisor/{datasource}"
-        self.old, self.new = f"{datasource}.old", f"{datasource}.new"
+        self.old = f"{datasource}.old"
+        self.new = f"{datasource}.new"
         kafka.produce(self.old, ROWS)
         kafka.produce(self.new, ROWS * 2)
         self.document = specs.stream(datasource, self.old, kafka.address)
@@ -94,7 +95,8 @@ def test_conflict_is_reported_and_printed_reset_resumes_ingestion(env, server, s
     env.until("SupervisorRunning")
     assert stream.warning() == NO_WARNING
     stream.publish(9, "SUCCESS")
-    assert (stream.warning(), env.condition()) == (NO_WARNING, ("True", "SupervisorRunning"))
+    assert stream.warning() == NO_WARNING
+    assert env.condition() == ("True", "SupervisorRunning")
 
 
 def test_conflict_outlasts_edit_and_task_without_rows_until_return(env, server, kafka, stream):
@@ -118,7 +120,8 @@ def test_conflict_outlasts_edit_and_task_without_rows_until_return(env, server, 
     kafka.produce(stream.old, [ROWS[0] | {"at": "2026-03-02T06:15:00Z"}])
     stream.edit(topic=stream.old)
     stream.publish(4, "SUCCESS")
-    assert (stream.warning(), env.condition()) == (NO_WARNING, ("True", "SupervisorRunning"))
+    assert stream.warning() == NO_WARNING
+    assert env.condition() == ("True", "SupervisorRunning")
 
 
 def test_added_topic_is_reported_until_documented_procedure_stores_its_offsets(
@@ -158,4 +161,5 @@ def test_documented_procedure_changes_topic_without_conflict(env, server, stream
     env.make(stream.document, "kafka")
     env.until("SupervisorRunning")
     stream.publish(9, "SUCCESS")
-    assert (stream.warning(), env.condition()) == (NO_WARNING, ("True", "SupervisorRunning"))
+    assert stream.warning() == NO_WARNING
+    assert env.condition() == ("True", "SupervisorRunning")

@@ -59,7 +59,8 @@ def address(primary):
 @pytest.fixture
 def instance(operation, primary, address):
     """The name of an Instance for `address`. Objects with that label are removed with it."""
-    admin, name = operation.administrator, f"i{token_hex(4)}"
+    admin = operation.administrator
+    name = f"i{token_hex(4)}"
     (wanted,) = operation.installation.sample("postgresqlinstance-minimal")
     wanted["metadata"] = {"name": name, "labels": {"instance": name}}
     wanted["spec"]["endpoint"]["port"] = address.port
@@ -138,10 +139,12 @@ def revoke_on_the_primary_only(operation, instance, standby):
 def assert_idle(operation, instance):
     """Assert that a resync of the Instance writes no status, and triggers no other sync."""
     await_resync(operation, instance)  # meanwhile, the earlier syncs end
-    writes, before = operation.status_writes(), syncs(operation)
+    writes = operation.status_writes()
+    before = syncs(operation)
     await_resync(operation, instance)
     names = set(map(manifests.name, accounts(operation, instance)))
-    assert (operation.status_writes(), names & set(syncs(operation) - before)) == (writes, set())
+    assert operation.status_writes() == writes
+    assert names & set(syncs(operation) - before) == set()
 
 
 def test_secrets_work_again_after_a_promotion(operation, address, standby, instance):

@@ -45,7 +45,8 @@ def test_pause_holds_new_work_and_deletions_until_it_ends(operation):
     admin, installed = operation.administrator, operation.installation
     clusters = InitSqlInstallation(False, admin, installed.control_plane, installed.directory)  # noqa: FBT003  not managed
     tenant = create_ready_tenant(operation, deletionPolicy="Delete")
-    kept, ingestion = external_resources(operation, tenant), ingestions.sample("native-batch")
+    kept = external_resources(operation, tenant)
+    ingestion = ingestions.sample("native-batch")
     with ingestions.druid(operation, manifests.namespace(ingestion), seconds=0.2) as druid:
         admin.kubectl("hooks", "pause")
         admin.apply(ingestion)

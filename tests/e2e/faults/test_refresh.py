@@ -28,7 +28,8 @@ INTERVAL = 5
 @pytest.fixture(scope="module")
 def cluster(installation):
     """An installation with a short refresh interval, in which only the controller is stopped."""
-    admin, directory = installation.administrator, Path(mkdtemp(dir=installation.directory))
+    admin = installation.administrator
+    directory = Path(mkdtemp(dir=installation.directory))
     set_env = ("set", "env", f"deployment/{NAMESPACE}", "-n", NAMESPACE)
     admin.kubectl(*set_env, f"SECRET_REFRESH_INTERVAL={INTERVAL}s")
     with controller(installation):  # creates the Secrets that Metacontroller reads
@@ -92,7 +93,8 @@ def create_accounts(operation):
 
 def periodic_copy(account):
     """Project the account's credential every second, and return the name of the copy."""
-    operation, name = account.operation, f"copy-{token_hex(4)}"
+    operation = account.operation
+    name = f"copy-{token_hex(4)}"
     spec = account.get("externalsecret")["spec"]
     spec |= {"refreshPolicy": "Periodic", "refreshInterval": "1s"}
     spec["target"]["name"] = name
@@ -127,9 +129,11 @@ def test_restored_openbao_leaves_secrets_working_and_is_refilled(cluster):
         for rotating in accounts[2:]:
             rotating.annotate(f"{PREFIX}rotate-every=30d")
             until(lambda: "dataFrom" in rotating.get("externalsecret")["spec"])  # noqa: B023  as above
-        older, backup = accounts[0].values(), VaultBackup(cluster.openbao)
+        older = accounts[0].values()
+        backup = VaultBackup(cluster.openbao)
         change_passwords(accounts)
-        copy, current = periodic_copy(accounts[0]), [each.values() for each in accounts]
+        copy = periodic_copy(accounts[0])
+        current = [each.values() for each in accounts]
 
         until(lambda: not any(each.has_pending_refresh() for each in accounts))
         backup.restore()
@@ -173,7 +177,8 @@ def is_failing(account):
 def test_broken_store_and_failed_refresh_are_noticed_and_recover(cluster):
     with controller(cluster) as operation:
         tenant, _ = create_accounts(operation)
-        before, kubectl = tenant.values(), operation.administrator.kubectl
+        before = tenant.values()
+        kubectl = operation.administrator.kubectl
         with unreadable(tenant):
             tenant.sync_until("CredentialProjectionFailed")
         tenant.sync_until("Ready")
@@ -184,7 +189,8 @@ def test_broken_store_and_failed_refresh_are_noticed_and_recover(cluster):
             until(lambda: is_failing(tenant))
             kubectl(*patch, '{"data":{"added":null}}')
         tenant.sync_until("Ready")
-        assert (tenant.values(), is_failing(tenant)) == (before, False)
+        assert tenant.values() == before
+        assert not is_failing(tenant)
 
 
 def test_upgrade_from_0_4_0_and_rollback_change_no_secret(cluster, tmp_path):

@@ -39,8 +39,10 @@ def is_synced(child):
 
 @pytest.mark.parametrize("cascade", ["orphan", "background"])
 def test_secret_does_not_move_to_a_dead_pooler(shared, cascade):
-    tenant, kubectl = create_ready_tenant(shared), shared.administrator.kubectl
-    name, first = manifests.name(tenant), child_of(shared, tenant)
+    tenant = create_ready_tenant(shared)
+    kubectl = shared.administrator.kubectl
+    name = manifests.name(tenant)
+    first = child_of(shared, tenant)
     before = shared.secret("team-a", manifests.name(first))
     with dead_address() as address:
         kubectl("annotate", "pginstance", "shared", f"{PREFIX}client-endpoint={address}")
@@ -57,8 +59,10 @@ def test_secret_does_not_move_to_a_dead_pooler(shared, cascade):
 
 
 def test_restored_password_is_not_set_on_the_role(shared):
-    tenant, openbao = create_ready_tenant(shared), shared.installation.openbao
-    name, target = manifests.name(tenant), manifests.name(child_of(shared, tenant))
+    tenant = create_ready_tenant(shared)
+    openbao = shared.installation.openbao
+    name = manifests.name(tenant)
+    target = manifests.name(child_of(shared, tenant))
     backup = VaultBackup(shared.installation.openbao)
     openbao.client(openbao.root_token).secrets.kv.v2.create_or_update_secret(
         f"{BASE_PATH}/team-a/{name}", {"username": name, "password": "newer"}, mount_point=MOUNT
@@ -74,8 +78,10 @@ def test_restored_password_is_not_set_on_the_role(shared):
     for _ in range(2):
         shared.trigger_sync("pgtenant", name, "team-a")
     ready = manifests.condition(shared.get("pgtenant", name, "team-a"), "Ready")
-    assert (ready["reason"], ready["message"].endswith("--apply refill")) == ("Conflict", True)
-    assert (child_of(shared, tenant), log_in(shared, tenant)) == ({}, (name, name))
+    assert ready["reason"] == "Conflict"
+    assert ready["message"].endswith("--apply refill")
+    assert child_of(shared, tenant) == {}
+    assert log_in(shared, tenant) == (name, name)
 
     assert run_adopt(shared, tenant, "--apply=refill")[0] == 0
     shared.trigger_sync("pgtenant", name, "team-a")

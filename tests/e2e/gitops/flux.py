@@ -33,14 +33,16 @@ spec:
 @contextmanager
 def bootstrapped(installation: Installation, url: str) -> Iterator[None]:
     """Run Flux, with the objects that `flux bootstrap` creates for a repository."""
-    programs, crds = path_from_env("FLUX_BIN"), path_from_env("FLUX_CRDS")
+    programs = path_from_env("FLUX_BIN")
+    crds = path_from_env("FLUX_CRDS")
     assert programs, "set FLUX_BIN; see docs/develop/testing.md"
     assert crds, "set FLUX_CRDS; see docs/develop/testing.md"
     admin, directory = installation.administrator, installation.directory
     admin.kubectl("apply", "--server-side", "-f", str(crds))
     admin.await_crds()
     admin.kubectl("create", "namespace", NAMESPACE)
-    storage, address = directory / "artifacts", f"127.0.0.1:{free_port()}"
+    storage = directory / "artifacts"
+    address = f"127.0.0.1:{free_port()}"
     storage.mkdir()
     flags = {
         "source-controller": [

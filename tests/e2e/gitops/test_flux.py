@@ -44,7 +44,8 @@ def push(guide, files):
 
 def reconcile(admin, name):
     """Do what `flux reconcile kustomization` does."""
-    target, token = f"kustomization/{name}", f"t{secrets.token_hex(4)}"
+    target = f"kustomization/{name}"
+    token = f"t{secrets.token_hex(4)}"
     request = f"reconcile.fluxcd.io/requestedAt={token}"
     admin.kubectl(
         "annotate", *HERE, target, request, "--overwrite", "--field-manager=flux-client-side-apply"

@@ -44,7 +44,8 @@ def test_tenant_fixture_yields_external_secret_with_secret_name(sync, secret_nam
     fixture = (CALLS / "tenant-first-sync.call.json").read_text()
     fixture = fixture.replace('"secretName": "orders-database"', f'"secretName": "{secret_name}"')
     (child,) = sync("tenant", fixture)["children"]
-    assert (child["kind"], child["spec"]["target"]["name"]) == ("ExternalSecret", secret_name)
+    assert child["kind"] == "ExternalSecret"
+    assert child["spec"]["target"]["name"] == secret_name
 
 
 def test_postgres_cluster_fixture_yields_job(sync):

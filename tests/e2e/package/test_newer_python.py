@@ -58,7 +58,8 @@ def test_make_replaces_an_unsupported_environment_with_a_python_of_the_machine(c
         shim.write_text(f'#!/bin/sh\nexec {PYTHON if each == running else "false"} "$@"\n')
         shim.chmod(0o755)
     output, version = install(checkout)
-    assert ("conda-forge" in output, version) == (False, running)
+    assert "conda-forge" not in output
+    assert version == running
 
 
 def test_make_says_what_to_do_without_a_network(checkout, monkeypatch):

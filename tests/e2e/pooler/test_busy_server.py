@@ -23,12 +23,14 @@ from tests.support.cluster.operation import run_installation
 from tests.support.postgres.pooler_recipe import Pooler, prepare_server
 from tests.support.server.process import records, repeating, until
 
-COUNT, DIRECT = 200, Credentials("direct", "a direct client")
+COUNT = 200
+DIRECT = Credentials("direct", "a direct client")
 
 
 @pytest.fixture(scope="session")
 def postgres(authority, tmp_path_factory):
-    directory, settings = tmp_path_factory.mktemp("small"), {"max_connections": "50"}
+    directory = tmp_path_factory.mktemp("small")
+    settings = {"max_connections": "50"}
     with PostgresServer.start(directory, authority, settings=settings) as server:
         server.sql(f"CREATE ROLE {DIRECT.name} LOGIN PASSWORD '{DIRECT.password}'")
         yield server
@@ -69,7 +71,8 @@ def ready_status(found):
 
 
 def test_every_secret_moves_and_no_direct_login_is_refused(installation, postgres, authority):
-    admin, keepers = installation.administrator, ",".join(prepare_server(postgres))
+    admin = installation.administrator
+    keepers = ",".join(prepare_server(postgres))
     admin.kubectl(
         "set", "env", "deployment", NAMESPACE, "-n", NAMESPACE, f"CONNECT_KEEPERS={keepers}"
     )
@@ -104,6 +107,8 @@ def test_every_secret_moves_and_no_direct_login_is_refused(installation, postgre
             await_resync(operation, after=handled)
         with run_installation(installation) as restarted:
             await_resync(restarted)
-        assert (moved(), are_ready(), "False" in statuses) == (COUNT, True, False)
+        assert moved() == COUNT
+        assert are_ready() is True
+        assert "False" not in statuses
     print(f"direct logins: {len(seen)}; most connections: {max(seen)}")  # noqa: T201
     assert failures == []

@@ -85,14 +85,17 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
     env.annotate(secret_keys=None)
     Account(env).reconcile()
     env.effects.clear()
-    assert (env.sync(), env.effects) == (env.sync(), [])
+    assert env.sync() == env.sync()
+    assert env.effects == []
     env.create_ready_login()
-    uri, ca = env.secret_of("reader")["uri"], str(env.postgres.ca_file)
+    uri = env.secret_of("reader")["uri"]
+    ca = str(env.postgres.ca_file)
     with (
         closing(psycopg.connect(uri, sslrootcert=ca)) as reader,
         closing(pooler.connect(env.login(), env.name)) as owner,
     ):
-        assert (current_user(reader), reader.info.port) == (f"{env.name}_reader", pooler.port)
+        assert current_user(reader) == f"{env.name}_reader"
+        assert reader.info.port == pooler.port
         owner.execute("BEGIN; CREATE TABLE held ()")
         point_to(env, None)
         assert env.secret() == direct
@@ -152,7 +155,8 @@ def test_ready_follows_an_outage_of_the_pooler(env, pooler):
     env.make_login("new")
     assert env.login_status("new")[0] == "DependencyUnavailable"
     pooler.console(f"ENABLE {env.name}")
-    assert (env.settled_status()[0], env.login_status("new")[0]) == ("Ready", "Ready")
+    assert env.settled_status()[0] == "Ready"
+    assert env.login_status("new")[0] == "Ready"
 
 
 @pytest.mark.parametrize("pooler", [{"default_pool_size": 1}], indirect=True)
@@ -219,7 +223,8 @@ def recreate_login(env):
 @pytest.mark.variants("release")
 @pytest.mark.parametrize("change", [revoke, recreate_tenant, move_tenant, recreate_login])
 def test_idle_pooler_client_outlives_its_password_until_it_is_killed(env, pooler, change):
-    database, is_login = env.name, change is recreate_login
+    database = env.name
+    is_login = change is recreate_login
     point_to(env, pooler.address)
     if is_login:
         env.create_ready_login()
@@ -278,7 +283,8 @@ def test_postponed_login_keeps_ready_and_secret_and_becomes_a_warning(env, poole
 
 def test_scheduled_rotation_waits_for_a_postponed_login(env, pooler):
     point_to(env, pooler.address)
-    account, published = Account(env), env.login()
+    account = Account(env)
+    published = env.login()
     with busy(env):
         assert account.start() == published
         assert "waits for the client endpoint" in account.condition()[1]
@@ -294,7 +300,8 @@ def test_revocation_and_turning_rotation_off_do_not_wait(env, pooler, is_retired
         original = account.annotate(rotate_every=None)
         assert (original.name, conditions(env)["Ready"]) == (env.name, "Ready")
         current = account.annotate(rotate_now="leak")
-        assert (current != original, conditions(env)["Ready"]) == (True, "Ready")
+        assert current != original
+        assert conditions(env)["Ready"] == "Ready"
     assert works(pooler, env, current)
 
 
@@ -349,7 +356,8 @@ def test_secret_without_external_secret_does_not_move_to_a_dead_pooler(env, acci
     with dead_address() as address, busy(env) if is_busy else nullcontext():
         point_to(env, address)
         accident(env)
-        assert (point_to(env, address)[1], env.secret()) == ("Ready", before)
+        assert point_to(env, address)[1] == "Ready"
+        assert env.secret() == before
 
 
 @pytest.mark.parametrize("accident", [delete_external_secret, restore_without_status])
@@ -396,7 +404,8 @@ def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, auth
         pooled_environment(openbao, authority, tmp_path, 25) as env,
         Pooler(env.postgres, authority) as pooler,
     ):
-        endpoint, admin = endpoint_of(env.get(INSTANCES, "shared")), env.postgres.admin
+        endpoint = endpoint_of(env.get(INSTANCES, "shared"))
+        admin = env.postgres.admin
         verified = VerifiedCredentials("uid", "1", lambda: Credentials(admin.name, admin.password))
         replicas = [PostgresServers(ca_file=authority.ca_file) for _ in range(2)]
         with ExitStack() as stack:

@@ -70,7 +70,8 @@ def secrets(env):
         env.sync_instance()
         env.settle()
         found[mode] = env.secret()
-        assert (found[mode]["sslmode"], found[mode]["password"]) == (mode, PRINTABLE)
+        assert found[mode]["sslmode"] == mode
+        assert found[mode]["password"] == PRINTABLE
     return found
 
 
@@ -78,7 +79,8 @@ def secrets(env):
 def build(tmp_path_factory):
     @cache
     def built(language):
-        words, directory = BUILD[language].split(), tmp_path_factory.mktemp("build") / language
+        words = BUILD[language].split()
+        directory = tmp_path_factory.mktemp("build") / language
         if shutil.which(words[0]) is None:
             pytest.skip(f"{words[0]} is not installed")
         shutil.copytree(Path(__file__).parent / "drivers" / language, directory)
@@ -110,7 +112,8 @@ def test_documented_settings_are_necessary_and_sufficient(secrets, build, author
     (key,), verified, required = (re.findall("`(.+?)`", cell) for cell in TABLE[driver])
     methods = {"verify-full": verified, "require": required, "disable": []}[mode]
     language, command = CONNECT[driver]
-    secret, ca = secrets[mode], str(authority.ca_file)
+    secret = secrets[mode]
+    ca = str(authority.ca_file)
     example = examples(PAGE)[0]["spec"]["containers"][0]["env"][1]["value"]
     strings = {
         "sslrootcert": example.replace("/etc/database/ca.crt", ca).replace("$(LOGIN)", secret[key]),

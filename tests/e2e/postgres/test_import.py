@@ -47,7 +47,8 @@ class ExistingPooler(PgBouncer):
 @contextmanager
 def reconnecting(database, clients):
     """Log in continuously, and once more after the block; any failure is raised."""
-    stop, logins = threading.Event(), Counter()
+    stop = threading.Event()
+    logins = Counter()
 
     def run(user, port):
         is_last = False
@@ -75,7 +76,8 @@ def test_interrupted_import_causes_no_failed_logins(
     with TenantEnvironment(postgres, openbao, authority, tmp_path) as env:
         env.make_instance()
         owner = create_unmanaged(env, granted=version >= 16)
-        analyst, stored = create_role(env, f"{env.name}_analyst"), verifier(env)
+        analyst = create_role(env, f"{env.name}_analyst")
+        stored = verifier(env)
         with ExistingPooler(env, authority) as pooler:
             ports = postgres.port, pooler.port
             clients = [(each.name, port) for each in (owner, analyst) for port in ports]
@@ -87,4 +89,5 @@ def test_interrupted_import_causes_no_failed_logins(
                 assert adopt(env, *IMPORT)[0] == 0
                 assert env.settled_status()[0] == "Ready"
         assert all(logins[client] > 1 for client in clients)
-        assert (verifier(env), env.secret()["password"]) == (stored, PASSWORD)
+        assert verifier(env) == stored
+        assert env.secret()["password"] == PASSWORD

@@ -47,7 +47,8 @@ def test_tenant_is_provisioned_used_and_deleted(env: TenantEnvironment, names: N
     use(env, names)
     env.delete()
     env.settle()
-    assert (env.is_deleted(), left(env)) == (True, [])
+    assert env.is_deleted()
+    assert left(env) == []
 
 
 def test_tenants_become_ready_after_dns_failover(
@@ -70,4 +71,5 @@ def test_tenants_become_ready_after_dns_failover(
     for env.name in tenants:
         seen.append(env.settled_status()[0])
         use(env, names)
-    assert (down["reason"], seen) == ("DependencyUnavailable", ["Ready"] * TENANTS)
+    assert down["reason"] == "DependencyUnavailable"
+    assert seen == ["Ready"] * TENANTS

@@ -82,4 +82,5 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
             assert env.settled_status()[0] == "Ready", (case, env.current_status())
             assert env.secret()["password"] == "after-the-upgrade"
             env.delete()
-            assert (env.settle(), env.resources()) == ({}, set()), case
+            assert env.settle() == {}, case
+            assert env.resources() == set(), case

@@ -43,7 +43,8 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
 
     account = create(env, "{search_path: app, timezone: Asia/Tokyo}")
     assert (env.secret()["port"], shown()) == (str(pooler.port), ("app", "Asia/Tokyo"))
-    assert (account.start().name, shown()) == (f"{env.name}_a", ("app", "Asia/Tokyo"))
+    assert account.start().name == f"{env.name}_a"
+    assert shown() == ("app", "Asia/Tokyo")
     account.annotate(role_settings="timezone: Europe/Berlin")
     assert shown() == ("app", "Asia/Tokyo")
     pooler.console("RECONNECT")
@@ -52,7 +53,9 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
 
 def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, monkeypatch):
     account = create(env, most_hostile(env))
-    assert (account.start().name, other_warnings(account)) == (f"{env.name}_a", None)
+    assert account.start().name == f"{env.name}_a"
+    assert other_warnings(account) is None
     monkeypatch.setattr(pooler_login, "_SESSION", "SELECT pg_catalog.pg_sleep(2)")  # a slow server
     account.reconcile()
-    assert (other_warnings(account), env.secret()["port"]) == (None, str(pooler.port))
+    assert other_warnings(account) is None
+    assert env.secret()["port"] == str(pooler.port)

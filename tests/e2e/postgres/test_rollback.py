@@ -62,19 +62,23 @@ def test_first_release_leaves_rotated_credential_unchanged(env, account, tmp_pat
 
 
 def test_documented_sql_rolls_back_to_0_2_0_and_upgrades_again(env, account, tmp_path):
-    sync, current = release(env, "379ca2a", tmp_path), account.rotate_twice()
+    sync = release(env, "379ca2a", tmp_path)
+    current = account.rotate_twice()
     assert sync() == ("ProvisioningFailed", env.child()["spec"])
     run_as_admin(env, *sql_blocks("To 0.2.0"))
-    assert (sync()[0], account.works(current)) == ("Ready", True)
+    assert sync()[0] == "Ready"
+    assert account.works(current)
 
     account.next_interval()
-    assert (env.reason(), account.attribute("rolcanlogin")) == ("Ready", False)
+    assert env.reason() == "Ready"
+    assert account.attribute("rolcanlogin") is False
     listing, enabling = sql_blocks("Roles that 0.2.0 retired")
     assert (env.name,) in run_as_admin(env, listing)
     run_as_admin(env, enabling)
     account.sql("ALTER ROLE CURRENT_USER PASSWORD 'chosen'")
     assert account.works(account.next_interval())
-    assert (env.reason(), account.attribute("rolcanlogin")) == ("Ready", True)
+    assert env.reason() == "Ready"
+    assert account.attribute("rolcanlogin") is True
     assert not account.works(Credentials(env.name, "chosen"))
 
 
@@ -83,7 +87,8 @@ def test_turning_off_enables_role_that_0_2_0_retired(env, account):
     run_as_admin(env, *sql_blocks("To 0.2.0"))
     account.annotate(rotate_now="leak")
     current = account.annotate(rotate_every=None)
-    assert (current.name, account.works(current)) == (env.name, True)
+    assert current.name == env.name
+    assert account.works(current)
 
 
 GRANTS = [entry("public", "outbox", access="ReadWrite")]
@@ -107,7 +112,9 @@ def abilities(env):
 def test_0_3_0_grants_nothing_to_a_custom_login(env, sync_with_0_3_0):
     env.make_login(**CUSTOM)
     reason, response = sync_with_0_3_0()
-    assert (reason, response["children"], env.login_resources()) == ("InvalidSpec", [], set())
+    assert reason == "InvalidSpec"
+    assert response["children"] == []
+    assert env.login_resources() == set()
 
 
 def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_with_0_3_0, tmp_path):
@@ -121,30 +128,36 @@ def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_wi
     schema.prepare(pruned)
     assert pruned["spec"] == {"tenantRef": env.name, "access": "Custom"}
     env.cluster.load(pruned)
-    assert (env.login_status("reader")[0], sync_with_0_3_0()[0]) == ("InvalidSpec",) * 2
+    assert env.login_status("reader")[0] == "InvalidSpec"
+    assert sync_with_0_3_0()[0] == "InvalidSpec"
     assert abilities(env) == ("yes", DENIED)
 
 
 def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_with_0_3_0):
     env.create_ready_login(**CUSTOM)
     reader = Account(env, "reader")
-    credentials, rows = reader.credentials(), env.login_rows()
+    credentials = reader.credentials()
+    rows = env.login_rows()
     env.annotate("reader", kind=LOGINS, rotate_every="30d", rotate_now="leak")
     env.edit_login("reader", grants=[entry("public", "pay")])
     reason, response = sync_with_0_3_0()
     child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
-    assert (reason, response["children"][0]["spec"]) == ("InvalidSpec", child["spec"])
-    assert (abilities(env), reader.works(credentials)) == (("yes", DENIED), True)
+    assert reason == "InvalidSpec"
+    assert response["children"][0]["spec"] == child["spec"]
+    assert abilities(env) == ("yes", DENIED)
+    assert reader.works(credentials)
     assert env.login_rows() == rows
 
     reader.reconcile()
-    assert (abilities(env), reader.works(credentials)) == ((DENIED, "yes"), False)
+    assert abilities(env) == (DENIED, "yes")
+    assert not reader.works(credentials)
 
 
 def test_0_3_0_can_change_a_custom_login_to_a_level_and_delete_one(env, sync_with_0_3_0):
     env.create_ready_login(**CUSTOM)
     env.edit_login("reader", access="ReadOnly", grants=None)
-    assert (sync_with_0_3_0()[0], abilities(env)) == ("Ready", (DENIED, "yes"))
+    assert sync_with_0_3_0()[0] == "Ready"
+    assert abilities(env) == (DENIED, "yes")
     assert set_access(env, [entry("public")])[0] == "Ready"
     env.request_deletion()
     assert any(sync_with_0_3_0()[1].get("finalized") for _ in range(4))
@@ -156,23 +169,29 @@ def test_0_4_0_grants_the_schema_for_an_applied_null_but_not_for_an_empty_list(
 ):
     omitted = {"schema": "public", "access": "ReadWrite"}
     env.create_ready_login(access="Custom", grants=[omitted | {"tables": None}])
-    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, DENIED))
+    assert sync_with_0_4_0()[0] == "InvalidSpec"
+    assert abilities(env) == (DENIED, DENIED)
 
     applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
     notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
     env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
     assert set_access(env, [empty_entry("public", "ReadWrite")])[0] == "Ready"
-    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, DENIED))
+    assert sync_with_0_4_0()[0] == "InvalidSpec"
+    assert abilities(env) == (DENIED, DENIED)
 
-    assert (set_access(env, [omitted])[0], abilities(env)) == ("Ready", (DENIED, DENIED))
-    assert (sync_with_0_4_0()[0], abilities(env)) == ("Ready", ("yes", "yes"))
+    assert set_access(env, [omitted])[0] == "Ready"
+    assert abilities(env) == (DENIED, DENIED)
+    assert sync_with_0_4_0()[0] == "Ready"
+    assert abilities(env) == ("yes", "yes")
 
 
 def test_0_4_0_maintains_a_whole_schema_once_all_tables_is_removed(env, sync_with_0_4_0):
     env.create_ready_login(access="Custom", grants=[entry("public")])
-    assert (sync_with_0_4_0()[0], abilities(env)) == ("InvalidSpec", (DENIED, "yes"))
+    assert sync_with_0_4_0()[0] == "InvalidSpec"
+    assert abilities(env) == (DENIED, "yes")
     assert set_access(env, [{"schema": "public"}])[0] == "Ready"
-    assert (sync_with_0_4_0()[0], abilities(env)) == ("Ready", (DENIED, "yes"))
+    assert sync_with_0_4_0()[0] == "Ready"
+    assert abilities(env) == (DENIED, "yes")
 
 
 def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, account, tmp_path):
@@ -183,12 +202,14 @@ def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, a
     env.annotate(role_settings="search_path: app", rotate_now="leak")
     response = call("sync", "tenant", env.tenant(), env.child())
     assert manifests.condition(response, "Ready")["status"] != "False"
-    assert (stored(account), account.works(env.login())) == (before[0], True)
+    assert stored(account) == before[0]
+    assert account.works(env.login())
     assert not account.works(before[1])  # it has written the row
 
     env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '9MB'")
     account.reconcile()
-    assert (warning(account), stored(account)) == (None, {"search_path=app", "work_mem=9MB"})
+    assert warning(account) is None
+    assert stored(account) == {"search_path=app", "work_mem=9MB"}
 
 
 def test_0_5_0_provisions_on_the_migrated_registry(env, tmp_path):
@@ -205,14 +226,16 @@ def test_0_5_0_provisions_on_the_migrated_registry(env, tmp_path):
         assert len(call("sync", resource, parent, None)["children"]) == 1
     assert env.query_column("SELECT schema_version FROM tenant_registry.meta") == [REGISTRY_VERSION]
 
-    assert (env.settled_status()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
+    assert env.settled_status()[0] == "Ready"
+    assert env.login_status("reader")[0] == "Ready"
     assert stored(Account(env)) == {"search_path=app"}
 
 
 def test_0_6_0_keeps_the_start_time_and_a_role_that_was_retired_again(env, account, tmp_path):
     call = hooks_of(env, "9e25e0d7", tmp_path)
     account.start()
-    current, leaked = account.annotate(rotate_now="leak"), Credentials(env.name, "leaked")
+    current = account.annotate(rotate_now="leak")
+    leaked = Credentials(env.name, "leaked")
     env.as_superuser("ALTER ROLE {me} PASSWORD 'leaked' VALID UNTIL 'infinity'")
     account.reconcile()
     before = env.snapshot()
@@ -224,13 +247,16 @@ def test_0_6_0_keeps_the_start_time_and_a_role_that_was_retired_again(env, accou
         response = call("sync", resource, parent, child)
         assert manifests.condition(response, "Ready")["status"] == "True"
         assert response["status"]["serverStartTime"] == parent["status"]["serverStartTime"]
-    assert (env.snapshot(), account.works(current), account.works(leaked)) == (before, True, False)
+    assert env.snapshot() == before
+    assert account.works(current)
+    assert not account.works(leaked)
 
 
 def test_0_7_0_accepts_a_status_with_the_address_of_the_server(env, account, tmp_path):
     call = hooks_of(env, "4ff770d0", tmp_path)
     account.start()
-    before, parent = env.snapshot(), env.tenant()
+    before = env.snapshot()
+    parent = env.tenant()
 
     response = call("sync", "tenant", parent, env.child())
 

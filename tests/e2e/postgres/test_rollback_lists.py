@@ -60,7 +60,8 @@ def prune(env, directory):
     schema = ObjectSchema(version["schema"]["openAPIV3Schema"])
     found = env.get(LOGINS, "reader", NAMESPACE)
     schema.prepare(found)
-    assert (schema.problems(found), found["spec"].keys() & LISTS.keys()) == ([], set())
+    assert schema.problems(found) == []
+    assert found["spec"].keys() & LISTS.keys() == set()
     env.cluster.load(found)
 
 
@@ -70,7 +71,8 @@ def test_login_stays_ready_and_rotates_now(env, sync_with_0_6_0, tmp_path, crd):
     assert usable(env) == [CALL, READ]
     if crd == "old":
         prune(env, tmp_path)
-    assert (sync_with_0_6_0()[0], usable(env)) == ("Ready", [CALL])
+    assert sync_with_0_6_0()[0] == "Ready"
+    assert usable(env) == [CALL]
 
     reader = Account(env, "reader")
     leaked = reader.credentials()
@@ -80,11 +82,14 @@ def test_login_stays_ready_and_rotates_now(env, sync_with_0_6_0, tmp_path, crd):
         child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
         env.cluster.replace(merged(child, response["children"][0]))
         env.project()
-    assert (reason, reader.handled_token(), reader.works(leaked)) == ("Ready", "leak", False)
+    assert reason == "Ready"
+    assert reader.handled_token() == "leak"
+    assert not reader.works(leaked)
     assert usable(env) == [CALL]
 
     # The record has outlasted the rollback, so a list that was pruned meanwhile is revoked.
-    assert (sync(env)[:2], usable(env)) == (IN_SYNC, [CALL, READ] if crd == "new" else [])
+    assert sync(env)[:2] == IN_SYNC
+    assert usable(env) == ([CALL, READ] if crd == "new" else [])
 
 
 def test_release_deletes_a_login_with_both_lists(env, sync_with_0_6_0):
@@ -103,14 +108,16 @@ def test_upgrade_keeps_the_manual_grants_of_a_login_that_the_release_created(env
     env.make_login(access="Custom", grants=GRANTS)
     assert len(call("sync", "login", env.get(LOGINS, "reader", NAMESPACE), None)["children"]) == 1
     env.as_owner(f"GRANT EXECUTE ON ROUTINE api.g TO {env.name}_reader")
-    assert (sync(env)[:2], usable(env)) == (IN_SYNC, [UNLISTED])
+    assert sync(env)[:2] == IN_SYNC
+    assert usable(env) == [UNLISTED]
 
 
 @pytest.mark.usefixtures("sync_with_0_6_0")
 def test_resync_without_the_lists_has_at_most_one_further_statement(env, tmp_path):
     def statements(call):
         """Count what the server logs for a sync in a new process."""
-        child, start = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE), len(log())
+        child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
+        start = len(log())
         call("sync", "login", env.get(LOGINS, "reader", NAMESPACE), child)
         return len(re.findall(r"LOG:  (?:statement:|execute )", log()[start:]))
 

@@ -19,7 +19,9 @@ from tests.support.server.process import until
 
 class Replica:
     def __init__(self, arguments, environment, log, ca_file):
-        self.port, self.log, self._ca_file = free_port(), log, str(ca_file)
+        self.port = free_port()
+        self.log = log
+        self._ca_file = str(ca_file)
         self._argv = [sys.executable, "-m", "hooks", *arguments]
         self._environment = {**environment, "LISTEN_ADDRESS": f"127.0.0.1:{self.port}"}
         self.start()

@@ -39,7 +39,8 @@ class Client:
     """An application that reconnects for each statement, and reloads its Secret with a delay."""
 
     def __init__(self, cluster, parent, ca_file):
-        self._cluster, self._ca_file = cluster, str(ca_file)
+        self._cluster = cluster
+        self._ca_file = str(ca_file)
         self._name = parent["status"]["credential"]["secretRef"]["name"]
         self.history, self.failures, self.successes = [], [], 0
         self.reload()
@@ -65,7 +66,8 @@ class Client:
 
 @pytest.fixture
 def system(installation, authority, tmp_path):
-    installed, keep_connect = installation, ",".join(prepare_server(installation.postgres))
+    installed = installation
+    keep_connect = ",".join(prepare_server(installation.postgres))
     with (
         Pooler(installed.postgres, authority, server_idle_timeout=1) as pooler,
         replicas.running(installed, tmp_path, CONNECT_KEEPERS=keep_connect) as running,
@@ -131,7 +133,8 @@ def test_rotation_under_load_causes_no_failed_logins(system, postgres):
     print(f"kills: {len(kills)}; rotations, logins, failures: {totals}")  # noqa: T201
 
     reader.run(";".join(f"TABLE t{n}" for n in range(owner.successes)))
-    assert (owner.failures, reader.failures) == ([], [])
+    assert owner.failures == []
+    assert reader.failures == []
     owners = "SELECT tableowner, count(*) FROM pg_tables WHERE schemaname = 'public' GROUP BY 1"
     assert postgres.sql(owners, database=name) == [(name, owner.successes)]
     for client in clients:
