@@ -59,7 +59,9 @@ def test_batch_is_recorded_submitted_and_tracked_to_completion(
         "rows": {"processed": 3, "withError": 0, "unparseable": 0, "thrownAway": 0},
     }
     word = "DruidIngestionControllerCreateSuccess"
-    assert (status["type"], status["message"], status["status"]) == (word, word, "True")
+    assert status["type"] == word
+    assert status["message"] == word
+    assert status["status"] == "True"
     assert json.loads(status["reason"]) == {"task": record["id"]}
 
 
@@ -322,10 +324,8 @@ def test_rejection_reports_druid_message_and_is_not_retried(env: IngestionEnviro
     assert env.condition() == ("False", "SubmissionRejected")
     assert env.message().count("no such thing") == 1
     assert "druidException" not in env.message()
-    assert (env.status()["type"], env.status()["taskId"]) == (
-        "DruidIngestionControllerCreateFail",
-        "",
-    )
+    assert env.status()["type"] == "DruidIngestionControllerCreateFail"
+    assert env.status()["taskId"] == ""
     env.wait(3600)
     assert [one for one in env.requests_of(env.settle) if one.startswith("POST")] == []
 

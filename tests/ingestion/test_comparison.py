@@ -11,8 +11,10 @@ OURS, THEIRS = {"taskPriority": 1}, {"taskPriority": 2}
 DOWN = DruidUnavailable("Druid", "it does not answer")
 NOTHING = Applied("clicks")
 APPLIED = NOTHING.record("compaction", OURS)
-NEW, KEPT = Policy("compaction", OURS, NOTHING), Policy("compaction", OURS, APPLIED)
-RESTORED, REMOVED = replace(KEPT, restore_drift=True), replace(KEPT, desired=None)
+NEW = Policy("compaction", OURS, NOTHING)
+KEPT = Policy("compaction", OURS, APPLIED)
+RESTORED = replace(KEPT, restore_drift=True)
+REMOVED = replace(KEPT, desired=None)
 DRIFT = Drift("compaction", "compaction.taskPriority")
 
 

@@ -52,7 +52,8 @@ def test_changed_compaction_differs(key: str, desired: object, actual: object) -
 def test_intervals_are_compared_by_their_instants() -> None:
     rng = random.Random(1)  # noqa: S311  seeded test data
     for _ in range(300):
-        start, hours = datetime.fromtimestamp(rng.randrange(2**32), UTC), rng.randrange(1, 9999)
+        start = datetime.fromtimestamp(rng.randrange(2**32), UTC)
+        hours = rng.randrange(1, 9999)
         end = start + timedelta(hours=hours)
         local = start.astimezone(timezone(timedelta(hours=rng.randint(-11, 11)))).isoformat()
         actual = [{"interval": f"{start:%FT%T}.000Z/{end:%FT%T}.000Z"}]

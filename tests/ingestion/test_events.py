@@ -38,4 +38,5 @@ def test_supervisor_is_recorded_when_submitted_failing_and_stopped(env):
 
 def test_rejected_submission_is_not_recorded(env):
     env.start(edited(BATCH, "type", value="no_such_type"))
-    assert (env.condition(), env.events.take()) == (("False", "SubmissionRejected"), [])
+    assert env.condition() == ("False", "SubmissionRejected")
+    assert env.events.take() == []

@@ -24,7 +24,8 @@ def applied(env: IngestionEnvironment, ingestion: Manifest) -> None:
     """Create the object, assert that the CRD accepts all of its fields, and reconcile it."""
     created = env.make()
     created["spec"] = example(ingestion)
-    assert (problems(created), unknown_fields(created, schema("DruidIngestion"))) == ([], [])
+    assert problems(created) == []
+    assert unknown_fields(created, schema("DruidIngestion")) == []
     env.settle()
 
 

@@ -37,8 +37,10 @@ CLICKS = "checkout_clicks"
 DOWN = DruidUnavailable("Druid", "it does not answer")
 HEALTHY = Supervisor(CLICKS, "RUNNING", "RUNNING", healthy=True, suspended=False)
 
-TASK, STREAMED = spec(), spec("kafka", KAFKA)
-HELD, SUSPENDED = replace(TASK, suspend=True), replace(STREAMED, suspend=True)
+TASK = spec()
+STREAMED = spec("kafka", KAFKA)
+HELD = replace(TASK, suspend=True)
+SUSPENDED = replace(STREAMED, suspend=True)
 RESTORES = replace(STREAMED, restore_drift=True)
 DONE = Run("task-1", 1, TASK.hash, TASK.type, "tiny", "Succeeded")
 STEADY = Run(CLICKS, 1, STREAMED.hash, "kafka", "tiny", "Running", suspended=False)
@@ -245,7 +247,8 @@ def test_state_without_action_yields_expected_reason(
 ) -> None:
     decision = evaluate(facts)
     assert isinstance(decision.verdict, kind)
-    assert (decision.phase, decision.verdict.reason) == (met, reason)
+    assert decision.phase == met
+    assert decision.verdict.reason == reason
 
 
 def test_gates_are_in_expected_order() -> None:

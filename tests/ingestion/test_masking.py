@@ -86,7 +86,8 @@ def test_credentials_in_a_statement_are_masked(statement):
     document = {"spec": {"query": statement}}
     once = masked(document)
     shown = json.dumps(once) + hide(f"cannot plan {statement}", document)
-    assert (MARKER in shown, str(NUMBER) in shown) == (False, False)
+    assert MARKER not in shown
+    assert str(NUMBER) not in shown
     assert masked(once) == once
 
 
@@ -129,7 +130,8 @@ def test_change_of_a_masked_value_is_drift_in_druid_and_an_update_in_the_spec(en
     env.start(STREAM, "kafka")
     env.edit(STREAM.replace(f"{MARKER}-5", "rotated"))
     env.settle()
-    assert (len(env.runs), env.condition()) == (2, ("True", "SupervisorRunning"))
+    assert len(env.runs) == 2
+    assert env.condition() == ("True", "SupervisorRunning")
     (supervisor,) = env.druid.supervisors.values()
     supervisor.spec["spec"]["ioConfig"]["consumerProperties"]["vendor.login"] = "other"
     env.settle()
@@ -145,10 +147,12 @@ def test_upgrade_masks_the_stored_spec_and_submits_nothing(env, state):
         env.succeed()
     if state == "invalid":
         env.edit("{")
-    runs, expected = env.runs, env.status()[CURRENT_SPEC]
+    runs = env.runs
+    expected = env.status()[CURRENT_SPEC]
     env.status()[CURRENT_SPEC] = text
     env.settle()
-    assert (env.status()[CURRENT_SPEC], env.runs) == (expected, runs)
+    assert env.status()[CURRENT_SPEC] == expected
+    assert env.runs == runs
     assert MARKER not in expected
 
 
@@ -161,7 +165,8 @@ def test_batch_that_was_taken_over_does_not_rerun_when_its_history_is_pruned(env
     assert MARKER not in json.dumps(env.status())
     del env.status()["history"]
     env.settle()
-    assert (env.runs, env.running) == ([], ["theirs"])
+    assert env.runs == []
+    assert env.running == ["theirs"]
 
 
 def test_batch_without_history_does_not_rerun_if_an_earlier_release_masked_less(env):
@@ -170,7 +175,8 @@ def test_batch_without_history_does_not_rerun_if_an_earlier_release_masked_less(
     stored = json.dumps(document).replace("b=c", f"b={MASK}")
     env.make(document, "sql")["status"] = {"taskId": "theirs", CURRENT_SPEC: stored}
     env.settle()
-    assert (env.runs, env.running) == ([], ["theirs"])
+    assert env.runs == []
+    assert env.running == ["theirs"]
     assert MARKER not in json.dumps(env.status())
 
 
@@ -180,4 +186,5 @@ def test_compaction_that_an_earlier_release_recorded_unmasked_is_removed(env):
     env.status()["compaction"] = compaction
     env.delete()
     env.settle()
-    assert (env.parents, env.druid.coordinator.compaction) == ({}, {})
+    assert env.parents == {}
+    assert env.druid.coordinator.compaction == {}

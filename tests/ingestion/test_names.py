@@ -27,14 +27,13 @@ def test_unusual_datasource_name_works_with_rules_and_compaction(version: str, n
         coordinator = env.druid.coordinator
         env.start(named(KAFKA, name), "kafka", ingestion=POLICIES)
         assert env.condition() == ("True", "SupervisorRunning")
-        assert (coordinator.rules, list(coordinator.compaction)) == ({name: FOREVER}, [name])
+        assert coordinator.rules == {name: FOREVER}
+        assert list(coordinator.compaction) == [name]
         env.delete()
         env.settle()
-        assert (env.parents, dict(env.druid.supervisors), coordinator.compaction) == (
-            {},
-            {},
-            {},
-        )
+        assert env.parents == {}
+        assert dict(env.druid.supervisors) == {}
+        assert coordinator.compaction == {}
 
 
 def test_datasource_name_over_180_characters_is_rejected(env: IngestionEnvironment) -> None:
@@ -43,7 +42,8 @@ def test_datasource_name_over_180_characters_is_rejected(env: IngestionEnvironme
     assert env.message().endswith("invalid dataSource: it is longer than 180 characters")
     env.delete()
     env.settle()
-    assert (env.parents, env.runs) == ({}, [])
+    assert env.parents == {}
+    assert env.runs == []
 
 
 def test_cluster_default_rules_are_not_overwritten(env: IngestionEnvironment) -> None:

@@ -27,7 +27,9 @@ def problem(*args: str, **changes: Any) -> Invalid:
 def test_druid_operator_object_is_valid() -> None:
     parsed = spec(suspend=False, auth={"type": "", "secretRef": {}})
     assert parsed.connection.auth == Auth()
-    assert (parsed.suspend, parsed.max_retries, parsed.restore_drift) == (False, 0, False)
+    assert parsed.suspend is False
+    assert parsed.max_retries == 0
+    assert parsed.restore_drift is False
 
 
 @rows(
@@ -137,7 +139,8 @@ def test_invalid_spec_reports_reason_and_cause(
     ],
 )
 def test_type_aliases_are_normalized(type_: str, other: str, text: str) -> None:
-    assert (spec(type_, text).type, spec(other, text).type) == (type_, type_)
+    assert spec(type_, text).type == type_
+    assert spec(other, text).type == type_
 
 
 @pytest.mark.parametrize("where", ["spec", "nativeSpec"])
@@ -210,7 +213,8 @@ def test_supervisor_id_and_datasource_are_derived_for_every_type(
     document: Manifest, id_: str, datasource: str
 ) -> None:
     found = spec("supervisor", json.dumps(document))
-    assert (found.endpoint, found.supervisor_id) == ("supervisor", id_)
+    assert found.endpoint == "supervisor"
+    assert found.supervisor_id == id_
     assert found.datasource == datasource
 
 
@@ -228,7 +232,8 @@ def test_key_order_and_number_format_do_not_change_hash(number: int) -> None:
 def test_suspended_field_sets_suspend_without_changing_hash() -> None:
     plain = spec("kafka", KAFKA)
     own = spec("kafka", edited(KAFKA, "suspended", value=True))
-    assert (plain.suspend, own.suspend) == (False, True)
+    assert plain.suspend is False
+    assert own.suspend is True
     assert plain.hash == own.hash
 
 
@@ -253,7 +258,8 @@ def test_datasource_and_explicit_id_are_extracted(
     type_: str, text: str, datasource: str, explicit_id: str
 ) -> None:
     found = spec(type_, text)
-    assert (found.datasource, found.explicit_id) == (datasource, explicit_id)
+    assert found.datasource == datasource
+    assert found.explicit_id == explicit_id
 
 
 @pytest.mark.parametrize(

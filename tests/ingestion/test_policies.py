@@ -102,7 +102,8 @@ def test_previous_datasource_keeps_its_rules(env: IngestionEnvironment) -> None:
     finish(env, "load")
     env.edit(edited(BATCH, "spec", "dataSchema", "dataSource", value="piers"))
     env.settle()
-    assert (in_druid(env), in_druid(env, "piers")) == ((FOREVER, None), (FOREVER, "P1D"))
+    assert in_druid(env) == (FOREVER, None)
+    assert in_druid(env, "piers") == (FOREVER, "P1D")
 
 
 def test_finished_batch_restores_missing_policies(env: IngestionEnvironment) -> None:
@@ -110,7 +111,8 @@ def test_finished_batch_restores_missing_policies(env: IngestionEnvironment) -> 
     env.druid.coordinator.rules.clear()
     env.druid.coordinator.compaction.clear()
     env.sync()
-    assert (in_druid(env), env.condition()) == ((FOREVER, "P1D"), READY)
+    assert in_druid(env) == (FOREVER, "P1D")
+    assert env.condition() == READY
 
 
 @pytest.mark.parametrize("legacy", [False, True])
@@ -121,11 +123,13 @@ def test_policy_change_in_druid_is_drift(env: IngestionEnvironment, *, legacy: b
         env.status()["applied"] = {"datasource": DOCKS, **digests}
         del env.status()["compaction"]
     change_in_druid(env)
-    assert (writes(env, "load"), env.condition()) == ([], ("False", "Drifted"))
+    assert writes(env, "load") == []
+    assert env.condition() == ("False", "Drifted")
     assert "spec.ingestion.rules[0].type differs" in env.message()
     env.edit(drift="Restore")
     env.sync()
-    assert (in_druid(env), env.condition()) == ((FOREVER, "P1D"), READY)
+    assert in_druid(env) == (FOREVER, "P1D")
+    assert env.condition() == READY
 
 
 def test_refusal_in_the_legacy_format_is_not_retried(env: IngestionEnvironment) -> None:
@@ -134,20 +138,23 @@ def test_refusal_in_the_legacy_format_is_not_retried(env: IngestionEnvironment) 
     (refusal,) = env.status()["applied"].pop("refusals")
     legacy = {"refused": f"rules/{refusal['digest']}", "error": f"rules: {refusal['error']}"}
     env.status()["applied"] |= legacy
-    assert (writes(env, "load"), env.status()["applied"]) == ([], expected)
+    assert writes(env, "load") == []
+    assert env.status()["applied"] == expected
 
 
 def test_values_set_by_an_administrator_are_not_removed(env: IngestionEnvironment) -> None:
     finish(env, "load")
     change_in_druid(env)
     env.edit(ingestion=NEITHER)
-    assert (writes(env, "load"), env.condition()) == ([], READY)
+    assert writes(env, "load") == []
+    assert env.condition() == READY
 
 
 def test_current_policy_stays_until_all_objects_agree(env: IngestionEnvironment) -> None:
     finish(env, "april", drift="Restore")
     finish(env, "may", OTHER, drift="Restore")
-    assert (writes(env, "april", "may", "april"), in_druid(env)) == ([], (FOREVER, "P1D"))
+    assert writes(env, "april", "may", "april") == []
+    assert in_druid(env) == (FOREVER, "P1D")
     assert env.condition(name="may") == ("False", "Drifted")
     assert "DruidIngestion april" in env.message(name="may")
     env.druid.coordinator.rules.clear()
@@ -180,7 +187,8 @@ def test_peer_in_another_namespace_is_matched_by_router(
 ) -> None:
     with IngestionEnvironment(hosts=[host]) as env:
         finish(env, "load", {"rules": FOREVER}, drift="Restore")
-        peer, service = env.make(name="private", ingestion={"rules": DROP}), env.router("alias")
+        peer = env.make(name="private", ingestion={"rules": DROP})
+        service = env.router("alias")
         peer["metadata"]["namespace"] = service["metadata"]["namespace"] = "team-b"
         peer["status"] = {"applied": {"datasource": DOCKS}}
         service["spec"] |= {"type": "ExternalName", "externalName": host}
@@ -196,9 +204,11 @@ def test_peer_in_another_namespace_is_matched_by_router(
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:
     finish(env, "load")
     env.kubernetes.errors["list"] = Denied("Kubernetes", "forbidden")
-    assert (writes(env, "load"), env.condition()) == ([], READY)
+    assert writes(env, "load") == []
+    assert env.condition() == READY
     env.edit(ingestion=NEITHER)
-    assert (writes(env, "load"), env.condition()) == ([], ("False", "InsufficientPrivileges"))
+    assert writes(env, "load") == []
+    assert env.condition() == ("False", "InsufficientPrivileges")
 
 
 @pytest.mark.parametrize(("status", "body"), [(500, ""), (404, ""), (200, "[]")])
@@ -207,9 +217,11 @@ def test_failed_or_premature_read_is_not_treated_as_missing(
 ) -> None:
     finish(env, "load")
     env.druid.faults.extend([Fault("GET", "/rules/", status=status, body=body)] * 20)
-    assert (writes(env, "load"), env.condition()[0]) == ([], "False")
+    assert writes(env, "load") == []
+    assert env.condition()[0] == "False"
     env.druid.faults.clear()
-    assert (writes(env, "load"), env.condition()) == ([], READY)
+    assert writes(env, "load") == []
+    assert env.condition() == READY
 
 
 def test_field_removed_from_compaction_is_removed_in_druid(env: IngestionEnvironment) -> None:
@@ -222,7 +234,8 @@ def test_field_removed_from_compaction_is_removed_in_druid(env: IngestionEnviron
 def test_removing_rejected_rules_clears_the_error(env: IngestionEnvironment) -> None:
     finish(env, "load", {"rules": [{"type": "nonsense"}]})
     env.edit(ingestion=NEITHER)
-    assert (writes(env, "load"), env.condition()) == ([], READY)
+    assert writes(env, "load") == []
+    assert env.condition() == READY
 
 
 def test_compaction_cannot_target_another_datasource() -> None:
@@ -240,7 +253,8 @@ def test_peer_deletion_keeps_autocompact_supervisor() -> None:
         )
         finish(env, "april")
         env.delete("april")
-        assert (writes(env, "april", "load"), env.condition()[0]) == ([], "True")
+        assert writes(env, "april", "load") == []
+        assert env.condition()[0] == "True"
 
 
 def test_nulls_in_rules_and_compaction_stay_out_of_the_status(env: IngestionEnvironment) -> None:

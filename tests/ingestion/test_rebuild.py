@@ -45,7 +45,9 @@ def recreate(env, text=APPEND, type_="native-batch"):
 def test_printed_command_accepts_the_previous_run(env, tmp_path, batch):
     first = run_and_rebuild(env, *batch)
     env.settle()
-    assert (env.condition(), env.status()["state"], env.runs) == (HELD, "Held", [first])
+    assert env.condition() == HELD
+    assert env.status()["state"] == "Held"
+    assert env.runs == [first]
 
     api = MemoryCluster(crds(), lambda: env.now, namespaces=(NAMESPACE,))
     api.create(env.parents["load"])
@@ -54,7 +56,8 @@ def test_printed_command_accepts_the_previous_run(env, tmp_path, batch):
     (annotated,) = api.list(next(kind for kind in api.kinds if kind.kind == "DruidIngestion"))
     env.parents["load"]["metadata"]["annotations"] = manifests.annotations(annotated)
     env.settle()
-    assert (env.condition(), env.status()["taskId"]) == (("True", "TaskSucceeded"), first)
+    assert env.condition() == ("True", "TaskSucceeded")
+    assert env.status()["taskId"] == first
     assert env.runs == [first]
 
 
@@ -71,14 +74,17 @@ def test_edit_runs_a_held_batch(env, before, after, type_):
     env.settle()
     env.edit(after)
     env.settle()
-    assert (env.condition(), len(env.runs), len(env.status()["history"])) == (RUNNING, 2, 1)
+    assert env.condition() == RUNNING
+    assert len(env.runs) == 2
+    assert len(env.status()["history"]) == 1
 
 
 @pytest.mark.parametrize("batch", [(BATCH, "native-batch"), (SQL, "sql")], ids=["native", "sql"])
 def test_replacing_batch_runs_again(env, batch):
     run_and_rebuild(env, *batch)
     env.settle()
-    assert (env.condition(), len(env.runs)) == (RUNNING, 2)
+    assert env.condition() == RUNNING
+    assert len(env.runs) == 2
 
 
 @appending
@@ -86,7 +92,8 @@ def test_recreated_object_runs_again_in_the_same_cluster(env, batch):
     env.start(*batch)
     env.succeed()
     recreate(env, *batch)
-    assert (env.condition(), len(env.runs)) == (RUNNING, 2)
+    assert env.condition() == RUNNING
+    assert len(env.runs) == 2
     assert env.message("Accepted") == "the spec is valid"
 
 
@@ -97,7 +104,8 @@ def test_running_task_holds_the_batch_and_survives_its_deletion(env):
     assert env.condition() == HELD
     env.delete()
     env.settle()
-    assert (env.parents, env.running) == ({}, env.runs)
+    assert env.parents == {}
+    assert env.running == env.runs
 
 
 def test_failed_task_does_not_hold_the_batch(env):
@@ -141,7 +149,8 @@ def test_hold_outlasts_the_task_history_and_a_wrong_adoption(env):
     for adopt_id, expected in ((first, ("False", "TaskLost")), ("", HELD)):
         env.annotate("adopt-id", adopt_id)
         env.settle()
-        assert (env.condition(), env.runs) == (expected, [first])
+        assert env.condition() == expected
+        assert env.runs == [first]
 
 
 def test_edit_of_an_unconfirmed_run_is_held_too(env):
@@ -152,7 +161,8 @@ def test_edit_of_an_unconfirmed_run_is_held_too(env):
     for _ in range(2):
         env.settle()
         env.wait(120)
-    assert (env.condition(), env.runs) == (HELD, [first])
+    assert env.condition() == HELD
+    assert env.runs == [first]
 
 
 @pytest.mark.parametrize(
@@ -189,14 +199,16 @@ def test_leader_election_delays_the_check(env):
     env.sync()
     assert env.condition() == ("False", "NoLeader")
     env.settle()
-    assert (env.condition(), env.runs) == (HELD, [first])
+    assert env.condition() == HELD
+    assert env.runs == [first]
 
 
 def test_unavailable_api_server_delays_the_check(env):
     first = run_and_rebuild(env)
     env.kubernetes.errors["namespaces"] = Unavailable("Kubernetes", "timeout")
     env.settle()
-    assert (env.condition(), env.runs) == (("False", "DependencyUnavailable"), [first])
+    assert env.condition() == ("False", "DependencyUnavailable")
+    assert env.runs == [first]
 
 
 def test_batch_is_submitted_with_a_warning_if_rbac_hides_the_namespace(env):

@@ -119,7 +119,8 @@ def test_deletion_succeeds_without_configmap(env: IngestionEnvironment) -> None:
     config_map(env)
     env.delete()
     env.settle()
-    assert (env.parents, env.running) == ({}, [])
+    assert env.parents == {}
+    assert env.running == []
 
 
 def test_deletion_with_lost_status_stops_task(env: IngestionEnvironment) -> None:
@@ -127,7 +128,8 @@ def test_deletion_with_lost_status_stops_task(env: IngestionEnvironment) -> None
     env.lose_status()
     env.delete()
     env.settle()
-    assert (env.parents, env.running) == ({}, [])
+    assert env.parents == {}
+    assert env.running == []
 
 
 def test_deletion_with_lost_status_waits_for_unreadable_configmap(
@@ -142,7 +144,8 @@ def test_deletion_with_lost_status_waits_for_unreadable_configmap(
     assert len(env.running) == 1
     env.parents["load"]["status"] = status
     env.settle()
-    assert (env.parents, env.running) == ({}, [])
+    assert env.parents == {}
+    assert env.running == []
 
 
 def test_spec_from_and_spec_are_mutually_exclusive(env: IngestionEnvironment) -> None:

@@ -16,10 +16,13 @@ from tests.support.druid.environment import KINESIS
 from tests.support.druid.supervisors import CLICKS, run, start_task, with_duration
 from tests.support.tables import rows
 
-WAITING, QUIET, WORKING = Reading(None), Reading({}), Reading({"processed": 1})
+WAITING = Reading(None)
+QUIET = Reading({})
+WORKING = Reading({"processed": 1})
 GARBAGE = Reading({"unparseable": 101})
 TOMBSTONE = Reading({"thrownAway": 1})
-AT_THE_END, BEYOND_THE_END = Reading({}, offset=3), Reading({}, offset=104)
+AT_THE_END = Reading({}, offset=3)
+BEYOND_THE_END = Reading({}, offset=104)
 
 
 def roll_over(env, *readings, age=301):

@@ -144,7 +144,8 @@ def test_required_status_fields_are_set_before_submission(
         env.make(text, name=name)
         env.sync(name)
         status = env.status(name)
-        assert (status["taskId"], status["currentIngestionSpec.json"]) == ("", "")
+        assert status["taskId"] == ""
+        assert status["currentIngestionSpec.json"] == ""
 
 
 def test_warnings_are_in_the_accepted_condition(env: IngestionEnvironment) -> None:
@@ -222,7 +223,8 @@ def test_default_status_is_treated_as_no_status(env: IngestionEnvironment) -> No
     expected = env.status()
     env.make(BATCH)["status"] = {"observedGeneration": 0}
     env.sync()
-    assert (env.status(), env.condition()) == (expected, ("Unknown", "Submitting"))
+    assert env.status() == expected
+    assert env.condition() == ("Unknown", "Submitting")
 
 
 def test_edited_object_is_not_ready_when_sync_times_out(env: IngestionEnvironment) -> None:

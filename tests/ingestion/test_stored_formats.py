@@ -89,7 +89,8 @@ def test_spec_change_after_upgrade_replaces_running_task(
     env.edit(batch("2026-05-01/2026-05-02"))
     env.settle()
     assert env.running == env.runs
-    assert (len(env.runs), set(before) & set(env.runs)) == (1, set())
+    assert len(env.runs) == 1
+    assert set(before) & set(env.runs) == set()
 
 
 @pytest.mark.parametrize("name", STORED)
@@ -102,7 +103,9 @@ def test_deletion_after_upgrade_stops_tasks_and_supervisors(
         if "load" in env.parents:
             env.sync()
         env.wait(60)
-    assert (env.parents, env.running, list(env.druid.supervisors)) == ({}, [], [])
+    assert env.parents == {}
+    assert env.running == []
+    assert list(env.druid.supervisors) == []
 
 
 def test_drift_is_detected_after_upgrade(env: IngestionEnvironment) -> None:

@@ -51,7 +51,8 @@ def test_backoff_grows_regardless_of_sync_frequency(env: IngestionEnvironment) -
         env.wait(5)
     pauses = [later - earlier for earlier, later in itertools.pairwise(sent)]
     assert pauses == sorted(pauses)
-    assert (pauses[0], pauses[-1]) == (5, 300)
+    assert pauses[0] == 5
+    assert pauses[-1] == 300
     assert len(pauses) < 20
 
 
@@ -133,7 +134,8 @@ def test_failed_compaction_removal_blocks_deletion(env: IngestionEnvironment, me
     env.sync()
     assert env.condition() == ("False", "DruidUnavailable")
     env.settle()
-    assert (env.parents, env.druid.coordinator.compaction) == ({}, {})
+    assert env.parents == {}
+    assert env.druid.coordinator.compaction == {}
 
 
 def test_compaction_is_written_to_active_compactor() -> None:
@@ -148,7 +150,8 @@ def test_compaction_is_written_to_active_compactor() -> None:
             assert bool(supervised) == (compacts == "Supervisor")
             env.edit(ingestion={"compaction": None})
             env.settle()
-            assert (list(env.druid.supervisors), env.druid.coordinator.compaction) == ([], {})
+            assert list(env.druid.supervisors) == []
+            assert env.druid.coordinator.compaction == {}
 
 
 def test_compaction_uses_coordinator_before_druid_33() -> None:

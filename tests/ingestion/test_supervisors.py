@@ -54,7 +54,8 @@ def test_every_supervisor_type_runs_suspends_and_terminates(document: dict[str, 
         assert env.writes == written
         env.delete()
         env.settle()
-        assert (env.parents, list(env.druid.supervisors)) == ({}, [])
+        assert env.parents == {}
+        assert list(env.druid.supervisors) == []
 
 
 @ANY
@@ -93,7 +94,8 @@ def test_scheduled_batch_without_datasource_gets_that_of_its_query(
         assert env.status()["history"][0]["datasource"] == datasource
         env.delete()
         env.settle()
-        assert (env.parents, list(env.druid.supervisors)) == ({}, [])
+        assert env.parents == {}
+        assert list(env.druid.supervisors) == []
 
 
 def test_scheduled_select_without_datasource_is_rejected() -> None:
@@ -123,7 +125,8 @@ def test_compaction_supervisor_with_invalid_spec_is_not_ready_until_corrected() 
         assert env.condition() == ("False", "SupervisorUnhealthy")
         assert "its spec is invalid" in env.message()
         supervisor = env.status()["supervisor"]
-        assert (supervisor["state"], supervisor["detailedState"]) == ("RUNNING", "INVALID_SPEC")
+        assert supervisor["state"] == "RUNNING"
+        assert supervisor["detailedState"] == "INVALID_SPEC"
         assert "maxNumTasks[1]" in supervisor["errors"][0]
         env.edit(ingestion={"nativeSpec": COMPACTION})
         env.settle()
