@@ -92,7 +92,8 @@ def test_annotation_request_applies_once_and_converges_with_pgo(
 
     assert (env.cluster.resource_version, operator.reconciles) == before
     assert manifests.annotations(env.hippo())[RECORD] == SOURCE
-    assert (env.state()[0], rows(server)) == ("Applied", 1)
+    assert env.state()[0] == "Applied"
+    assert rows(server) == 1
     assert status(env) == MEMORY | {"observedGeneration": 1}
     assert env.runner.statistics.of(TEAM, HIPPO).get("status") is None
     assert env.hippo()["metadata"]["finalizers"] == [FINALIZER]
@@ -125,4 +126,5 @@ def test_concurrent_status_write_is_preserved(
 
     env.settle()
 
-    assert (status(env), rows(server)) == (MEMORY | {"databaseInitSQL": SOURCE}, 1)
+    assert status(env) == MEMORY | {"databaseInitSQL": SOURCE}
+    assert rows(server) == 1

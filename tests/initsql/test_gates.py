@@ -161,8 +161,6 @@ def test_server_log_is_named_once_if_it_has_an_error(first, latest, mentions):
 
 def test_record_takes_precedence_over_completed_job() -> None:
     recorded = replace(FACTS, spec=replace(FACTS.spec, applied="older"), jobs=(COMPLETE,))
-    assert [applied(recorded), applied(replace(FACTS, jobs=(COMPLETE,))), applied(FACTS)] == [
-        "older",
-        "seed",
-        None,
-    ]
+    assert applied(recorded) == "older"
+    assert applied(replace(FACTS, jobs=(COMPLETE,))) == "seed"
+    assert applied(FACTS) is None

@@ -59,13 +59,15 @@ def test_sync_creates_job_with_dedicated_rbac(parent: Manifest) -> None:
     response = sync(parent, pod(), config_map())
     kinds = ["Job", "ServiceAccount", "Role", "RoleBinding"]
     assert listed(response) == [(kind, ATTEMPT) for kind in kinds]
-    assert (response.annotations, response.status) == (STARTED, None)
+    assert response.annotations == STARTED
+    assert response.status is None
 
 
 def test_job_is_restricted_and_contains_no_sql() -> None:
     spec = JOB["spec"]
     container = spec["template"]["spec"]["containers"][0]
-    assert (spec["backoffLimit"], spec["activeDeadlineSeconds"]) == (0, 600)
+    assert spec["backoffLimit"] == 0
+    assert spec["activeDeadlineSeconds"] == 600
     assert container["args"] == [
         "run-init-sql",
         "--namespace=team-a",
@@ -98,7 +100,8 @@ def test_job_role_is_limited_to_named_resources() -> None:
 def test_running_job_is_unchanged_and_rbac_is_recreated() -> None:
     older = ended(merged(JOB, {"metadata": {"name": "hippo-init-sql-a-1"}}), "Failed")
     response = sync(cluster(), config_map("SELECT 2;"), JOB, older)
-    assert (response.children[0], len(response.children)) == (FIRST.children[0], 4)
+    assert response.children[0] == FIRST.children[0]
+    assert len(response.children) == 4
     rules = response.children[2]["rules"]
     assert [rule["resources"] for rule in rules] == [["configmaps"], ["postgresclusters"]]
 
@@ -109,13 +112,16 @@ def test_success_sets_one_status_field_and_removes_rbac() -> None:
     response = sync(parent, pod(), config_map(), DONE, *RBAC)
     assert response.status == OTHER_STATUS | {"databaseInitSQL": "seed"}
     assert response.annotations == {STATE: "Applied: the SQL was applied"}
-    assert (listed(response), response.recheck, parent) == ([("Job", ATTEMPT)], None, before)
+    assert listed(response) == [("Job", ATTEMPT)]
+    assert response.recheck is None
+    assert parent == before
 
 
 def test_success_with_pgo_sets_annotation_and_keeps_status() -> None:
     response = sync(managed(status=OTHER_STATUS), pod(), config_map(), DONE)
     assert response.annotations == {RECORD: "seed", STATE: "Applied: the SQL was applied"}
-    assert (response.status, listed(response)) == (None, [("Job", ATTEMPT)])
+    assert response.status is None
+    assert listed(response) == [("Job", ATTEMPT)]
 
 
 @pytest.mark.parametrize(
@@ -169,12 +175,15 @@ def test_failure_reports_line_and_sqlstate_during_retry() -> None:
         10,
     )
 
-    parent, failed = annotated(cluster(), state=expected), ended(JOB, "Failed")
+    parent = annotated(cluster(), state=expected)
+    failed = ended(JOB, "Failed")
     second = sync(parent, pod(), config_map(), its_pod, failed)
     again = f"{ATTEMPT.removesuffix('1')}2"
-    assert (listed(second)[:2], second.annotations) == ([("Job", ATTEMPT), ("Job", again)], {})
+    assert listed(second)[:2] == [("Job", ATTEMPT), ("Job", again)]
+    assert second.annotations == {}
     running = sync(parent, pod(), config_map(), failed, created_children(second)[1])
-    assert (listed(running)[0], len(running.children)) == (("Job", again), 4)
+    assert listed(running)[0] == ("Job", again)
+    assert len(running.children) == 4
     assert running.annotations == {}
 
 
@@ -318,4 +327,5 @@ def test_customize_selects_pods_and_configmap_in_cluster_namespace() -> None:
 def test_finalize_completes_immediately() -> None:
     hooks = InitSqlHooks(CONFIG, lambda _action, _outcome: None)
     response = hooks.finalize(Request(parent=cluster(), finalizing=True), services())
-    assert (response.finalized, response.status) == (True, None)
+    assert response.finalized is True
+    assert response.status is None

@@ -80,7 +80,8 @@ def test_sql_is_not_run_when_preconditions_changed(
     pods = MemoryPods()
     with pytest.raises(NotExecuted) as caught:
         run(pods, **changes)
-    assert (caught.value.detail, pods.ran) == (detail, [])
+    assert caught.value.detail == detail
+    assert pods.ran == []
 
 
 def test_reconciler_errors_propagate() -> None:

@@ -77,14 +77,16 @@ def test_sql_applied_by_legacy_release_is_not_rerun(label: str) -> None:
 @BOTH
 def test_completed_legacy_job_restores_lost_record(label: str) -> None:
     response = sync_with_related_job(without_record(label), ended(LEFT[label]["job"], "Complete"))
-    assert (record(response), response.children) == ("seed", ())
+    assert record(response) == "seed"
+    assert response.children == ()
     assert response.annotations[STATE] == with_hint(label)
 
 
 @BOTH
 def test_running_legacy_job_prevents_new_job(label: str) -> None:
     response = sync_with_related_job(without_record(label), LEFT[label]["job"])
-    assert (record(response), response.children) == (None, ())
+    assert record(response) is None
+    assert response.children == ()
 
 
 @BOTH
@@ -106,7 +108,9 @@ def test_legacy_job_blocks_record_removal_and_reports_remediation(
     notes.pop(FROM, None)
     done = ended(LEFT[label]["job"], "Complete")
     response = sync_with_related_job(parent, done)
-    assert (response.children, response.status, list(response.annotations)) == ((), None, [STATE])
+    assert response.children == ()
+    assert response.status is None
+    assert list(response.annotations) == [STATE]
     command = f"kubectl -n team-a delete job {done['metadata']['name']}"
     assert str(response.annotations[STATE]).endswith(command)
     notes |= response.annotations

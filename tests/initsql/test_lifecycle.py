@@ -85,7 +85,8 @@ def test_sql_is_applied_once_and_only_job_remains(
 
     env.settle()
 
-    assert (env.record(), env.state()) == (SOURCE, ("Applied", "the SQL was applied"))
+    assert env.record() == SOURCE
+    assert env.state() == ("Applied", "the SQL was applied")
     assert [len(env.names_of(kind)) for kind in OURS] == [1, 0, 0, 0]
     before = (env.cluster.resource_version, env.runner.statistics.writes)
 
@@ -107,8 +108,11 @@ def test_failure_is_reported_and_fixed_sql_runs_immediately(
     env.write(INSERT)
     env.settle()
 
-    assert (reason, "line 3" in message, "42P01" in message) == ("SQLFailed", True, True)
-    assert (env.record(), rows(server)) == (SOURCE, 2)
+    assert reason == "SQLFailed"
+    assert "line 3" in message
+    assert "42P01" in message
+    assert env.record() == SOURCE
+    assert rows(server) == 2
 
 
 @pytest.mark.exhaustive
@@ -176,7 +180,8 @@ def test_sql_is_retried_after_container_is_killed(
     env.settle(within=30)
 
     assert killed == ("OutcomeUnknown", None, 1)
-    assert (env.record(), rows(server)) == (SOURCE, 2)
+    assert env.record() == SOURCE
+    assert rows(server) == 2
 
 
 @pytest.mark.exhaustive
@@ -189,7 +194,8 @@ def test_duplicate_requests_and_stale_caches_do_not_rerun_sql(
 
     env.settle(within=60)
 
-    assert (env.record(), rows(server)) == (SOURCE, 1)
+    assert env.record() == SOURCE
+    assert rows(server) == 1
 
 
 @pytest.mark.exhaustive
@@ -208,7 +214,8 @@ def test_sql_reruns_on_new_request_despite_stale_cache(
     env.change(spec=requested)
     env.settle()
 
-    assert (env.record(), rows(server)) == (SOURCE, 2)
+    assert env.record() == SOURCE
+    assert rows(server) == 2
 
 
 def waits(server: MemberServer) -> bool:
@@ -248,7 +255,8 @@ def test_sql_text_does_not_leak_while_running_or_after_failure(
         running = processes()
 
     shown = env.visible() + running + repr(logs) + server.log_text().replace("SUPERMAN", "")
-    assert (env.state()[0], "42601" in env.state()[1]) == ("SQLFailed", True)
+    assert env.state()[0] == "SQLFailed"
+    assert "42601" in env.state()[1]
     assert [word for word in (SECRET, "SUPERMAN") if word in shown] == []
 
 
@@ -268,7 +276,9 @@ def test_documented_python_example_applies_sql(
         text=True,
         check=False,
     )
-    assert (ended.stdout, ended.stderr, rows(server)) == (f"{SOURCE}\n", "", 1)
+    assert ended.stdout == f"{SOURCE}\n"
+    assert ended.stderr == ""
+    assert rows(server) == 1
     assert_shown(INIT_SQL, "Use it from Python", ended.stdout)
     assert manifests.name(env.cluster.get(CONFIG_MAP, TEAM, SOURCE) or {}) == SOURCE
     assert initsql_job.connect is run_init_sql.connect  # the import that 0.1.0 documented
@@ -289,7 +299,8 @@ def test_each_run_is_one_event(env: InitSqlEnvironment, server: MemberServer) ->
     env.settle(within=120)
     env.change(spec=requested)
     env.settle(within=120)
-    assert (rows(server), env.events.take()) == (2, [applied])
+    assert rows(server) == 2
+    assert env.events.take() == [applied]
 
 
 @pytest.mark.exhaustive

@@ -107,7 +107,8 @@ def test_unreadable_sql_raises_even_without_primary(
         fake.api.errors["configmaps"] = held
     with pytest.raises(type(error)) as caught:
         fake.reconcile(requesting(), None)
-    assert (caught.value, fake.pods.ran) == (error, [])
+    assert caught.value == error
+    assert fake.pods.ran == []
 
 
 @dataclass(frozen=True)
