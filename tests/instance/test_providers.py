@@ -138,7 +138,8 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
         )
         rds.sync_instance()
         ready = manifests.condition(rds.get(INSTANCES, "shared"), "Ready")
-        assert (ready["reason"], ready["message"]) == ("AuthenticationFailed", expected + IAM)
+        assert ready["reason"] == "AuthenticationFailed"
+        assert ready["message"] == expected + IAM
     assert_documented(rds, "rds_iam locks the admin role out", ready)
     rds.as_superuser("REVOKE rds_iam FROM {me}")
     rds.sync_instance()

@@ -105,7 +105,8 @@ def test_suggested_statements_grant_missing_privileges(
     statements = message.partition(" run ")[2].removesuffix(" as a superuser")
     for statement in statements.split("; "):
         env.superuser(statement.replace("<admin role>", "{}"), name)
-    assert (reason, env.synced_status()) == ("InsufficientPrivileges", READY)
+    assert reason == "InsufficientPrivileges"
+    assert env.synced_status() == READY
     if admin == "the first":
         assert_status_shown("InsufficientPrivileges", (reason, message))
 
@@ -141,7 +142,8 @@ def test_suggested_statement_restores_registry_write_access(
     env.superuser(revoke, env.schema, name)
     reason, message = env.synced_status()
     run_advice(env, message, name)
-    assert (reason, env.synced_status()) == ("DependencyUnavailable", READY)
+    assert reason == "DependencyUnavailable"
+    assert env.synced_status() == READY
 
 
 @pytest.mark.exhaustive
@@ -165,13 +167,11 @@ def test_suggested_statement_transfers_tenant_roles_to_new_admin(
         run_advice(env, env.synced_status()[1], new)
     reason, message = env.synced_status()
     env.shared_env.settle(names[0])
-    assert (reason, env.shared_env.ready(names[0])["message"]) == (
-        "Ready",
-        (
-            f"the admin role may not act as role '{names[0]}': PostgreSQL: the admin role lacks"
-            " ADMIN OPTION on the role: see its PostgreSQLInstance, or have a superuser run"
-            f' GRANT "{names[0]}" TO <admin role> WITH ADMIN OPTION (42501)'
-        ),
+    assert reason == "Ready"
+    assert env.shared_env.ready(names[0])["message"] == (
+        f"the admin role may not act as role '{names[0]}': PostgreSQL: the admin role lacks"
+        " ADMIN OPTION on the role: see its PostgreSQLInstance, or have a superuser run"
+        f' GRANT "{names[0]}" TO <admin role> WITH ADMIN OPTION (42501)'
     )
     run_advice(env, message, new, None if superuser else former)
     assert env.synced_status() == READY
@@ -208,7 +208,8 @@ def test_instance_becomes_unready_only_after_two_failed_probes(
         env.make(port=relay.port)
         before = env.call()
         relay.refusals = 1
-        assert (env.call(), relay.refusals) == (before, 0)
+        assert env.call() == before
+        assert relay.refusals == 0
         relay.refusals = 2
         assert env.synced_status() == (
             "DependencyUnavailable",
@@ -283,9 +284,11 @@ def test_sync_writes_nothing_and_retries_when_lock_is_held(
     env.make()
     with locked(env):
         response = env.call()
-        assert (response.recheck, env.effects) == (2.0, [])
+        assert response.recheck == 2.0
+        assert env.effects == []
         assert env.synced_status() == ("Reconciling", "another request is reconciling this object")
-    assert (env.synced_status(), env.effects) == (READY, [(CreateRegistry(), "ok")])
+    assert env.synced_status() == READY
+    assert env.effects == [(CreateRegistry(), "ok")]
     add_row(env, "gone")
     set_sweep_age(env, "1 hour")
     before = env.get()["status"]
@@ -317,9 +320,11 @@ def test_condition_observed_generation_advances_only_after_evaluation(
     ready.edit(sslMode="require")
     # Two seconds suffice to read the Instance, but not to log in to its server.
     pending = ("Reconciling", "the edited spec is not reconciled yet")
-    assert (ready.synced_status(seconds=2), observed()) == (pending, (2, 1))
+    assert ready.synced_status(seconds=2) == pending
+    assert observed() == (2, 1)
     assert_status_shown("Reconciling", pending)
-    assert (ready.synced_status(), observed()) == (READY, (2, 2))
+    assert ready.synced_status() == READY
+    assert observed() == (2, 2)
 
 
 # A registry of an earlier release
@@ -353,7 +358,8 @@ def test_legacy_registry_is_migrated_once_tables_are_unlocked(
             ),
         )
     env.effects.clear()
-    assert (env.synced_status(), env.effects) == (READY, [(MigrateRegistry(), "ok")])
+    assert env.synced_status() == READY
+    assert env.effects == [(MigrateRegistry(), "ok")]
 
 
 def test_suggested_statements_migrate_registry_owned_by_another_role(
@@ -366,7 +372,8 @@ def test_suggested_statements_migrate_registry_owned_by_another_role(
     env.make()
     reason, message = env.synced_status()
     run_advice(env, message, name)
-    assert (reason, env.synced_status()) == ("Ready", READY)
+    assert reason == "Ready"
+    assert env.synced_status() == READY
 
 
 # The sweep
@@ -440,10 +447,8 @@ def test_sweep_marks_only_rows_of_verifiably_deleted_tenants(
     }
     *some, last = [action for action, outcome in ready.effects if outcome == "ok"]
     batches = [action.uids for action in some if isinstance(action, MarkUnmanaged)]
-    assert (sorted(map(len, batches)), {uid for uids in batches for uid in uids}) == (
-        [1, 2],
-        marked,
-    )
+    assert sorted(map(len, batches)) == [1, 2]
+    assert {uid for uids in batches for uid in uids} == marked
     assert last == RecordSweep()
 
 
@@ -493,9 +498,11 @@ def test_failed_sweep_write_keeps_instance_ready(
     set_sweep_age(ready, "1 hour")
     refuse = "ALTER TABLE {}.tenant ADD CONSTRAINT refuse CHECK (state <> 'unmanaged')"
     ready.superuser(refuse, ready.schema)
-    assert (ready.synced_status(), states(ready)) == (READY, {"gone": "managed"})
+    assert ready.synced_status() == READY
+    assert states(ready) == {"gone": "managed"}
     ready.superuser("ALTER TABLE {}.tenant DROP CONSTRAINT refuse", ready.schema)
-    assert (ready.synced_status(), states(ready)) == (READY, {"gone": "unmanaged"})
+    assert ready.synced_status() == READY
+    assert states(ready) == {"gone": "unmanaged"}
 
 
 @pytest.mark.parametrize("question", ["/postgresqltenants", "/postgresqltenants/gone"])
@@ -505,9 +512,11 @@ def test_sweep_marks_nothing_while_tenant_lookup_fails(
     add_row(ready, "gone")
     set_sweep_age(ready, "1 hour")
     ready.api.faults.append(Fault(path=question, times=999, status=500))
-    assert (ready.synced_status(), states(ready)) == (READY, {"gone": "managed"})
+    assert ready.synced_status() == READY
+    assert states(ready) == {"gone": "managed"}
     ready.api.faults.clear()
-    assert (ready.synced_status(), states(ready)) == (READY, {"gone": "unmanaged"})
+    assert ready.synced_status() == READY
+    assert states(ready) == {"gone": "unmanaged"}
 
 
 # Deletion
@@ -557,7 +566,8 @@ def test_instance_is_not_finalized_while_tenant_list_fails(ready: InstanceEnviro
     ready.api.faults.append(Fault(path="/postgresqltenants", times=999, status=500))
     response = ready.call()
     ready.api.faults.clear()
-    assert (response.finalized, ready.call().finalized) == (False, True)
+    assert response.finalized is False
+    assert ready.call().finalized is True
 
 
 def test_instance_is_finalized_without_login_crd(

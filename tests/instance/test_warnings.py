@@ -23,11 +23,13 @@ def warning_of(env, found):
     hooks = {INSTANCES.kind: env.instances, LOGINS.kind: env.logins}.get(found["kind"], env.tenants)
     ready, warning = (manifests.condition(found, each) for each in ("Ready", "Warning"))
     message = warning.get("message", "")
-    assert (ready["status"], warning.get("status")) == ("True", "True" if message else None)
+    assert ready["status"] == "True"
+    assert warning.get("status") == ("True" if message else None)
     assert ready["message"].endswith(message)
     for diagnosis in (hooks.explain(found, env.services()), hooks.kind.by_status(found)):
         printed = " ".join(why.text(hooks.kind, found, diagnosis, "database-hooks").split())
-        assert (diagnosis.ready.status, printed.partition("Warning: ")[2]) == ("True", message)
+        assert diagnosis.ready.status == "True"
+        assert printed.partition("Warning: ")[2] == message
     return message
 
 
@@ -90,7 +92,8 @@ def test_limit_exception_without_a_tenant_is_a_warning(env):
 
 @pytest.mark.exhaustive
 def test_host_that_also_resolves_to_a_standby_is_a_warning(env, tmp_path, authority, monkeypatch):
-    names, primary = Names({HOST: ("127.0.0.1",)}), env.postgres
+    names = Names({HOST: ("127.0.0.1",)})
+    primary = env.postgres
     names.replace_dns(monkeypatch)
     monkeypatch.setattr(servers, "free_port", lambda: primary.port)
     with Elsewhere.start(tmp_path, authority, settings={"listen_addresses": ELSEWHERE}) as standby:
@@ -125,4 +128,5 @@ def test_scheduled_deletion_of_the_credential_is_a_warning(env, tmp_path, scope)
         Manual(env, tmp_path).follow(*commands("Automatic deletion"))
     finally:
         env.openbao.run("write", f"{MOUNT}/config", "delete_version_after=0s")
-    assert (warning_of(env, env.settle()), env.secret()) == ("", before)
+    assert warning_of(env, env.settle()) == ""
+    assert env.secret() == before

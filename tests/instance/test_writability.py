@@ -80,7 +80,8 @@ def test_read_only_server_is_not_ready_until_it_is_writable_again(env):
 @pytest.mark.exhaustive
 def test_nothing_is_written_to_a_read_only_server_before_the_instance_notices(env):
     configure(env, "default_transaction_read_only", "on")
-    before, existing = env.snapshot(), env.name
+    before = env.snapshot()
+    existing = env.name
     with env.session(env.login()) as application:
         env.edit(extensions=["hstore"])
         assert READ_ONLY in env.settled_status()[1]
@@ -116,7 +117,8 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     env.name += "new"
     env.make_tenant()
     reason, message = env.settled_status()
-    assert (reason, message.endswith(NO_STANDBY)) == ("DependencyUnavailable", True)
+    assert reason == "DependencyUnavailable"
+    assert message.endswith(NO_STANDBY)
     assert waiting_sessions(env) == 0
     status = instance_status(env)
     assert_status_shown("Commits wait for a synchronous standby", status)
