@@ -19,9 +19,8 @@ def test_remediation_makes_login_ready(env: TenantEnvironment, expected: str) ->
     cause, remediation = CASES[expected]
     cause(env)
     reason, message = env.login_status("reader")
-    assert (reason == "Ready", bool(re.search(re.escape(expected), message))) == (False, True), (
-        message
-    )
+    assert reason != "Ready", message
+    assert re.search(re.escape(expected), message), message
     remediation(env)
     env.wait(60)
     assert env.login_status("reader")[0] == "Ready", env.get(LOGINS, "reader", NAMESPACE)["status"]

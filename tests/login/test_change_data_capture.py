@@ -34,14 +34,16 @@ def slot(env, column):
 def cdc(env):
     """A login after the steps that precede the consumer's start."""
     recipe = documented(env, section(page_with_heading(TITLE), TITLE))
-    (entry,), (allowed,) = re.findall("`({.*})`", recipe), re.findall(r"`(\w+=\w+)`", recipe)
+    (entry,) = re.findall("`({.*})`", recipe)
+    (allowed,) = re.findall(r"`(\w+=\w+)`", recipe)
     attribute, publication = (documented(env, each) for each in sql_blocks(TITLE))
     env.as_owner("CREATE TABLE outbox (event text PRIMARY KEY)")
     env.create_ready_login("cdc", access="Custom", grants=[yaml.safe_load(entry)])
     set_policy(env, allowed_role_attributes=allowed)
     env.as_superuser(attribute)
     with env.session(env.credentials_of("cdc")) as session:
-        assert (try_sql(session, "TABLE outbox"), try_sql(session, publication)) == ("yes", DENIED)
+        assert try_sql(session, "TABLE outbox") == "yes"
+        assert try_sql(session, publication) == DENIED
     env.as_owner(publication)
     account = Account(env, "cdc")
     account.reconcile()
@@ -54,7 +56,8 @@ def cdc(env):
 @contextmanager
 def consuming(account, output):
     """Run the guide's command with the credentials that are now in the Secret."""
-    env, (command,) = account.env, commands(TITLE)
+    env = account.env
+    (command,) = commands(TITLE)
     parameters = env.postgres.parameters(account.credentials(), database=env.name)
     variables = {f"PG{key.upper()}": value for key, value in parameters.items()}
     variables |= {"PGDATABASE": env.name, "PATH": str(env.postgres.programs)}

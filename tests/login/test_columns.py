@@ -25,7 +25,8 @@ from tests.support.accounts.privileges import (
 from tests.support.accounts.rotation import Account
 
 USERS = "CREATE TABLE app.users (id serial, name text, secret text)"
-NO_TABLE, LISTED = [empty_entry("public")], [columns("app", "users", "id", "name")]
+NO_TABLE = [empty_entry("public")]
+LISTED = [columns("app", "users", "id", "name")]
 ID, NAME, SECRET = (f"SELECT {each} FROM app.users" for each in ("id", "name", "secret"))
 OTHERS = ["TABLE app.users_id_seq", "UPDATE app.users SET name = ''", "DELETE FROM app.users"]
 
@@ -44,10 +45,13 @@ def role(env):
 
 @pytest.mark.matrix
 def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role):
-    assert (sync(env)[:2], usable(env, "TABLE app.users")) == (IN_SYNC, [ID, NAME])
+    assert sync(env)[:2] == IN_SYNC
+    assert usable(env, "TABLE app.users") == [ID, NAME]
     env.effects.clear()
     idle = env.sync_login()
-    assert (idle, env.effects, idle.recheck) == (env.sync_login(), [], NAMED_RECHECK)
+    assert idle == env.sync_login()
+    assert env.effects == []
+    assert idle.recheck == NAMED_RECHECK
 
     for change in (
         f"GRANT SELECT ON app.users TO {role}",  # revoking it erases the column grants too
@@ -59,11 +63,13 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
         assert (change, sync(env)[:2], usable(env)) == (change, IN_SYNC, [ID, NAME])
 
     env.as_owner("ALTER TABLE app.users RENAME name TO old")
-    assert (sync(env)[:2], env.sync_login().recheck) == (MISSING, ABSENT_RECHECK)
+    assert sync(env)[:2] == MISSING
+    assert env.sync_login().recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: column "app"."users"."name"')
     assert allowed(env, ID, "SELECT old FROM app.users") == [ID]
 
-    assert (set_access(env, [empty_entry("app")])[:2], allowed(env, ID)) == (IN_SYNC, [])
+    assert set_access(env, [empty_entry("app")])[:2] == IN_SYNC
+    assert allowed(env, ID) == []
 
 
 @pytest.mark.exhaustive
@@ -73,12 +79,15 @@ def test_rotation_restore_and_deletion(env):
     older = dump(env)
     assert set_access(env, NO_TABLE, columnGrants=[columns("app", "users", "id")])[:2] == IN_SYNC
     reader = Account(env, "reader")
-    assert (reader.rotate_twice().name, usable(env)) == (f"{reader.role}_b", [ID])
+    assert reader.rotate_twice().name == f"{reader.role}_b"
+    assert usable(env) == [ID]
     for options in ((), ("--no-acl",)):
         restore(env, older, *options)
-        assert (sync(env)[:2], usable(env)) == (IN_SYNC, [ID])
+        assert sync(env)[:2] == IN_SYNC
+        assert usable(env) == [ID]
     env.delete_login()
-    assert (env.login_resources(), reader.roles()) == (set(), [])
+    assert env.login_resources() == set()
+    assert reader.roles() == []
 
 
 @pytest.mark.exhaustive
@@ -92,7 +101,8 @@ def test_whole_table_overrides_columns_with_a_warning_and_can_be_narrowed_again(
     assert 'spec.columnGrants hides no column of table "app"."users"' in warning()
     assert set_access(env, "ReadWrite")[:2] == IN_SYNC
     assert set_access(env, NO_TABLE, columnGrants=LISTED)[:2] == IN_SYNC
-    assert (usable(env), warning()) == ([ID, NAME], None)
+    assert usable(env) == [ID, NAME]
+    assert warning() is None
 
 
 @pytest.mark.exhaustive
@@ -107,7 +117,8 @@ def test_views_partitioned_tables_absent_objects_and_extension_types(env):
     env.create_ready_login(access="Custom", grants=NO_TABLE, columnGrants=listed)
     reads = ["SELECT a FROM t", "SELECT a FROM v"]
     others = ["SELECT b FROM v", "SELECT count(*) FROM part"]
-    assert (sync(env)[:2], allowed(env, *reads, *others)) == (IN_SYNC, reads)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *reads, *others) == reads
 
     listed += [columns("x", "t", "a"), columns("public", "x", "a"), columns("public", "t", "b")]
     listed += [columns("public", "s", "last_value")]
@@ -122,7 +133,8 @@ def test_more_listed_columns_than_access_control_lists_are_supported(env):
     env.as_owner(*(f"CREATE TABLE {t} ({' int, '.join(c)} int)" for t, c in tables.items()))
     listed = [columns("public", table, *names) for table, names in tables.items()]
     env.create_ready_login(access="Custom", grants=NO_TABLE, columnGrants=listed)
-    assert (sync(env)[:2], allowed(env, "TABLE t24")) == (IN_SYNC, ["TABLE t24"])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, "TABLE t24") == ["TABLE t24"]
 
 
 @pytest.mark.exhaustive

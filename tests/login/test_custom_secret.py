@@ -86,9 +86,12 @@ def test_ca_placeholder_is_filled_or_reported(env, authority, monkeypatch, size,
     monkeypatch.setattr(env, "tenants", TenantHooks(config, lambda *_: None))
     env.annotate(secret_keys="root.crt: $(ca.crt)\nuser: $(username)")
     env.settle()
-    secret, (reason, message) = env.secret(), Account(env).condition("Ready")
-    assert (secret["root.crt"], secret["user"]) == ("" if problem else bundle, env.name)
-    assert (reason, secret.get("ca.crt", "")) == ("Ready", bundle)
+    secret = env.secret()
+    (reason, message) = Account(env).condition("Ready")
+    assert secret["root.crt"] == ("" if problem else bundle)
+    assert secret["user"] == env.name
+    assert reason == "Ready"
+    assert secret.get("ca.crt", "") == bundle
     assert problem in message
     assert ("$(ca.crt) is empty" in message) == bool(problem)
 
@@ -97,7 +100,8 @@ def test_documented_keys_for_env_from_log_in_after_a_rotation(env, authority):
     (tenant,) = examples(DOCS / "guides" / "charts.md")
     account = Account(env)
     account.annotate(secret_keys=tenant["metadata"]["annotations"][f"{PREFIX}secret-keys"])
-    rotated, secret = account.start(), env.secret()
+    rotated = account.start()
+    secret = env.secret()
     url = secret["KC_DB_URL"].removeprefix("jdbc:")
     url = url.replace("/etc/database/ca.crt", str(authority.ca_file))
     login = {"user": secret["KC_DB_USERNAME"], "password": secret["KC_DB_PASSWORD"]}
@@ -109,7 +113,8 @@ def test_documented_keys_for_env_from_log_in_after_a_rotation(env, authority):
 @pytest.mark.exhaustive
 def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
     env.create_ready_login()
-    account, before = Account(env, "reader"), env.secret_of("reader").keys()
+    account = Account(env, "reader")
+    before = env.secret_of("reader").keys()
     staged = '{{ index . "next-password" }}'
 
     def metadata():
@@ -122,15 +127,18 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
         secret_annotations=f"a: '{staged}'",
     )
     account.annotate(secret_keys="[", secret_labels=None, secret_lables="", secret_annotations="x")
-    rotated, secret = account.start(), env.secret_of("reader")
-    assert (secret["user"], secret["pass"]) == (f"{account.role}_a{staged}", rotated.password)
+    rotated = account.start()
+    secret = env.secret_of("reader")
+    assert secret["user"] == f"{account.role}_a{staged}"
+    assert secret["pass"] == rotated.password
     assert metadata() == ("b", staged)
     reason, message = account.condition("Ready")
     assert reason == "Ready"
     assert "secret-keys is invalid" in message
 
     account.annotate(secret_keys=None, secret_lables=None, secret_annotations="")
-    assert (env.secret_of("reader").keys(), metadata()) == (before, (None, None))
+    assert env.secret_of("reader").keys() == before
+    assert metadata() == (None, None)
 
 
 @pytest.mark.exhaustive
@@ -143,7 +151,8 @@ def test_documented_replicator_annotations_stay_on_the_secret_until_deletion(env
     rotated = account.start()
     found = env.get(SECRET, "reader-login", NAMESPACE)["metadata"]["annotations"]
     assert yaml.safe_load(wanted).items() <= found.items()
-    assert (rotated.name != first.name, account.works(rotated)) == (True, True)
+    assert rotated.name != first.name
+    assert account.works(rotated)
     env.delete_login()
     assert env.cluster.get(SECRET, NAMESPACE, "reader-login") is None
     assert not account.works(rotated)

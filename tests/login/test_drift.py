@@ -53,20 +53,25 @@ def test_login_row_policy_never_applies_to_owner(env, role):
         if env.cluster.get(LOGINS, NAMESPACE, "reader"):
             env.sync("reader", wrap=injector.services, kind=LOGINS)
             env.project()
-    assert (seen, env.login_resources()) == ({1}, set())
+    assert seen == {1}
+    assert env.login_resources() == set()
 
 
 def test_owner_membership_in_login_is_revoked_or_reported(env, role):
     secure_rows(env, role)
     env.postgres.sql(f"GRANT {role} TO {env.name}", login=env.postgres.admin)
-    assert (rows_of_owner(env), env.settled_status()[0]) == (2, "Ready")
-    assert (sync(env)[:2], rows_of_owner(env)) == (IN_SYNC, 1)
+    assert rows_of_owner(env) == 2
+    assert env.settled_status()[0] == "Ready"
+    assert sync(env)[:2] == IN_SYNC
+    assert rows_of_owner(env) == 1
 
     env.as_superuser(f"CREATE ROLE {{aside}} IN ROLE {role}", "GRANT {aside} TO {me}")
     ready, _, message = sync(env)
-    assert (ready, "row security policies" in message) == ("ProvisioningFailed", True)
+    assert ready == "ProvisioningFailed"
+    assert "row security policies" in message
     follow(env, message)
-    assert (sync(env)[:2], rows_of_owner(env)) == (IN_SYNC, 1)
+    assert sync(env)[:2] == IN_SYNC
+    assert rows_of_owner(env) == 1
 
 
 @pytest.mark.usefixtures("role")
@@ -104,7 +109,8 @@ def test_restore_into_new_database_keeps_owner_revokes(env, role):
     adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset({"restored"}))
     env.settle()
     assert sync(env)[:2] == ("Ready", "MissingPrivileges")
-    assert (attempt(env, "TABLE t"), attempt(env, "TABLE pay")) == ("yes", DENIED)
+    assert attempt(env, "TABLE t") == "yes"
+    assert attempt(env, "TABLE pay") == DENIED
 
 
 def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
@@ -112,20 +118,24 @@ def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
         "DROP OWNED BY CURRENT_USER", "CREATE SCHEMA app CREATE TABLE a () CREATE TABLE b ()"
     )
     ready, match, message = sync(env)
-    assert (ready, match) == ("ProvisioningFailed", "MissingPrivileges")
+    assert ready == "ProvisioningFailed"
+    assert match == "MissingPrivileges"
     assert attempt(env, "TABLE app.a") == DENIED
     reapply(env, message)
-    assert (sync(env)[:2], attempt(env, "TABLE app.a")) == (IN_SYNC, "yes")
+    assert sync(env)[:2] == IN_SYNC
+    assert attempt(env, "TABLE app.a") == "yes"
 
     env.as_owner(f"REVOKE SELECT ON app.a FROM {role}")
     env.cluster.replace_status(env.get(LOGINS, "reader", NAMESPACE) | {"status": {}})
     ready, _, message = sync(env)
-    assert (ready, "lacks SELECT on table app.a." in message) == ("Ready", True)
+    assert ready == "Ready"
+    assert "lacks SELECT on table app.a." in message
     assert attempt(env, "TABLE app.a") == DENIED
 
     env.as_owner(f"REVOKE CONNECT ON DATABASE {{me}} FROM {role}")
     ready, _, message = sync(env)
-    assert (ready, "CONNECT on database" in message) == ("ProvisioningFailed", True)
+    assert ready == "ProvisioningFailed"
+    assert "CONNECT on database" in message
     reapply(env, message)
     assert sync(env)[:2] == IN_SYNC
 
@@ -135,9 +145,11 @@ def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
 def test_tables_of_another_role_are_reported_with_required_grant(env):
     restore(env, dump(env), "--no-owner", "--no-acl", "--schema=public")
     ready, _, message = sync(env)
-    assert (ready, "kubectl" in message) == ("ProvisioningFailed", False)
+    assert ready == "ProvisioningFailed"
+    assert "kubectl" not in message
     follow(env, message)
-    assert (sync(env)[:2], attempt(env, "TABLE t")) == (IN_SYNC, "yes")
+    assert sync(env)[:2] == IN_SYNC
+    assert attempt(env, "TABLE t") == "yes"
 
 
 @pytest.mark.exhaustive
@@ -148,15 +160,14 @@ def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
     )
     env.as_owner(grants)
     ready, match, message = sync(env)
-    assert (ready, match, attempt(env, "UPDATE t SET i = 1")) == (
-        "Ready",
-        "ExcessPrivileges",
-        "yes",
-    )
+    assert ready == "Ready"
+    assert match == "ExcessPrivileges"
+    assert attempt(env, "UPDATE t SET i = 1") == "yes"
     assert "UPDATE (i) on table public.t" in message
     assert "future tables in schema public" in message
     env.effects.clear()
-    assert (env.sync_login(), env.effects) == (env.sync_login(), [])
+    assert env.sync_login() == env.sync_login()
+    assert env.effects == []
     follow(env, message)
     assert sync(env)[:2] == IN_SYNC
 
@@ -230,7 +241,8 @@ def test_privileges_are_corrected_at_connection_limit(env, role):
     with env.session(env.credentials_of("reader")) as session:
         env.as_superuser(f"ALTER ROLE {role} CONNECTION LIMIT 1")
         env.as_owner(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role}; CREATE TABLE n ()")
-        assert (sync(env)[:2], try_sql(session, "DELETE FROM n")) == (IN_SYNC, DENIED)
+        assert sync(env)[:2] == IN_SYNC
+        assert try_sql(session, "DELETE FROM n") == DENIED
 
 
 @pytest.mark.exhaustive
@@ -242,7 +254,8 @@ def test_superuser_grant_blocks_deletion_until_remediated(env, role):
     message = sync(env)[2]
     assert "view public.pg_stat_statements" in message
     follow(env, message)
-    assert (env.settle_login(), env.login_resources()) == ({}, set())
+    assert env.settle_login() == {}
+    assert env.login_resources() == set()
 
 
 @pytest.mark.usefixtures("role")
@@ -251,7 +264,8 @@ def test_tenant_recreated_with_another_database_is_conflict(env):
     env.settle()
     env.create_ready_tenant(database=f"{env.name}_new")
     ready, _, message = sync(env)
-    assert (ready, f"now has database '{env.name}_new'" in message) == ("Conflict", True)
+    assert ready == "Conflict"
+    assert f"now has database '{env.name}_new'" in message
     env.delete_login()
     env.as_superuser("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=f"{env.name}_new")
     env.create_ready_login()

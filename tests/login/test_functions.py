@@ -40,7 +40,8 @@ API = f"""
     CREATE FUNCTION api.other() {BODY}
 """
 PLACE, OTHER = "SELECT api.place()", "SELECT api.other()"
-NO_TABLE, LISTED = [empty_entry("public")], [functions("api", "place")]
+NO_TABLE = [empty_entry("public")]
+LISTED = [functions("api", "place")]
 
 
 @pytest.fixture
@@ -64,16 +65,20 @@ def test_login_of_the_guide(env):
     env.as_owner(f"CREATE FUNCTION later() {BODY}")
     listed = ["SELECT api.place_order()", "SELECT id, name FROM users"]
     others = [OTHER, "SELECT later()", "TABLE users"]
-    assert (sync(env)[:2], allowed(env, *listed, *others)) == (IN_SYNC, listed)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *listed, *others) == listed
 
 
 @pytest.mark.matrix
 def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER, "TABLE orders")) == (IN_SYNC, [PLACE])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE, OTHER, "TABLE orders") == [PLACE]
     before = env.login_rows()
     env.effects.clear()
     idle = env.sync_login()
-    assert (idle, env.effects, env.login_rows()) == (env.sync_login(), [], before)
+    assert idle == env.sync_login()
+    assert env.effects == []
+    assert env.login_rows() == before
     assert idle.recheck == NAMED_RECHECK
 
     env.as_owner(f"""
@@ -88,7 +93,8 @@ def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
     assert allowed(env, *overloads, OTHER, "SELECT public.place()") == overloads
 
     env.as_owner("ALTER FUNCTION api.place() RENAME TO old")
-    assert (sync(env)[:2], allowed(env, "SELECT api.old()")) == (IN_SYNC, [])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, "SELECT api.old()") == []
 
     assert set_access(env, [empty_entry("api")])[:2] == IN_SYNC
     assert allowed(env, *overloads[1:]) == []
@@ -102,21 +108,26 @@ def test_rotation_restore_and_deletion(env):
     assert set_access(env, NO_TABLE, functionGrants=[functions("api", "other")])[:2] == IN_SYNC
     reader = Account(env, "reader")
     assert reader.rotate_twice().name == f"{reader.role}_b"
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (IN_SYNC, [OTHER])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE, OTHER) == [OTHER]
 
     restore(env, older)
     assert allowed(env, PLACE, OTHER) == [PLACE]
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (IN_SYNC, [OTHER])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE, OTHER) == [OTHER]
 
     env.as_owner("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
     restore(env, older, "--no-acl")
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (EXCESS, [PLACE, OTHER])
+    assert sync(env)[:2] == EXCESS
+    assert allowed(env, PLACE, OTHER) == [PLACE, OTHER]
     assert "api.other" not in match_of(env)
     follow(env, match_of(env))
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (IN_SYNC, [OTHER])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE, OTHER) == [OTHER]
 
     env.delete_login()
-    assert (env.login_resources(), reader.roles()) == (set(), [])
+    assert env.login_resources() == set()
+    assert reader.roles() == []
 
 
 @pytest.mark.exhaustive
@@ -124,16 +135,19 @@ def test_absent_function_is_named_and_rechecked_sooner(env):
     env.as_owner("CREATE TABLE f ()")
     listed = [*LISTED, functions("public", "f")]
     env.create_ready_login(access="Custom", grants=[entry("public", "f")], functionGrants=listed)
-    assert (sync(env)[:2], env.sync_login().recheck) == (MISSING, ABSENT_RECHECK)
+    assert sync(env)[:2] == MISSING
+    assert env.sync_login().recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: schema "api"; function "public"."f"')
     env.as_owner(API, f"CREATE FUNCTION f() {BODY}")
-    assert (sync(env)[:2], allowed(env, PLACE)) == (IN_SYNC, [PLACE])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE) == [PLACE]
 
 
 @pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_manual_grants_are_kept_until_the_first_list_whose_suggestion_has_them_all(env):
-    role, names = f"{env.name}_reader", [f"m{number:03}" for number in range(101)]
+    role = f"{env.name}_reader"
+    names = [f"m{number:03}" for number in range(101)]
     env.as_owner(API, *(f"CREATE FUNCTION api.{name}() {BODY}" for name in names))
     env.as_superuser(f"CREATE FUNCTION theirs() {BODY}", database=env.name)
     grants = [empty_entry("api"), entry("public", "orders", access="ReadWrite")]
@@ -141,20 +155,25 @@ def test_manual_grants_are_kept_until_the_first_list_whose_suggestion_has_them_a
     env.as_owner(f"GRANT EXECUTE ON ROUTINE {', '.join(f'api.{n}' for n in names)} TO {role}")
     env.as_superuser(f"GRANT EXECUTE ON ROUTINE theirs TO {role}", database=env.name)
     calls = [f"SELECT api.{name}()" for name in names]
-    assert (sync(env)[:2], allowed(env, *calls)) == (IN_SYNC, calls)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *calls) == calls
     assert "Manual grants of EXECUTE are kept on routine api.m000(), api" in match_of(env)
     for access in ("ReadOnly", grants):
-        assert (set_access(env, access)[:2], allowed(env, calls[0])) == (IN_SYNC, calls[:1])
+        assert set_access(env, access)[:2] == IN_SYNC
+        assert allowed(env, calls[0]) == calls[:1]
 
     env.as_owner("ALTER TABLE orders ALTER i SET DEFAULT api.other()")
     assert sync(env)[:2] == MISSING
-    advised, calls = advised_functions(match_of(env)), [*calls, "INSERT INTO orders DEFAULT VALUES"]
+    advised = advised_functions(match_of(env))
+    calls = [*calls, "INSERT INTO orders DEFAULT VALUES"]
     assert set_access(env, grants, functionGrants=advised)[:2] == IN_SYNC
-    assert (allowed(env, *calls, PLACE), "Manual" in match_of(env)) == (calls, False)
+    assert allowed(env, *calls, PLACE) == calls
+    assert "Manual" not in match_of(env)
 
     assert set_access(env, grants, functionGrants=[functions("api", "other")])[:2] == EXCESS
     follow(env, match_of(env))  # the owner cannot revoke the superuser's grant
-    assert (sync(env)[:2], allowed(env, *calls)) == (IN_SYNC, calls[-1:])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *calls) == calls[-1:]
 
 
 @pytest.mark.exhaustive
@@ -163,10 +182,12 @@ def test_no_first_list_is_suggested_that_would_omit_a_manual_grant(env, monkeypa
     env.create_ready_login(access="Custom", grants=[entry("public", "orders", access="ReadWrite")])
     env.as_owner(f"CREATE FUNCTION f() {BODY}; GRANT ALL ON ROUTINE f TO {env.name}_reader")
     monkeypatch.setattr("hooks.login.advice.MAX_GRANTED_FUNCTIONS", 0)
-    assert (sync(env)[:2], advised_functions(match_of(env))) == (MISSING, None)
+    assert sync(env)[:2] == MISSING
+    assert advised_functions(match_of(env)) is None
     follow(env, match_of(env))
     both = ["SELECT f()", "INSERT INTO orders DEFAULT VALUES"]
-    assert (sync(env)[:2], allowed(env, *both)) == (IN_SYNC, both)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *both) == both
 
 
 @pytest.mark.exhaustive
@@ -174,7 +195,8 @@ def test_empty_list_revokes_manual_grants(env):
     env.as_owner(API)
     env.create_ready_login(access="Custom", grants=[empty_entry("api")])
     env.as_owner(f"GRANT EXECUTE ON ALL ROUTINES IN SCHEMA api TO {env.name}_reader")
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (EXCESS, [PLACE, OTHER])
+    assert sync(env)[:2] == EXCESS
+    assert allowed(env, PLACE, OTHER) == [PLACE, OTHER]
     assert advised_functions(match_of(env)) == [functions("api", "other", "place")]
     assert set_access(env, [empty_entry("api")], functionGrants=[])[:2] == IN_SYNC
     assert allowed(env, PLACE, OTHER) == []
@@ -184,11 +206,13 @@ def test_empty_list_revokes_manual_grants(env):
 @pytest.mark.parametrize("level", ["ReadOnly", "ReadWrite"])
 def test_change_to_a_level_revokes_also_while_a_problem_is_reported(env, role, level):
     env.as_superuser(f"ALTER ROLE {role} CREATEROLE")
-    assert (set_access(env, level)[0], allowed(env, PLACE)) == ("ProvisioningFailed", [])
+    assert set_access(env, level)[0] == "ProvisioningFailed"
+    assert allowed(env, PLACE) == []
     env.as_superuser(f"ALTER ROLE {role} NOCREATEROLE")
     assert sync(env)[:2] == IN_SYNC
     env.as_owner(f"GRANT EXECUTE ON ROUTINE api.other TO {role}")
-    assert (sync(env)[:2], allowed(env, PLACE, OTHER)) == (IN_SYNC, [OTHER])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE, OTHER) == [OTHER]
 
 
 @pytest.mark.exhaustive
@@ -200,7 +224,8 @@ def test_list_that_is_removed_after_an_interrupted_sync_leaves_no_grant(env):
         env.edit_login("reader", functionGrants=LISTED)
         with suppress(Killed):
             env.sync("reader", wrap=FaultInjector("killed after", at=number).services, kind=LOGINS)
-        assert (set_access(env, grants)[:2], allowed(env, PLACE)) == (IN_SYNC, [])
+        assert set_access(env, grants)[:2] == IN_SYNC
+        assert allowed(env, PLACE) == []
         env.delete_login()
 
 
@@ -213,10 +238,12 @@ def test_no_function_is_granted_before_the_registry_can_record_it(env):
     try:
         assert sync(env)[:2] == IN_SYNC
         message = set_access(env, [empty_entry("api")], functionGrants=LISTED)[2]
-        assert ("has not migrated the registry" in message, allowed(env, PLACE)) == (True, [])
+        assert "has not migrated the registry" in message
+        assert allowed(env, PLACE) == []
     finally:
         env.as_superuser(rename.format("hidden", "had_function_grants"))
-    assert (sync(env)[:2], allowed(env, PLACE)) == (IN_SYNC, [PLACE])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, PLACE) == [PLACE]
 
 
 @pytest.mark.exhaustive
@@ -224,12 +251,15 @@ def test_no_function_is_granted_before_the_registry_can_record_it(env):
 @pytest.mark.usefixtures("role")
 def test_function_of_an_extension_is_reported_only_if_the_login_cannot_execute_it(env):
     env.as_owner("CREATE EXTENSION fuzzystrmatch")
-    listed, call = [*LISTED, functions("public", "soundex")], "SELECT soundex('a')"
+    listed = [*LISTED, functions("public", "soundex")]
+    call = "SELECT soundex('a')"
     assert set_access(env, NO_TABLE, functionGrants=listed)[:2] == IN_SYNC
     env.as_superuser("REVOKE ALL ON ROUTINE soundex FROM PUBLIC", database=env.name)
-    assert (sync(env)[:2], allowed(env, call)) == (MISSING, [])
+    assert sync(env)[:2] == MISSING
+    assert allowed(env, call) == []
     follow(env, match_of(env))
-    assert (sync(env)[:2], allowed(env, call)) == (IN_SYNC, [call])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, call) == [call]
 
 
 def test_absent_name_that_looks_like_sql_or_a_pattern_has_a_hint(env):

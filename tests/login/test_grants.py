@@ -74,11 +74,14 @@ def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
         "SELECT setval('outbox_i_seq', 7)",
         "SELECT nextval('pay_i_seq')",
     ]
-    assert (status["access"], allowed(env, *listed, *others)) == ("Custom", listed)
+    assert status["access"] == "Custom"
+    assert allowed(env, *listed, *others) == listed
     before = env.login_rows()
     env.effects.clear()
     assert sync(env)[:2] == IN_SYNC
-    assert (env.sync_login(), env.effects, env.login_rows()) == (env.sync_login(), [], before)
+    assert env.sync_login() == env.sync_login()
+    assert env.effects == []
+    assert env.login_rows() == before
 
 
 @pytest.mark.exhaustive
@@ -89,7 +92,8 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
         "role 'NAME_reader' is waiting for objects in spec.grants that do not exist:"
         ' schema "reporting"; table "public"."outbox"'
     )
-    assert (env.sync_login().recheck, attempt(env, "SELECT")) == (ABSENT_RECHECK, "yes")
+    assert env.sync_login().recheck == ABSENT_RECHECK
+    assert attempt(env, "SELECT") == "yes"
     env.as_owner(TABLES)
     assert sync(env)[:2] == IN_SYNC
     assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == "yes"
@@ -100,7 +104,8 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
 
 def test_missing_privileges_have_a_condition_that_excess_does_not_hide(env):
     def reported():
-        match, found = sync(env)[1], env.get(LOGINS, "reader", NAMESPACE)
+        match = sync(env)[1]
+        found = env.get(LOGINS, "reader", NAMESPACE)
         return match, manifests.condition(found, "PrivilegesMissing").get("status")
 
     env.as_owner("CREATE TABLE pay (); GRANT SELECT ON pay TO PUBLIC")
@@ -120,7 +125,9 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     usage = ["SELECT reporting.f()"]
     whole = [*usage, "DELETE FROM reporting.daily", "CREATE TEMP TABLE mine ()"]
     env.create_ready_login(access="Custom", grants=[omitted])
-    assert (sync(env)[:2], warning_of(env), allowed(env, *whole)) == (IN_SYNC, None, whole)
+    assert sync(env)[:2] == IN_SYNC
+    assert warning_of(env) is None
+    assert allowed(env, *whole) == whole
     assert message_of(env) == (
         "the role has the privileges of spec.grants. An entry without tables covers the whole of"
         ' schema "reporting": to be explicit, set allTables: true or list the tables'
@@ -129,14 +136,18 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
     notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
     env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
-    assert (sync(env)[:2], allowed(env, *whole)) == (IN_SYNC, usage)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *whole) == usage
     assert re.search('no table of schema "reporting".* set tables: \\[]', warning_of(env))
     reader = Account(env, "reader")
     leaked = reader.credentials()
-    assert (reader.works(reader.annotate(rotate_now="leak")), reader.works(leaked)) == (True, False)
+    assert reader.works(reader.annotate(rotate_now="leak"))
+    assert not reader.works(leaked)
 
     assert set_access(env, [empty_entry("reporting", "ReadWrite")])[:2] == IN_SYNC
-    assert (warning_of(env), allowed(env, *whole), defaults_of(env)) == (None, usage, [])
+    assert warning_of(env) is None
+    assert allowed(env, *whole) == usage
+    assert defaults_of(env) == []
     assert message_of(env) == "the role has the privileges of spec.grants"
 
 
@@ -159,10 +170,12 @@ def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(en
             return session.execute("SELECT name FROM v WHERE name = 'ann'").fetchall()
 
     grants = [entry("public", "v", "nested")]
-    assert (set_access(env, grants)[:2], matches()) == (("Ready", "MissingPrivileges"), [])
+    assert set_access(env, grants)[:2] == ("Ready", "MissingPrivileges")
+    assert matches() == []
     advised = [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})", message_of(env))]
     assert advised == [{"schema": "other", "tables": []}, {"schema": "É x", "tables": []}]
-    assert (set_access(env, grants + advised)[:2], matches()) == (IN_SYNC, [("Ann",)])
+    assert set_access(env, grants + advised)[:2] == IN_SYNC
+    assert matches() == [("Ann",)]
 
 
 @pytest.mark.exhaustive
@@ -182,7 +195,8 @@ def test_role_sets_its_search_path_also_with_rotation(env):
 def test_login_is_ready_while_none_of_its_tables_exists(env):
     env.as_owner(TABLES)
     env.create_ready_login(access="Custom", grants=[entry("public", "Outbox")])
-    assert (sync(env)[:2], attempt(env, "TABLE outbox")) == (("Ready", "MissingPrivileges"), DENIED)
+    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    assert attempt(env, "TABLE outbox") == DENIED
 
 
 def test_manual_grants_and_revokes_are_undone(env, role):
@@ -244,7 +258,8 @@ def test_tables_get_only_the_sequences_that_they_need(env):
     grants = [entry("app", access="ReadWrite"), written, entry("public", "shown", "v")]
     env.create_ready_login(access="Custom", grants=grants)
     inserts = [f"INSERT INTO {each} DEFAULT VALUES" for each in ("app.t", "v", "own", "parts")]
-    assert (sync(env)[:2], allowed(env, *inserts, "TABLE part")) == (IN_SYNC, inserts)
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, *inserts, "TABLE part") == inserts
     assert attempt(env, "INSERT INTO v DEFAULT VALUES", "SELECT lastval()") == "yes"
     usable = (
         "SELECT relname || ' ' || string_agg(privilege_type, ' ' ORDER BY privilege_type)"
@@ -300,7 +315,8 @@ def test_revocation_is_urgent_and_grant_waits_while_a_problem_is_reported(env, b
     assert set_access(env, [entry("public", "fresh")])[0] == "ProvisioningFailed"
     assert allowed(env, "TABLE pay", "TABLE fresh") == []
     env.as_superuser(f"ALTER ROLE {env.name}_reader NOCREATEROLE")
-    assert (set_access(env, before)[:2], attempt(env, "TABLE pay")) == (IN_SYNC, "yes")
+    assert set_access(env, before)[:2] == IN_SYNC
+    assert attempt(env, "TABLE pay") == "yes"
 
 
 # Logs what the role can do after each GRANT, REVOKE and ALTER DEFAULT PRIVILEGES.
@@ -373,7 +389,8 @@ def test_open_migration_delays_only_a_change_of_default_privileges(env):
         env.edit_login("reader", grants=[entry("public")])
         assert "a transaction that creates tables is open" in env.sync_login().ready["message"]
         migration.execute("COMMIT")
-    assert (sync(env)[:2], attempt(env, "TABLE early")) == (IN_SYNC, "yes")
+    assert sync(env)[:2] == IN_SYNC
+    assert attempt(env, "TABLE early") == "yes"
 
 
 @pytest.mark.exhaustive

@@ -29,13 +29,15 @@ def refused(env: TenantEnvironment, login: Credentials, database: str) -> str:
 
 
 def test_documented_hba_lines_admit_only_intended_roles(guarded: TenantEnvironment) -> None:
-    env, (admin, tenants, login) = guarded, guarded.documented_hba_rules()[0]
+    env = guarded
+    (admin, tenants, login) = guarded.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, tenants)
     env.make_login()
     reason, message = env.login_status("reader")
-    assert (reason, "28000" in message) == ("ProvisioningFailed", True), message
+    assert reason == "ProvisioningFailed", message
+    assert "28000" in message, message
     env.set_hba_rules(admin, tenants, login)
     env.wait(60)
     assert env.login_status("reader")[0] == "Ready"
@@ -48,7 +50,8 @@ def test_documented_hba_lines_admit_only_intended_roles(guarded: TenantEnvironme
 def test_catch_all_hba_line_keeps_unmanaged_role_out_of_tenant_database(
     guarded: TenantEnvironment,
 ) -> None:
-    env, (admin, *_) = guarded, guarded.documented_hba_rules()[0]
+    env = guarded
+    (admin, *_) = guarded.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, *env.documented_hba_rules()[1])

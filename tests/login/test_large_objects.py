@@ -40,14 +40,22 @@ def test_each_fix_repairs_the_dump_and_the_deletion(env):
     env.create_ready_login()
     assert sync(env)[:2] == IN_SYNC
 
-    assert (attempt(env, CREATE), owner_can_dump(env), sync(env)[:2]) == ("yes", False, EXCESS)
+    assert attempt(env, CREATE) == "yes"
+    assert not owner_can_dump(env)
+    assert sync(env)[:2] == EXCESS
     _, role, delete = fixes(env)
-    assert (role, attempt(env, delete)) == (f"{env.name}_reader", "yes")
-    assert (sync(env)[:2], owner_can_dump(env), count(env)) == (IN_SYNC, True, 3)
+    assert role == f"{env.name}_reader"
+    assert attempt(env, delete) == "yes"
+    assert sync(env)[:2] == IN_SYNC
+    assert owner_can_dump(env)
+    assert count(env) == 3
 
-    assert (attempt(env, CREATE), sync(env)[:2]) == ("yes", EXCESS)
+    assert attempt(env, CREATE) == "yes"
+    assert sync(env)[:2] == EXCESS
     env.postgres.sql(fixes(env)[0].encode(), database=env.name)
-    assert (sync(env)[:2], owner_can_dump(env), count(env)) == (IN_SYNC, True, 6)
+    assert sync(env)[:2] == IN_SYNC
+    assert owner_can_dump(env)
+    assert count(env) == 6
     env.delete_login()
 
 
@@ -85,7 +93,8 @@ def test_upgrade_step_gives_back_only_the_transferred_object(env):
 def test_objects_of_a_rotation_slot_are_reported(env):
     env.create_ready_login()
     slot = Account(env, "reader").start()
-    assert (attempt(env, "SET ROLE NONE", CREATE), sync(env)[:2]) == ("yes", EXCESS)
+    assert attempt(env, "SET ROLE NONE", CREATE) == "yes"
+    assert sync(env)[:2] == EXCESS
     _, role, delete = fixes(env)
     assert (role, attempt(env, delete), sync(env)[:2]) == (slot.name, "yes", IN_SYNC)
 
@@ -98,4 +107,6 @@ def test_documented_statements_leave_large_objects_to_the_owner(env):
     creators = (CREATE, "SELECT lo_create(0)", "SELECT lo_creat(-1)")
     assert [attempt(env, each) for each in creators] == [DENIED] * 3
     env.as_owner(*creators)
-    assert (sync(env)[:2], owner_can_dump(env), count(env)) == (IN_SYNC, True, 5)
+    assert sync(env)[:2] == IN_SYNC
+    assert owner_can_dump(env)
+    assert count(env) == 5

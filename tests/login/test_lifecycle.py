@@ -24,8 +24,10 @@ def test_login_becomes_ready_and_secret_grants_read_access(env: TenantEnvironmen
     env.as_owner("CREATE TABLE early (a int)", "INSERT INTO early VALUES (1)")
     created = env.create_ready_login()
     status = created["status"]
-    assert (status["phase"], status["access"]) == ("Ready", env.reported_access("ReadOnly"))
-    assert (status["database"], status["loginRole"]) == (env.name, f"{env.name}_reader")
+    assert status["phase"] == "Ready"
+    assert status["access"] == env.reported_access("ReadOnly")
+    assert status["database"] == env.name
+    assert status["loginRole"] == f"{env.name}_reader"
     assert status["credential"]["secretRef"]["name"] == "reader-login"
     assert sorted(env.secret_of("reader")) == sorted(env.secret())
     env.as_owner("CREATE TABLE later (a int)")
@@ -39,7 +41,9 @@ def test_idle_sync_writes_nothing_and_repeats_response(env: TenantEnvironment) -
     before = env.login_rows()
     env.effects.clear()
     responses = {repr(env.sync_login()) for _ in range(3)}
-    assert (len(responses), env.effects, env.login_rows()) == (1, [], before)
+    assert len(responses) == 1
+    assert env.effects == []
+    assert env.login_rows() == before
 
 
 def test_unvalidated_instance_edit_does_not_change_status(env: TenantEnvironment) -> None:
@@ -188,7 +192,8 @@ def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironm
     env.request_deletion()
     env.settle_login()
     reason, message = env.login_status("reader")
-    assert (reason, "the login owns objects in database" in message) == ("ProvisioningFailed", True)
+    assert reason == "ProvisioningFailed"
+    assert "the login owns objects in database" in message
     follow(env, message)
     env.wait(60)
     env.settle_login()
@@ -209,7 +214,8 @@ def test_unmanaged_secret_causes_conflict(env: TenantEnvironment) -> None:
     env.cluster.create(secret)
     env.make_login()
     reason, message = env.login_status("reader")
-    assert (reason, "Secret reader-login exists" in message) == ("Conflict", True)
+    assert reason == "Conflict"
+    assert "Secret reader-login exists" in message
     assert env.login_resources() == set()
 
 

@@ -104,16 +104,24 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
     env.create_ready_login(access="Custom", grants=grants)
     for name, (definition, needing) in CASES.items():
         env.as_owner(OBJECTS, definition)
-        status, works = set_access(env, grants)[:2], allowed(env, *statements) == statements
+        status = set_access(env, grants)[:2]
+        works = allowed(env, *statements) == statements
         message = match_of(env)
         with monkeypatch.context() as patch:  # as if the login had many tables
             patch.setattr("hooks.clients.postgres.privileges.needs._FEW_RELATIONS", 0)
-            assert (env.sync_login().ready["reason"], match_of(env)) == ("Ready", message)
+            assert env.sync_login().ready["reason"] == "Ready"
+            assert match_of(env) == message
         advised = advised_functions(message)
         if needing not in statements:
-            assert (name, status, works, advised) == (name, IN_SYNC, True, None)
+            assert name == name
+            assert status == IN_SYNC
+            assert works is True
+            assert advised is None
             continue
-        assert (name, status, works, advised) == (name, MISSING, False, [functions("lib", "f")])
+        assert name == name
+        assert status == MISSING
+        assert works is False
+        assert advised == [functions("lib", "f")]
         status = set_access(env, grants, functionGrants=advised)[:2]
         assert (name, status, allowed(env, *statements)) == (name, IN_SYNC, statements)
 
@@ -123,15 +131,16 @@ def test_default_is_reported_to_a_writer_and_not_granted(env):
     env.create_ready_login(access="Custom", grants=[entry("app")])
     assert sync(env)[:2] == IN_SYNC
     assert set_access(env, [entry("app", access="ReadWrite")])[:2] == MISSING
-    assert (match_of(env).replace(env.name, "NAME"), allowed(env, WRITE)) == (
+    assert match_of(env).replace(env.name, "NAME") == (
         "role 'NAME_reader' cannot fully use its tables without EXECUTE on routine lib.f(integer)"
         " for a default of table app.t. To list the functions that it needs or was granted, set"
         ' spec.functionGrants: [{schema: "lib", functions: ["f"]}]. From then on, an unlisted'
-        " EXECUTE is revoked",
-        [],
+        " EXECUTE is revoked"
     )
+    assert allowed(env, WRITE) == []
     env.effects.clear()
-    assert (env.sync_login(), env.effects) == (env.sync_login(), [])
+    assert env.sync_login() == env.sync_login()
+    assert env.effects == []
 
 
 @pytest.mark.exhaustive
@@ -142,9 +151,11 @@ def test_level_is_told_the_grant_that_its_tables_and_views_need(env):
     assert sync(env)[:2] == IN_SYNC
     env.as_owner("CREATE VIEW v AS SELECT lib.f(1, 1)")
     for access, statement in (("ReadOnly", "TABLE v"), ("ReadWrite", WRITE)):
-        assert (set_access(env, access)[:2], allowed(env, statement)) == (MISSING, [])
+        assert set_access(env, access)[:2] == MISSING
+        assert allowed(env, statement) == []
         follow(env, match_of(env))
-        assert (sync(env)[:2], allowed(env, statement)) == (IN_SYNC, [statement])
+        assert sync(env)[:2] == IN_SYNC
+        assert allowed(env, statement) == [statement]
 
 
 @pytest.mark.exhaustive
@@ -153,9 +164,11 @@ def test_listed_columns_need_what_a_reader_needs(env, case):
     env.as_owner(CLOSE_FUNCTIONS, OBJECTS, CASES[case][0])
     listed = [columns("app", "t", "a", *(["f"] if case == "a view" else []))]
     env.create_ready_login(access="Custom", grants=[empty_entry("app")], columnGrants=listed)
-    assert (sync(env)[:2], allowed(env, READ)) == (MISSING, [])
+    assert sync(env)[:2] == MISSING
+    assert allowed(env, READ) == []
     env.edit_login("reader", functionGrants=advised_functions(match_of(env)))
-    assert (sync(env)[:2], allowed(env, READ)) == (IN_SYNC, [READ])
+    assert sync(env)[:2] == IN_SYNC
+    assert allowed(env, READ) == [READ]
 
 
 @pytest.mark.exhaustive

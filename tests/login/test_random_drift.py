@@ -64,7 +64,8 @@ def random_change(rng, role):
 def sync_and_compare(env, owner, login, access, history):
     before = abilities(owner, login)
     ready, _, message = sync(env)
-    after, allowed = abilities(owner, login), ALLOWED[access]
+    after = abilities(owner, login)
+    allowed = ALLOWED[access]
     context = (history, after, message)
     lacks = any(allowed - can for can in after.values())
     assert ("exceeds" in message) == any(can - allowed for can in after.values()), context
@@ -84,7 +85,8 @@ def test_status_matches_effective_privileges(env, version):
     rng, access, message = random.Random(version), "ReadWrite", ""  # noqa: S311  reproducible
     env.as_owner("CREATE TABLE a (i int, j int); CREATE SCHEMA app CREATE TABLE a (i int, j int)")
     role = env.create_ready_login(access=access)["status"]["loginRole"]
-    archive, history = dump(env), []
+    archive = dump(env)
+    history = []
     with env.session(env.login()) as owner, env.session(env.credentials_of("reader")) as login:
         for _ in range(STEPS):
             step = rng.choice(["access", "reapply", "dump", "restore", *["sql"] * 6])

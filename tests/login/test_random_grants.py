@@ -119,7 +119,8 @@ def compare_dump(env, rng, owner, grants):
 
 
 def random_entry(rng):
-    schema, level = rng.choice(SCHEMAS), rng.choice(["ReadOnly", "ReadWrite"])
+    schema = rng.choice(SCHEMAS)
+    level = rng.choice(["ReadOnly", "ReadWrite"])
     named = [entry(schema, *rng.sample(NAMES, count), access=level) for count in (0, 1, 2, 3)]
     return rng.choice([*named, empty_entry(schema, level) | {"tables": rng.choice([[], None])}])
 
@@ -133,7 +134,8 @@ def random_grants(rng):
 def change(rng, owner, role):
     """Run one random statement; those that the current objects do not permit are skipped."""
     while True:
-        schema, name = rng.choice(SCHEMAS), rng.choice(NAMES)
+        schema = rng.choice(SCHEMAS)
+        name = rng.choice(NAMES)
         existing = rng.choice(owner.execute(RELATIONS).fetchall() or [(schema, name)])
         statement = rng.choice(CHANGES).format(
             schema=quote(schema),
@@ -166,7 +168,8 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
             tables = (create.format(table=qualified(schema, name)) for create, name in pairs)
             assert try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables) == "yes"
         role = env.create_ready_login(access="ReadWrite")["status"]["loginRole"]
-        archive, (sent, grants) = dump(env), random_grants(rng)
+        archive = dump(env)
+        (sent, grants) = random_grants(rng)
         env.edit_login("reader", access="Custom", grants=sent)
         with env.session(env.credentials_of("reader")) as login:
             for _ in range(STEPS):
@@ -185,5 +188,7 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
                     restore(env, archive, *rng.choice([[], ["--no-acl"]]))
                 ready, match, message = sync(env)
                 expected = "AsSpecified" if compare(owner, login, grants) else "MissingPrivileges"
-                assert (ready, match, "lacks" in message) == ("Ready", expected, False), message
+                assert ready == "Ready", message
+                assert match == expected, message
+                assert "lacks" not in message, message
                 compare_dump(env, rng, owner, grants)

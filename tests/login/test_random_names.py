@@ -61,7 +61,8 @@ def granted(env):
 @pytest.mark.matrix
 def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
     rng = random.Random(78)  # noqa: S311  reproducible
-    schemas, names = random_names(rng, 6), random_names(rng, 60)
+    schemas = random_names(rng, 6)
+    names = random_names(rng, 60)
     expected, lists = [], {"functionGrants": [], "columnGrants": []}
     with env.session(env.login()) as owner:
         statements = [CLOSE_FUNCTIONS, "CREATE TABLE pay (a int)"]
@@ -93,7 +94,8 @@ def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
 
 
 def assert_advice_lists(env, needed):
-    grants, insert = [entry("public", "pay", access="ReadWrite")], "INSERT INTO pay DEFAULT VALUES"
+    grants = [entry("public", "pay", access="ReadWrite")]
+    insert = "INSERT INTO pay DEFAULT VALUES"
     assert set_access(env, grants)[:2] == MISSING
     advised = advised_functions(match_of(env))
     assert advised == [needed]

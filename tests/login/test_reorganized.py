@@ -89,7 +89,8 @@ def test_remediation_unblocks_extension_install(
     env.as_owner(statements)
     env.edit(extensions=["pg_trgm"])
     assert resolve(env, TENANTS, env.name, steps=steps) == "Ready"
-    assert (env.extensions(), access_of_others(env) - before) == ({"pg_trgm"}, set())
+    assert env.extensions() == {"pg_trgm"}
+    assert access_of_others(env) - before == set()
 
 
 def as_owner(statement: str) -> Callable[[TenantEnvironment], object]:
@@ -118,7 +119,8 @@ def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) 
     env.make_login()
     assert resolve(env, LOGINS, "reader") == "Ready"
     with env.session(env.credentials_of("reader")) as session:
-        assert (try_sql(session, "TABLE t"), try_sql(session, "DELETE FROM t")) == ("yes", "42501")
+        assert try_sql(session, "TABLE t") == "yes"
+        assert try_sql(session, "DELETE FROM t") == "42501"
     assert access_of_others(env) <= before
 
 
@@ -131,7 +133,8 @@ def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, ch
     env.edit_login("reader", access="ReadOnly")
     assert resolve(env, LOGINS, "reader") == "Ready"
     with env.session(env.credentials_of("reader")) as session:
-        assert (try_sql(session, "TABLE u"), try_sql(session, "DELETE FROM u")) == ("yes", "42501")
+        assert try_sql(session, "TABLE u") == "yes"
+        assert try_sql(session, "DELETE FROM u") == "42501"
 
 
 @pytest.mark.exhaustive
@@ -141,7 +144,8 @@ def test_remediation_completes_login_deletion(env: TenantEnvironment, change: st
     env.create_ready_login()
     LOCKOUTS[change](env)
     env.request_deletion()
-    assert (resolve(env, LOGINS, "reader"), env.login_resources()) == ("Deleted", set())
+    assert resolve(env, LOGINS, "reader") == "Deleted"
+    assert env.login_resources() == set()
 
 
 @pytest.mark.exhaustive
@@ -159,10 +163,8 @@ def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnviro
     env.as_superuser(f"{CLOSE_SCHEMA}; ALTER SCHEMA public OWNER TO postgres", database=env.name)
     assert resolve(env, LOGINS, "reader") == "Ready"
     with env.session(env.credentials_of("reader")) as reader, env.session(env.login()) as owner:
-        assert (try_sql(reader, "TABLE public.t"), try_sql(owner, "TABLE public.t")) == (
-            "yes",
-            "42501",
-        )
+        assert try_sql(reader, "TABLE public.t") == "yes"
+        assert try_sql(owner, "TABLE public.t") == "42501"
 
 
 @pytest.mark.exhaustive

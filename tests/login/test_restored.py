@@ -26,7 +26,8 @@ def accept(env: TenantEnvironment, message: str) -> None:
     """Run the adoption that the message names: three times with an interruption, then fully."""
     advised = re.search(r"kubectl hooks adopt pgtenant/(\w+) -n team-a --apply (\w+)", message)
     assert advised is not None, message
-    assert (advised[1], advised[2]) == (env.name, "restored")
+    assert advised[1] == env.name
+    assert advised[2] == "restored"
     for _ in range(3):
         with suppress(Killed):
             run_adoption(env, "restored", injector=FaultInjector("killed after"))
@@ -97,7 +98,8 @@ def test_deleting_login_keeps_secret_until_ownership_is_verified(
     restore()
     env.request_deletion()
     reason, message = env.login_status("reader")
-    assert (reason, env.credentials_of("reader")) == ("Conflict", credentials)
+    assert reason == "Conflict"
+    assert env.credentials_of("reader") == credentials
     accept(env, message)
     env.settle()
     assert env.settle_login() == {}
@@ -183,10 +185,8 @@ def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnviron
     env.request_deletion("worker")
     for name in ("reader", "worker"):
         reason, message = env.login_status(name)
-        assert (reason, f"adopt pgtenant/{env.name} -n team-a --apply instance" in message) == (
-            "Conflict",
-            True,
-        ), message
+        assert reason == "Conflict", message
+        assert f"adopt pgtenant/{env.name} -n team-a --apply instance" in message, message
     run_adoption(env, "instance")
     assert env.login_status("reader")[0] == "Ready"
     assert env.settle_login("worker") == {}

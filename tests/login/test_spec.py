@@ -99,7 +99,8 @@ def annotated(fields, annotation):
 
 
 NULL = {"schema": "app", "tables": None}
-EMPTY, WHOLE = ((), Implicit(empty=("app",))), (None, Implicit(whole=("app",)))
+EMPTY = ((), Implicit(empty=("app",)))
+WHOLE = (None, Implicit(whole=("app",)))
 
 
 @rows(
@@ -135,7 +136,8 @@ def test_null_is_kept_by_an_update_in_the_simulated_api_server():
 def test_null_for_all_tables_is_refused_by_the_crd_and_covers_no_table():
     found = annotated({"allTables": None}, None)
     SCHEMA.prepare(found)
-    assert (len(SCHEMA.problems(found)) > 0, resolved(found)) == (True, EMPTY)
+    assert len(SCHEMA.problems(found)) > 0
+    assert resolved(found) == EMPTY
 
 
 @pytest.mark.parametrize(
@@ -157,10 +159,12 @@ def test_no_annotation_gives_more_access_or_makes_the_spec_invalid():
             return {key: damaged(each) for key, each in value.items() if rng.random() < 0.9}
         return [damaged(each) for each in value] if isinstance(value, list) else value
 
-    explicit, outcomes = ({"tables": []}, {"tables": None}, {"tables": ["t"]}), set()
+    explicit = ({"tables": []}, {"tables": None}, {"tables": ["t"]})
+    outcomes = set()
     for _ in range(500):
         text = json.dumps(damaged({"spec": custom(NULL, entry("app"), entry("app", "u"))}))
-        text, fields = text[: rng.choice([None, None, None, 30])], rng.choice(explicit)
+        text = text[: rng.choice([None, None, None, 30])]
+        fields = rng.choice(explicit)
         assert resolved(annotated(fields, text)) == resolved(annotated(fields, None))
         outcomes.add(resolved(annotated({}, text)))
     assert outcomes == {EMPTY, WHOLE}
@@ -175,7 +179,8 @@ def test_names_are_taken_literally():
         )
         found = login(spec=custom(entry(schema, *tables)))
         expected = (Entry("ReadOnly", schema, tuple(tables) or None),)
-        assert (parse(found, CONFIG).access.entries, SCHEMA.problems(found)) == (expected, [])
+        assert parse(found, CONFIG).access.entries == expected
+        assert SCHEMA.problems(found) == []
         lists = {
             "functionGrants": [functions(schema, *tables)],
             "columnGrants": [columns(schema, schema, *tables)],

@@ -50,7 +50,8 @@ def test_tenant_password_change_applies_despite_reported_problem(env, problem):
     TENANT_PROBLEMS[problem](env)
     reported = env.settled_status()
     env.put(username=env.name, password=PASSWORD)
-    assert (env.settled_status(), reported[0] == "Ready") == (reported, False)
+    assert env.settled_status() == reported
+    assert reported[0] != "Ready"
     assert_new_password_works(env)
 
 
@@ -88,7 +89,8 @@ def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, proble
     with env.session(env.credentials_of("reader")) as session:
         LOGIN_PROBLEMS[problem](env)
         env.edit_login("reader", access="ReadOnly")
-        assert (sync(env)[0] == "Ready", try_sql(session, "DELETE FROM t")) == (False, DENIED)
+        assert sync(env)[0] != "Ready"
+        assert try_sql(session, "DELETE FROM t") == DENIED
 
 
 @pytest.mark.exhaustive
@@ -98,7 +100,8 @@ def test_access_upgrade_waits_while_problem_is_reported(env):
     retain_tenant(env)
     env.edit_login("reader", access="ReadWrite")
     change_login_password(env)
-    assert (sync(env)[0], attempt(env, "DELETE FROM t")) == ("TenantNotReady", DENIED)
+    assert sync(env)[0] == "TenantNotReady"
+    assert attempt(env, "DELETE FROM t") == DENIED
     assert env.credentials_of("reader").password == PASSWORD
 
 
@@ -123,7 +126,8 @@ def test_failing_downgrade_does_not_block_password_change(env):
         assert sync(env)[0] == "ProvisioningFailed"
         change_login_password(env)
         assert sync(env)[0] == "ProvisioningFailed"
-    assert (env.credentials_of("reader").password, attempt(env, "SELECT")) == (PASSWORD, "yes")
+    assert env.credentials_of("reader").password == PASSWORD
+    assert attempt(env, "SELECT") == "yes"
 
 
 def test_role_with_unrecorded_oid_is_untouched(env):
@@ -134,4 +138,5 @@ def test_role_with_unrecorded_oid_is_untouched(env):
     env.edit_login("reader", access="ReadOnly")
     change_login_password(env)
     env.effects.clear()
-    assert (sync(env)[0], env.effects) == ("Conflict", [])
+    assert sync(env)[0] == "Conflict"
+    assert env.effects == []

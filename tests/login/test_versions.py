@@ -25,10 +25,8 @@ def create_login_following_advice(env: TenantEnvironment, version: int) -> None:
     env.make_login()
     reason, message = env.login_status("reader")
     if version < 15:
-        assert (reason, "PUBLIC can create objects in schema public" in message) == (
-            "ProvisioningFailed",
-            True,
-        )
+        assert reason == "ProvisioningFailed"
+        assert "PUBLIC can create objects in schema public" in message
         follow(env.postgres, message)
         env.wait(60)
         reason, message = env.login_status("reader")

@@ -178,7 +178,8 @@ def compare_with_queries(env, cases, access, statements):
                 columnGrants=advised_columns(needs),
             )
             fixed = ("its views" in match_of(env), is_denied(env, statements))
-            assert (name, fixed) == (name, (False, False))
+            assert name == name
+            assert fixed == (False, False)
 
 
 @pytest.mark.exhaustive
@@ -204,23 +205,27 @@ def sync_failure(env):
 def test_base_table_is_reported_and_not_granted(env):
     env.as_owner(f'CREATE TABLE "É 1" (); CREATE SCHEMA app CREATE VIEW v {INVOKER} TABLE "É 1"')
     env.create_ready_login(access="Custom", grants=[entry("app")])
-    assert (sync(env)[:2], attempt(env, "TABLE app.v")) == (MISSING, DENIED)
+    assert sync(env)[:2] == MISSING
+    assert attempt(env, "TABLE app.v") == DENIED
     assert sync_failure(env).replace(env.name, "NAME") == (
         "MissingPrivileges: role 'NAME_reader' cannot fully use its views without SELECT on table"
         ' public."É 1" for view app.v (add the entry {schema: "public", tables: ["É 1"],'
         " access: ReadOnly})"
     )
     env.effects.clear()
-    assert (env.sync_login(), env.effects) == (env.sync_login(), [])
+    assert env.sync_login() == env.sync_login()
+    assert env.effects == []
     assert set_access(env, [entry("app"), *advised_entries(match_of(env))])[:2] == IN_SYNC
-    assert (sync_failure(env), attempt(env, "TABLE app.v")) == (None, "yes")
+    assert sync_failure(env) is None
+    assert attempt(env, "TABLE app.v") == "yes"
 
 
 def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
     env.as_owner(
         f"CREATE TABLE t (a int, b int, c int); CREATE VIEW v {INVOKER} SELECT a, b FROM t"
     )
-    grants, listed = [entry("public", "v")], [columns("public", "t", "a")]
+    grants = [entry("public", "v")]
+    listed = [columns("public", "t", "a")]
     env.create_ready_login(access="Custom", grants=grants, columnGrants=listed)
     advised = advised_columns(match_of(env))
     assert advised == [columns("public", "t", "b")]
@@ -233,7 +238,8 @@ def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
 @pytest.mark.matrix(since=14)
 def test_table_that_a_listed_function_reads_is_reported(env):
     env.as_owner(f"CREATE TABLE t (a int, b int); {FUNCTION} BEGIN ATOMIC SELECT a FROM t; END")
-    grants, listed = [empty_entry("public")], [functions("public", "f")]
+    grants = [empty_entry("public")]
+    listed = [functions("public", "f")]
     env.create_ready_login(access="Custom", grants=grants, functionGrants=listed)
     message = match_of(env)
     assert "its functions without SELECT on table public.t for routine public.f()" in message
