@@ -61,7 +61,8 @@ def keys_with_null(value: Any, path: str = "") -> list[str]:
 @pytest.mark.parametrize("path", YAML_FILES, ids=lambda path: str(path.relative_to(ROOT)))
 def test_every_document_is_an_object_without_nulls(path: Path) -> None:
     """Except for JSON patches, which are lists, and the values file for another chart."""
-    patch, required = path.read_text().startswith("- op:"), {"apiVersion", "kind"}
+    patch = path.read_text().startswith("- op:")
+    required = {"apiVersion", "kind"}
     if patch or path.stem == "kube-state-metrics":
         required = {"op", "path"} if patch else {path.stem}
     for document in json_patch(path) if patch else load(path):
@@ -116,7 +117,8 @@ def test_probes_use_service_target_port() -> None:
     assert container()["livenessProbe"]["httpGet"] == {"path": "/healthz", **probe_target}
     assert container()["readinessProbe"]["httpGet"] == {"path": "/readyz", **probe_target}
     (served,) = one("Service")["spec"]["ports"]
-    assert (served["port"], served["targetPort"]) == (8080, "http")
+    assert served["port"] == 8080
+    assert served["targetPort"] == "http"
 
 
 def test_all_selectors_match_pod_labels() -> None:
@@ -136,7 +138,8 @@ def test_rollout_and_drain_keep_one_pod_available() -> None:
 
 def test_disruption_budget_never_blocks_node_drain() -> None:
     budget = one("PodDisruptionBudget")["spec"]
-    assert (budget["maxUnavailable"], "minAvailable" in budget) == (1, False)
+    assert budget["maxUnavailable"] == 1
+    assert "minAvailable" not in budget
     assert budget["unhealthyPodEvictionPolicy"] == "AlwaysAllow"
 
 

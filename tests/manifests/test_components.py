@@ -33,7 +33,8 @@ def named(section: Manifest) -> set[str]:
 @pytest.mark.parametrize("directory", DIRECTORIES, ids=lambda path: path.name)
 def test_component_references_every_file_in_its_directory(directory: Any) -> None:
     found = kustomization(directory.name)
-    assert (found["apiVersion"], found["kind"]) == ("kustomize.config.k8s.io/v1alpha1", "Component")
+    assert found["apiVersion"] == "kustomize.config.k8s.io/v1alpha1"
+    assert found["kind"] == "Component"
     assert named(found) == {path.name for path in directory.iterdir()} - {"kustomization.yaml"}
 
 

@@ -112,7 +112,8 @@ def test_all_hooks_use_same_webhook_settings(name: str) -> None:
 
 @pytest.mark.parametrize("name", HOOKS)
 def test_controller_has_expected_parent_and_resync_settings(name: str) -> None:
-    spec, served = CONTROLLERS[name]["spec"], parent(name)
+    spec = CONTROLLERS[name]["spec"]
+    served = parent(name)
     quiet = served.get("ignoreStatusChanges", False)
     assert (served["resource"], quiet, spec["resyncPeriodSeconds"]) == CALLED[name]
     assert spec.get("generateSelector", False) is ("parentResource" in spec)
@@ -128,7 +129,8 @@ def test_resync_period_is_no_shorter_than_the_recommended_cache_flush_interval(n
 def test_init_sql_controller_selects_only_labelled_clusters() -> None:
     """By the current label value, or either deprecated one."""
     (rule,) = parent(INIT_SQL)["labelSelector"]["matchExpressions"]
-    assert (rule["key"], rule["operator"]) == ("database.ddupan.top/init-sql", "In")
+    assert rule["key"] == "database.ddupan.top/init-sql"
+    assert rule["operator"] == "In"
     assert rule["values"] == ["enabled", "composite", "decorator"]
 
 

@@ -32,7 +32,8 @@ def described(node: Manifest, *, required: bool) -> Field:
 
 def read(kind: str) -> Contract:
     """Return the contract that a kind's CRD declares."""
-    spec, served = crd(kind)["spec"], version(kind)
+    spec = crd(kind)["spec"]
+    served = version(kind)
     nodes = list(properties(schema(kind)))
     return Contract(
         group=spec["group"],
@@ -54,7 +55,8 @@ def read(kind: str) -> Contract:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_crd_matches_api_contract(kind: str) -> None:
-    found, wanted = read(kind), CONTRACTS[kind]
+    found = read(kind)
+    wanted = CONTRACTS[kind]
     assert found.fields == wanted.fields  # by itself, so that a failure names the field
     assert found == wanted
     assert version(kind)["subresources"] == {"status": {}}

@@ -30,7 +30,8 @@ def test_hadolint_finds_nothing() -> None:
     ended = subprocess.run(
         [hadolint, ROOT / "Dockerfile"], capture_output=True, text=True, check=False
     )
-    assert (ended.returncode, ended.stdout) == (0, "")
+    assert ended.returncode == 0
+    assert ended.stdout == ""
 
 
 def test_both_stages_use_same_tagged_base_image() -> None:

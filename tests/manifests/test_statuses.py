@@ -97,7 +97,8 @@ def run_account(
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(25))
 def test_crd_accepts_tenant_status(env: TenantEnvironment, seed: int) -> None:
-    generator, name = Generator(TENANTS.kind, seed), f"generated{seed}"
+    generator = Generator(TENANTS.kind, seed)
+    name = f"generated{seed}"
     spec = {"instanceRef": "shared", "database": name, "loginRole": name}
     base = new(TENANTS, name, spec if seed % 4 else {"instanceRef": "shared"})
     choices = {"spec.deletionPolicy": ("Delete", "Retain")}
@@ -118,7 +119,8 @@ def test_crd_accepts_login_status(env: TenantEnvironment, seed: int) -> None:
 @pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("seed", range(25))
 def test_crd_accepts_instance_status(env: TenantEnvironment, seed: int) -> None:
-    generator, spec = Generator(INSTANCES.kind, seed), env.get(INSTANCES, "shared")["spec"]
+    generator = Generator(INSTANCES.kind, seed)
+    spec = env.get(INSTANCES, "shared")["spec"]
     # Either the test's own server, or an address that only the CRD accepts and nothing connects to.
     own = {key: spec["endpoint"][key] for key in ("host", "hostaddr", "port")}
     fixed = own if seed % 5 else {"hostaddr": ":::"}
@@ -200,7 +202,8 @@ def test_crd_accepts_init_sql_cluster_status(seed: int) -> None:
     base = initsql.cluster(metadata={"labels": {LABEL: generator.random.choice(SERVED)}})
     annotations = {FROM: ("seed/init.sql",), RECORD: ("seed",), MAX_ATTEMPTS: ("1",)}
     parent = generator.variant(base, {}, annotations)
-    source, labels = parent["spec"]["databaseInitSQL"], initsql.pod()["metadata"]["labels"]
+    source = parent["spec"]["databaseInitSQL"]
+    labels = initsql.pod()["metadata"]["labels"]
     config_map = merged(
         initsql.config_map(key=source["key"]), {"metadata": {"name": source["name"]}}
     )
