@@ -47,13 +47,16 @@ def test_only_a_complete_approval_replaces_the_external_secrets(env, kubectl, re
         " --controller-namespace=database-hooks"
     )
     partial = kubectl.plugin(f"{ADOPT} {env.name} -n team-a --apply retained")
-    assert (partial.code, uids(env, EXTERNAL_SECRET)) == (1, restored)
+    assert partial.code == 1
+    assert uids(env, EXTERNAL_SECRET) == restored
     assert partial.stdout[-3] == f"pgtenant team-a/{env.name}: not adopted: --apply lacks instance"
 
     complete = kubectl.plugin(f"{APPLY} -o json")
-    assert (complete.code, complete.stderr[-1]) == (0, "2 of 2 objects are Ready.")
+    assert complete.code == 0
+    assert complete.stderr[-1] == "2 of 2 objects are Ready."
     assert json.loads("".join(complete.stdout))["complete"]
-    assert (uids(env, EXTERNAL_SECRET) & restored, uids(env, SECRET)) == (set(), secrets)
+    assert uids(env, EXTERNAL_SECRET) & restored == set()
+    assert uids(env, SECRET) == secrets
 
 
 @pytest.fixture
@@ -66,11 +69,14 @@ def _stopped(env):
 def test_stopped_external_secrets_may_start_only_when_all_is_adopted(env, kubectl):
     env.services().credentials.destroy(env.path)
     partial = kubectl.plugin(f"{ADOPT} -n team-a --apply retained,instance")
-    assert (partial.code, "keep it stopped" in partial.stderr[-1]) == (1, True)
+    assert partial.code == 1
+    assert "keep it stopped" in partial.stderr[-1]
     complete = kubectl.plugin(f"{APPLY},refill")
-    assert (complete.code, "--replicas=1" in complete.stderr[-1]) == (1, True)
+    assert complete.code == 1
+    assert "--replicas=1" in complete.stderr[-1]
     deleting = list(map(manifests.deleting, env.cluster.list(EXTERNAL_SECRET)))
-    assert (kubectl.seconds, deleting) == (0, [True, True])
+    assert kubectl.seconds == 0
+    assert deleting == [True, True]
 
 
 @pytest.mark.exhaustive
@@ -80,7 +86,8 @@ def test_external_secret_that_is_not_released_is_reported(env, kubectl, restored
     kubectl.forbidden.add("deployments")
     kubectl.between_polls = env.project
     outcome = kubectl.plugin(f"{APPLY} --timeout=10s")
-    assert (outcome.code, len(uids(env, EXTERNAL_SECRET) & restored)) == (1, 1)
+    assert outcome.code == 1
+    assert len(uids(env, EXTERNAL_SECRET) & restored) == 1
     assert f"ExternalSecret {env.target} is still being deleted" in outcome.stdout[-3]
 
 
@@ -88,11 +95,13 @@ def test_refused_or_raced_deletion_loses_no_secret(env, kubectl, restored):
     secrets = uids(env, SECRET)
     kubectl.forbidden.add("delete")
     refused = kubectl.plugin(APPLY)
-    assert (refused.code, refused.stderr[-1]) == (1, "hooks: delete is forbidden")
+    assert refused.code == 1
+    assert refused.stderr[-1] == "hooks: delete is forbidden"
     assert uids(env, EXTERNAL_SECRET) == restored
     kubectl.forbidden.clear()
     kubectl.before["delete"] = lambda: (env.orphan_secret(), kubectl.before.clear())
-    assert (kubectl.plugin(APPLY).code, uids(env, SECRET)) == (0, secrets)
+    assert kubectl.plugin(APPLY).code == 0
+    assert uids(env, SECRET) == secrets
 
 
 def test_paused_controller_is_reported_instead_of_awaited(env, kubectl):
@@ -103,7 +112,8 @@ def test_paused_controller_is_reported_instead_of_awaited(env, kubectl):
     env.create_ready_tenant()
     hooks, kubectl.hooks = kubectl.hooks, paused
     outcome = kubectl.plugin(APPLY)
-    assert (outcome.code, kubectl.seconds) == (1, 0)
+    assert outcome.code == 1
+    assert kubectl.seconds == 0
     assert "the controller is paused: run kubectl hooks resume" in outcome.stderr[-1]
 
 
@@ -132,7 +142,8 @@ def test_invalid_new_objects_are_reported_and_skipped(env, kubectl):
         "pglogin team-a/misnamed",
         "pglogin team-a/held",
     }
-    assert (outcome.code, outcome.stdout[-1]) == (0, "2 of 2 objects are Ready.")
+    assert outcome.code == 0
+    assert outcome.stdout[-1] == "2 of 2 objects are Ready."
 
 
 @pytest.mark.usefixtures("restored", "_stopped")
@@ -141,7 +152,8 @@ def test_only_a_password_at_risk_keeps_external_secrets_stopped(env, kubectl):
     assert "--replicas=1" in kubectl.plugin(APPLY).stderr[-1]
     env.services().credentials.destroy(f"{env.path}/reader")
     held = kubectl.plugin(APPLY).stderr[-1]
-    assert ("keep it stopped" in held, "of pglogin team-a/reader." in held) == (True, True)
+    assert "keep it stopped" in held
+    assert "of pglogin team-a/reader." in held
 
 
 def test_several_tenants_yield_one_document(env, kubectl):
@@ -158,4 +170,5 @@ def test_namespace_without_tenants_is_an_error(kubectl):
     assert kubectl.plugin(f"{ADOPT} typo").code == 1
     kubectl.hooks = lambda _: (0, '{"tenants": [], "complete": true}')  # an older controller
     outcome = kubectl.plugin(f"{ADOPT} typo")
-    assert (outcome.code, "typo has no PostgreSQLTenant" in outcome.stderr[-1]) == (1, True)
+    assert outcome.code == 1
+    assert "typo has no PostgreSQLTenant" in outcome.stderr[-1]

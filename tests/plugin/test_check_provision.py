@@ -60,7 +60,8 @@ def test_tenant_is_labelled_and_deleted_after_a_timeout(kubectl):
     seen = []
     kubectl.before["delete"] = lambda: seen.extend(kubectl.cluster.list(TENANTS))
     problems, left = run(kubectl)
-    assert (list(problems), left) == (["Synced"], [])
+    assert list(problems) == ["Synced"]
+    assert left == []
     assert problems["Synced"].message.startswith("not reached after 60.0 s: Metacontroller has not")
     assert seen[0]["metadata"]["labels"] == {"database.ddupan.top/check": "provision"}
     assert seen[0]["spec"]["deletionPolicy"] == "Delete"
@@ -76,7 +77,8 @@ def test_another_tenant_of_the_same_name_is_not_deleted(kubectl):
     kubectl.between_polls = lambda: change(kubectl, status=READY)
     kubectl.before["delete"] = replace
     problems, left = run(kubectl)
-    assert (problems, len(left)) == ({}, 1)
+    assert problems == {}
+    assert len(left) == 1
 
 
 def test_tenant_whose_uid_was_lost_is_left_with_the_command(kubectl, monkeypatch):
@@ -97,7 +99,8 @@ def test_interruption_during_the_creation_still_deletes(kubectl):
     handler = signal.getsignal(signal.SIGINT)
     kubectl.before["create"] = lambda: signal.raise_signal(signal.SIGINT)
     problems, left = run(kubectl)
-    assert (problems["Synced"].state, left) == ("not checked", [])
+    assert problems["Synced"].state == "not checked"
+    assert left == []
     assert signal.getsignal(signal.SIGINT) is handler
 
 
@@ -134,7 +137,8 @@ def test_finalizer_stays_and_what_is_left_is_named(kubectl, is_interrupted):
 
 
 def test_refused_deletion_is_reported_with_the_command(kubectl):
-    kubectl.between_polls, kubectl.forbidden = lambda: change(kubectl, status=READY), {"delete"}
+    kubectl.between_polls = lambda: change(kubectl, status=READY)
+    kubectl.forbidden = {"delete"}
     problems, (name,) = run(kubectl)
     assert problems["Deleted"].message.endswith("delete is forbidden")
     assert problems["Deleted"].fix[-1].endswith(f"run kubectl delete pgtenant/{name} -n default")
@@ -143,16 +147,15 @@ def test_refused_deletion_is_reported_with_the_command(kubectl):
 def test_failed_read_is_not_taken_for_a_deletion(kubectl):
     kubectl.before["get"] = lambda: kubectl.forbidden.add("get")
     problems, _ = run(kubectl)
-    assert (list(problems), "cannot be read" in problems["Synced"].message) == (
-        ["Synced", "Deleted"],
-        True,
-    )
+    assert list(problems) == ["Synced", "Deleted"]
+    assert "cannot be read" in problems["Synced"].message
 
 
 def test_changed_policy_is_not_reported_as_a_cleanup(kubectl):
     kubectl.between_polls = lambda: change(kubectl, spec={"deletionPolicy": "Retain"})
     problems, left = run(kubectl)
-    assert (left, "Retain has kept" in problems["Deleted"].message) == ([], True)
+    assert left == []
+    assert "Retain has kept" in problems["Deleted"].message
 
 
 def test_only_an_instance_can_be_named(kubectl):

@@ -81,7 +81,9 @@ def test_every_spelling_of_a_selector_is_evaluated():
         labels = {key: choose(["a", "A", ""]) for key in ("in", "x.io/y") if choose([True, False])}
         terms = {}
         for key in ("in", "x.io/y"):
-            value, found, gap = choose(["a", "A", ""]), labels.get(key), choose(["", " "])
+            value = choose(["a", "A", ""])
+            found = labels.get(key)
+            gap = choose(["", " "])
             text, holds = choose(
                 [
                     (key, found is not None),

@@ -71,7 +71,8 @@ def test_invalid_arguments_are_rejected_before_kubectl_runs(line):
     "line", ["sync --all", "--context list -n why sync --all", "--context=a sync tenants/b -nc"]
 )
 def test_options_can_precede_or_follow_the_command(line, capsys):
-    assert (exit_code(line), capsys.readouterr().err) == (1, "hooks: kubectl is not in PATH\n")
+    assert exit_code(line) == 1
+    assert capsys.readouterr().err == "hooks: kubectl is not in PATH\n"
 
 
 @pytest.mark.parametrize(
@@ -84,7 +85,8 @@ def test_options_can_precede_or_follow_the_command(line, capsys):
     ],
 )
 def test_help_and_version_need_no_cluster(line, start, capsys):
-    assert (exit_code(line), capsys.readouterr().out.startswith(start)) == (0, True)
+    assert exit_code(line) == 0
+    assert capsys.readouterr().out.startswith(start)
 
 
 @pytest.mark.servers

@@ -49,5 +49,6 @@ def test_adoption_without_a_whole_document_fails(result, code, message):
     kubectl = installed("hooks")
     kubectl.hooks = lambda _: result
     outcome = kubectl.plugin("adopt team-a --apply retained")
-    assert (outcome.code, outcome.stdout) == (code, [])
+    assert outcome.code == code
+    assert outcome.stdout == []
     assert message in "".join(outcome.stderr)

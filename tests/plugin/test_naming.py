@@ -44,7 +44,8 @@ def kubectl():
 
 def selected(kubectl, line):
     """Run a command, and return the objects that it acted on, as NAMESPACE/NAME or NAME."""
-    command, reached = line.split()[0], []
+    command = line.split()[0]
+    reached = []
 
     def hooks(words):
         options = dict(each.split("=") for each in words if "=" in each)
@@ -183,7 +184,9 @@ def test_namespace_that_is_named_like_a_type_keeps_its_meaning(kubectl):
 def test_selection_that_matches_nothing_is_an_error(kubectl, line, message):
     kubectl.hooks = pytest.fail
     outcome = kubectl.plugin(line)
-    assert (bool(outcome.code), outcome.stdout, message in outcome.stderr[0]) == (True, [], True)
+    assert outcome.code
+    assert outcome.stdout == []
+    assert message in outcome.stderr[0]
 
 
 @pytest.mark.parametrize("kind", kinds.MANAGED, ids=lambda kind: kind.short)

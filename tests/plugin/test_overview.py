@@ -75,7 +75,8 @@ def test_objects_are_grouped_under_their_cause(outage):
 def test_team_sees_the_group_without_the_instance(outage):
     outage.forbidden |= {"postgresqlinstances", "compositecontrollers", "druidingestions"}
     code, printed, errors = outage.plugin("why -n a")
-    assert (code, printed[:3]) == (1, [": ".join(DOWN), "  pgtenant/orders", "  pglogin/reader"])
+    assert code == 1
+    assert printed[:3] == [": ".join(DOWN), "  pgtenant/orders", "  pglogin/reader"]
     assert errors == ["hooks: DruidIngestion is left out: druidingestions is forbidden"]
 
 
@@ -98,7 +99,9 @@ def test_failed_read_is_not_taken_for_health(kubectl):
 def test_missing_or_outdated_status_points_at_the_controller(kubectl, fields, reason):
     add(kubectl, "Tenant/a/orders", **fields)
     code, (note, line, _), _ = kubectl.plugin("why -n a")
-    assert (code, "may be paused or stopped" in note, line.split(": ")[1]) == (1, True, reason)
+    assert code == 1
+    assert "may be paused or stopped" in note
+    assert line.split(": ")[1] == reason
 
 
 def test_pending_sync_request_keeps_the_warning_and_names_the_vault(kubectl):
@@ -121,7 +124,8 @@ def test_administrator_is_told_of_a_pause(kubectl):
     (deployment,) = kubectl.cluster.list(DEPLOYMENT)
     kubectl.cluster.load(with_variable(deployment, "PAUSED", "true", "helm"))
     code, (note, _), _ = kubectl.plugin("why -n a")
-    assert (code, note.startswith("Controller: the controller is paused")) == (1, True)
+    assert code == 1
+    assert note.startswith("Controller: the controller is paused")
 
 
 def test_only_clusters_that_request_init_sql_are_listed(kubectl):

@@ -40,7 +40,8 @@ class Installation:
     def roll_out(self):
         """Start the new Pod and report success. Only the next step removes the previous Pod."""
         deployment = self.deployment()
-        generation, replicas = manifests.generation(deployment), deployment["spec"]["replicas"]
+        generation = manifests.generation(deployment)
+        replicas = deployment["spec"]["replicas"]
         name = f"pod-{generation}"
         if self.cluster.get(POD, NAMESPACE, name):
             for old in {manifests.name(each) for each in self.cluster.list(POD)} - {name}:
@@ -73,7 +74,8 @@ def test_commands_return_only_when_no_pod_has_the_previous_setting(installed):
         ("resume", None),
     ):
         outcome = installed.run(command)
-        assert (outcome.code, installed.values()) == (0, [value])
+        assert outcome.code == 0
+        assert installed.values() == [value]
         assert ('settings: {PAUSED: "true"}' in "".join(outcome.stdout)) == (command == "pause")
         assert not installed.deployment()["metadata"]["managedFields"]
 
@@ -87,7 +89,8 @@ def test_stuck_rollout_times_out(installed, pods, progress):
     installed.cluster.load(pod | {"status": {"phase": pods}})
     installed.kubectl.between_polls = lambda: None
     outcome = installed.run("pause --timeout=1m")
-    assert (outcome.code, installed.kubectl.seconds) == (1, 60)
+    assert outcome.code == 1
+    assert installed.kubectl.seconds == 60
     assert outcome.stderr[0] == f"Waiting for the rollout: {progress}"
     assert outcome.stderr[1].startswith(f"hooks: timed out ({progress})")
 
@@ -95,7 +98,8 @@ def test_stuck_rollout_times_out(installed, pods, progress):
 def test_pause_fails_if_flux_reverts_it(installed):
     installed.kubectl.between_polls = lambda: installed.set("false", "kustomize-controller")
     outcome = installed.run("pause")
-    assert (outcome.code, installed.values()) == (1, [None])
+    assert outcome.code == 1
+    assert installed.values() == [None]
     assert "kustomize-controller has changed PAUSED back" in outcome.stderr[-1]
 
 
@@ -103,19 +107,22 @@ def test_resume_names_the_manager_that_would_pause_again(installed):
     installed.set("true", "helm")
     installed.roll_out()
     outcome = installed.run("resume")
-    assert (outcome.code, installed.values()) == (0, [None])
+    assert outcome.code == 0
+    assert installed.values() == [None]
     assert "PAUSED was set by helm" in outcome.stderr[0]
 
 
 @pytest.mark.parametrize(("command", "value"), [("pause", "false"), ("resume", "true")])
 def test_setting_from_a_config_map_is_reported_and_kept(installed, command, value):
-    deployment, installed.from_config_map = installed.deployment(), value
+    deployment = installed.deployment()
+    installed.from_config_map = value
     source = {"configMapKeyRef": {"name": "settings", "key": "PAUSED"}}
     container = deployment["spec"]["template"]["spec"]["containers"][0]
     container["env"].append({"name": "PAUSED", "valueFrom": source})
     installed.cluster.load(deployment)
     outcome = installed.run(command)
-    assert (outcome.code, installed.deployment()["spec"]) == (1, deployment["spec"])
+    assert outcome.code == 1
+    assert installed.deployment()["spec"] == deployment["spec"]
     assert "read PAUSED from a ConfigMap or Secret" in outcome.stderr[-1]
 
 
@@ -123,9 +130,11 @@ def test_setting_from_a_config_map_is_reported_and_kept(installed, command, valu
     ("code", "message"), [(2, "too old to be paused"), (1, "cannot read PAUSED")]
 )
 def test_pause_changes_nothing_unless_the_pod_knows_the_setting(installed, code, message):
-    before, installed.kubectl.hooks = installed.deployment(), lambda _: (code, "")
+    before = installed.deployment()
+    installed.kubectl.hooks = lambda _: (code, "")
     outcome = installed.run("pause")
-    assert (outcome.code, installed.deployment()) == (1, before)
+    assert outcome.code == 1
+    assert installed.deployment() == before
     assert message in outcome.stderr[-1]
 
 
@@ -153,10 +162,12 @@ def test_field_is_given_up_although_the_managers_are_reordered(installed):
 def test_refused_patch_is_reported(installed):
     installed.kubectl.forbidden.add("patch")
     outcome = installed.run("pause")
-    assert (outcome.code, outcome.stderr) == (1, ["hooks: patch is forbidden"])
+    assert outcome.code == 1
+    assert outcome.stderr == ["hooks: patch is forbidden"]
 
 
 def test_wrong_namespace_is_reported(installed):
     outcome = installed.kubectl.plugin("resume --controller-namespace=team-a")
     message = "hooks: there is no Deployment database-hooks in the namespace team-a"
-    assert (outcome.code, outcome.stderr) == (1, [message])
+    assert outcome.code == 1
+    assert outcome.stderr == [message]

@@ -67,4 +67,5 @@ def test_login_fails_unless_its_privileges_are_known_to_suffice(conditions, prob
 @pytest.mark.parametrize(("echoed", "may_be_old"), [(None, True), ("handled", False)])
 def test_timeout_suspects_an_older_controller_only_without_any_echo(echoed, may_be_old):
     problem = sync.problem(Result("timed out", login("ours", echoed)))
-    assert (problem.startswith("timed out"), "too old" in problem) == (True, may_be_old)
+    assert problem.startswith("timed out")
+    assert ("too old" in problem) == may_be_old

@@ -30,14 +30,16 @@ def test_request_that_another_client_removed_is_repeated(env, kubectl):
     first(kubectl, lambda: env.cluster.replace(merged(env.tenant(), stripped)))
     outcome = kubectl.plugin(ALL)
     lines = [f"pgtenant team-a/{env.name}: Ready", "pglogin team-a/reader: Ready"]
-    assert (outcome.code, outcome.stdout) == (0, [*lines, "2 of 2 objects are Ready."])
+    assert outcome.code == 0
+    assert outcome.stdout == [*lines, "2 of 2 objects are Ready."]
 
 
 def test_ready_status_from_before_the_request_does_not_count(env, kubectl):
     env.create_ready_tenant()
     kubectl.between_polls = lambda: None
     outcome = kubectl.plugin(f"sync pgtenant/{env.name} -n team-a --timeout=30s")
-    assert (outcome.code, kubectl.seconds) == (1, 30)
+    assert outcome.code == 1
+    assert kubectl.seconds == 30
     assert outcome.stdout[0].startswith(f"pgtenant team-a/{env.name}: timed out")
 
 
@@ -49,7 +51,8 @@ def test_objects_that_are_deleted_meanwhile_fail_without_a_timeout(env, kubectl)
     first(kubectl, lambda: (env.delete(), env.remove(LOGINS, login)))
     outcome = kubectl.plugin(ALL)
     states = [line.partition(": ")[2] for line in outcome.stdout[:-1]]
-    assert (outcome.code, states) == (1, ["being deleted", "deleted", "deleted"])
+    assert outcome.code == 1
+    assert states == ["being deleted", "deleted", "deleted"]
     assert "has no PostgreSQLTenant" in kubectl.plugin(ALL).stderr[0]
 
 
@@ -59,13 +62,15 @@ def test_login_is_not_awaited_if_its_tenant_fails(env, kubectl):
     env.make_login()
     outcome = kubectl.plugin(ALL)
     states = [line.split(": ")[1] for line in outcome.stdout[:-1]]
-    assert (outcome.code, states) == (1, ["Conflict", "waits for its Tenant"])
+    assert outcome.code == 1
+    assert states == ["Conflict", "waits for its Tenant"]
 
 
 def test_obstacles_are_named_before_any_wait(env, kubectl):
     def error(name):
         outcome = kubectl.plugin(f"sync pgtenant/{name} -n team-a")
-        assert (outcome.code, kubectl.seconds) == (1, 0)
+        assert outcome.code == 1
+        assert kubectl.seconds == 0
         return outcome.stderr[0]
 
     env.make_tenant()
@@ -88,7 +93,8 @@ def test_missing_instance_or_tenant_ends_the_wait(env, kubectl):
     env.make_login()
     outcome = kubectl.plugin(f"{ALL} --timeout=5s")
     states = [line.split(": ")[1] for line in outcome.stdout[:-1]]
-    assert (outcome.code, states) == (1, ["InstanceNotReady", "TenantNotReady"])
+    assert outcome.code == 1
+    assert states == ["InstanceNotReady", "TenantNotReady"]
 
 
 @pytest.mark.exhaustive
@@ -103,7 +109,8 @@ def test_login_that_lacks_privileges_counts_as_ready_and_fails(env, kubectl):
     env.create_ready_tenant()
     env.create_ready_login(access="Custom", grants=[{"schema": "public", "tables": ["absent"]}])
     code, (_, login, summary), _ = kubectl.plugin(ALL)
-    assert (code, login.split(": ")[1]) == (1, "Ready, but MissingPrivileges")
+    assert code == 1
+    assert login.split(": ")[1] == "Ready, but MissingPrivileges"
     assert summary == "2 of 2 objects are Ready, 1 of them with missing or unverified privileges."
 
 

@@ -32,7 +32,8 @@ def add_pod(kubectl, status, name="pod"):
 
 def error(kubectl):
     code, printed, (line,) = kubectl.plugin("list")
-    assert (code, printed) == (1, [])
+    assert code == 1
+    assert printed == []
     return line
 
 

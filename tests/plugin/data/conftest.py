@@ -22,7 +22,8 @@ class Team:
 
     def __init__(self, env, kubectl, pods, capture):
         self.env, self.kubectl, self.pods, self._capture = env, kubectl, pods, capture
-        self.source, self.target = env.name, f"{env.name}copy"
+        self.source = env.name
+        self.target = f"{env.name}copy"
 
     def create(self, name, **spec):
         self.env.name = name

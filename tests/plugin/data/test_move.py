@@ -49,8 +49,11 @@ def create_on_other(env, name):
 @pytest.mark.parametrize("way", ["new name", "same name", "forgotten login"])
 def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     env, server = other_server
-    drill, old, manual = Drill(env), env.postgres, Manual(env, tmp_path)
-    login, role = drill.logins[0], f"{env.name}_reader"
+    drill = Drill(env)
+    old = env.postgres
+    manual = Manual(env, tmp_path)
+    login = drill.logins[0]
+    role = f"{env.name}_reader"
     copy, *deletion, free_path = commands("Move a Tenant to another Instance")
     dump, restore = copy.replace("kubectl hooks", "").replace("orders", env.name).splitlines()
     name = f"{env.name}-new" if way == "new name" else env.name

@@ -48,7 +48,8 @@ DEFAULT = "ALTER DEFAULT PRIVILEGES FOR ROLE old GRANT {} ON TABLES  TO reader"
 
 
 def of(*entries, access="ReadOnly", mapped=(), excluded=(), **target):
-    archive, logins = Archive((SOURCE, *entries)), {"reader": access}
+    archive = Archive((SOURCE, *entries))
+    logins = {"reader": access}
     return plan.build(archive, replace(TARGET, **target), logins, dict(mapped), excluded)
 
 
@@ -208,7 +209,8 @@ def test_any_function_body_stays_text(body):
     )
     (entry,) = complete(parse_contents("1; 1255 7 FUNCTION a b f() c d"), script)
     assert entry.statements == ("CREATE FUNCTION AS", "ALTER FUNCTION")
-    assert (str(entry), entry.owner) == ("FUNCTION a b.f()", "c d")
+    assert str(entry) == "FUNCTION a b.f()"
+    assert entry.owner == "c d"
 
 
 @rows(
@@ -457,7 +459,8 @@ def test_dependent_policy_is_named_without_an_option():
 
 def test_policy_can_be_excluded_by_its_name():
     found = of(FUNCTION, TABLE, POLICY, excluded=["FUNCTION public.f()", "POLICY p ON s.t"])
-    assert (found.problems, found.policies) == ([], [])
+    assert found.problems == []
+    assert found.policies == []
 
 
 @pytest.mark.parametrize("kind", ["ACL", "TABLE DATA", "ROW SECURITY"])

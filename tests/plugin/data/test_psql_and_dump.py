@@ -55,7 +55,8 @@ def test_network_that_starts_late_is_awaited(team, psql, tmp_path):
         team.pods.wrap(program, f'[ -e {tmp_path}/up ] || export PGHOST={tmp_path}; real "$@"')
     team.kubectl.between_polls = (tmp_path / "up").touch
     ended = psql("-- -Atc 'SELECT 1'")
-    assert (ended.stdout, ended.stderr) == ("1\n", "")
+    assert ended.stdout == "1\n"
+    assert ended.stderr == ""
 
 
 def test_unreachable_server_names_the_likely_causes(team, psql, tmp_path):

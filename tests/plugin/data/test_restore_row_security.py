@@ -25,7 +25,8 @@ VIEW_OF_ANOTHER_ROLE = (
 def test_view_of_another_role_stops_the_restore_and_the_remedy_hides_the_rows(team, env):
     team.bring(*VIEW_OF_ANOTHER_ROLE, "CREATE MATERIALIZED VIEW cached AS TABLE api")
 
-    refused, contents = team.restore("--skip-unrestorable"), team.contents()
+    refused = team.restore("--skip-unrestorable")
+    contents = team.contents()
     ended = team.restore(FLAG)
     env.as_owner(refused.stderr.partition("run as the Tenant's role: ")[2])
 
