@@ -184,10 +184,8 @@ def test_namespace_with_unresponsive_servers_does_not_starve_others(
     shared_env: DemoEnvironment, silent: int
 ) -> None:
     """Metacontroller has five workers per kind. A team may use all until others need them."""
-    slow, other = (
-        ingestion_request(shared_env.sandbox, "slow-team", silent),
-        ingestion_request(shared_env.sandbox, "other-team"),
-    )
+    slow = ingestion_request(shared_env.sandbox, "slow-team", silent)
+    other = ingestion_request(shared_env.sandbox, "other-team")
     assert post(shared_env, "ingestion/sync", other).status_code == 200
     with under_load(shared_env, [slow] * 5) as statuses:
         until(lambda: 429 in statuses)

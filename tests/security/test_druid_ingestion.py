@@ -184,14 +184,16 @@ def test_secret_is_denied_to_unlisted_ingestion(team: Team) -> None:
     # The message does not reveal whether the Secret exists.
     team.apply(secret("kube-system", "x", "somebody/else", **LOGIN))
     team.sync()
-    assert (team.ready(), len(secured.seen)) == (rejection, before)
+    assert team.ready() == rejection
+    assert len(secured.seen) == before
 
 
 def test_external_name_service_is_rejected(team: Team) -> None:
     with Listener() as listener:
         inside = router(team.namespace, listener.port, externalName="127.0.0.1")
         team.apply(inside, ingestion(team.namespace))
-        assert (team.ready()[0], listener.seen) == ("RouterNotAllowed", [])
+        assert team.ready()[0] == "RouterNotAllowed"
+        assert listener.seen == []
 
 
 # A hostile Router
@@ -243,7 +245,8 @@ def test_redirect_is_not_followed(team: Team) -> None:
         away = http_response(b"", "307 Go", f"Location: http://localhost:{inner.port}/")
         with Listener(away) as listener:
             team.apply(router(team.namespace, listener.port), ingestion(team.namespace))
-            assert (bool(listener.seen), inner.seen) == (True, [])
+            assert listener.seen
+            assert inner.seen == []
 
 
 def test_task_lookups_are_bounded_when_router_claims_every_task(team: Team) -> None:
@@ -318,7 +321,8 @@ def test_deletion_does_not_stop_task_named_only_in_status(team: Team) -> None:
 
 
 def test_supervisor_named_only_in_status_is_not_suspended(team: Team) -> None:
-    victim, own = f"victim-{team.namespace}", f"own-{team.namespace}"
+    victim = f"victim-{team.namespace}"
+    own = f"own-{team.namespace}"
     path = ("spec", "dataSchema", "dataSource")
     theirs = json.loads(edited(KAFKA, *path, value=victim))
     team.druid.supervisors.submit(theirs, skip_unmodified=False)
@@ -332,4 +336,5 @@ def test_supervisor_named_only_in_status_is_not_suspended(team: Team) -> None:
     before = len(team.druid.seen)
     team.apply(ingestion(team.namespace, mine, "kafka", drift="Restore", suspend=True), seconds=3)
     writes = [one for one in team.druid.seen[before:] if one.startswith("POST") and victim in one]
-    assert (victim in team.druid.supervisors, writes) == (True, [])
+    assert victim in team.druid.supervisors
+    assert writes == []

@@ -24,7 +24,8 @@ def test_admin_password_is_not_sent_to_forged_endpoint(
         response = post(
             shared_env, "instance/sync", request_for(changed(shared, spec={"endpoint": endpoint}))
         )
-        assert (response.status_code, theirs.seen) == (200, [])
+        assert response.status_code == 200
+        assert theirs.seen == []
 
 
 def test_forged_instance_opens_no_connection(shared_env: DemoEnvironment) -> None:
@@ -33,7 +34,8 @@ def test_forged_instance_opens_no_connection(shared_env: DemoEnvironment) -> Non
         endpoint = shared["spec"]["endpoint"] | {"port": theirs.port, "sslMode": "disable"}
         forged = changed(shared, metadata={"name": "made-up"}, spec={"endpoint": endpoint})
         response = post(shared_env, "instance/sync", request_for(forged))
-        assert (response.status_code, theirs.seen) == (200, [])
+        assert response.status_code == 200
+        assert theirs.seen == []
 
 
 def test_forged_finalize_does_not_delete_live_tenant(
@@ -105,4 +107,5 @@ def test_decorator_request_to_tenant_path_is_rejected(shared_env: DemoEnvironmen
     shared_env.sandbox.cluster.apply(tenant("misled"))
     parent = shared_env.tenant("misled")
     response = post(shared_env, "tenant/sync", request_for(parent, object=parent, attachments={}))
-    assert (response.status_code, shared_env.catalog("misled")["rows"]) == (400, 0)
+    assert response.status_code == 400
+    assert shared_env.catalog("misled")["rows"] == 0

@@ -97,7 +97,8 @@ def test_failed_sql_is_reported_despite_on_error_stop_off(attacker: Attacker) ->
     reason, message = attacker.run(
         "\\set ON_ERROR_STOP off\n\\! printf noise >&2\nCREATE TABLE t (n nothing);\nSELECT 1;"
     )
-    assert (reason, "line 3 failed: undefined_object" in message) == ("SQLFailed", True)
+    assert reason == "SQLFailed"
+    assert "line 3 failed: undefined_object" in message
 
 
 def test_same_name_cluster_in_another_namespace_is_unaffected(

@@ -76,7 +76,8 @@ def test_login_conflicts_with_existing_role_without_revealing_owner(
         name = role.replace("_", "-")
         shared_env.apply(login(name, "thief", loginRole=role))
         reason, message = login_status(shared_env, name)
-        assert (reason, "team" in message) == ("Conflict", False)
+        assert reason == "Conflict"
+        assert "team" not in message
     assert login_status(shared_env, "teller")[0] == "Ready"
 
 

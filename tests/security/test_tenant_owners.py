@@ -80,7 +80,8 @@ def test_other_tenant_cannot_connect_to_database_during_provisioning(
     finally:
         stop.set()
         knocking.join()
-    assert ([shared_env.ready(name) for name in names], inside) == ([READY] * 3, [])
+    assert [shared_env.ready(name) for name in names] == [READY] * 3
+    assert inside == []
 
 
 @pytest.mark.parametrize("reached", ["pg_execute_server_program", "neighbour", "a_dba"])
@@ -143,9 +144,10 @@ def test_conflict_does_not_name_tenant_in_another_namespace(shared_env: DemoEnvi
     nosy["metadata"]["namespace"] = "team-c"
     shared_env.apply(nosy)
     found = shared_env.get(TENANTS, "team-c", "nosy")["status"]["conditions"][0]
-    assert (found["reason"], found["message"]) == (
-        "Conflict",
-        "database 'wanted' is registered for another Tenant: choose another name",
+    assert found["reason"] == "Conflict"
+    assert (
+        found["message"]
+        == "database 'wanted' is registered for another Tenant: choose another name"
     )
 
 

@@ -252,7 +252,8 @@ def read_registry(db, query):
 
 @follows("Drop the slots of a retained database")
 def drop_slots(db, query):
-    account, original = Account(db.env), db.owner
+    account = Account(db.env)
+    original = db.owner
     account.start()
     retain(db)
     db.credentials = original

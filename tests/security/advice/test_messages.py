@@ -25,7 +25,8 @@ EXPOSED = {"definer", *HALF}
 
 def other_tenant(db, **spec):
     """Create the team's second Tenant, and return its name and its credentials."""
-    env, name = db.env, f"{db.env.name}jobs"
+    env = db.env
+    name = f"{db.env.name}jobs"
     env.make_tenant(name, deletionPolicy="Delete", **{"loginRole": db.names["jobs"], **spec})
     env.settle(name)
     stored = env.services().credentials.read(f"{BASE}/{NAMESPACE}/{name}").credentials
