@@ -44,7 +44,8 @@ def test_sync_returns_controller_response(
 ) -> None:
     monkeypatch.setattr("hooks.serving.app.Deadline", partial(Deadline, clock=lambda: 0.0))
     response = client.post("/stub/sync", data=call(), headers=bearer())
-    assert (response.status_code, response.content_type) == (200, "application/json")
+    assert response.status_code == 200
+    assert response.content_type == "application/json"
     assert response.json == {
         "status": {"secondsLeft": 20},
         "children": [CONFIG_MAP],
@@ -89,7 +90,8 @@ def test_every_configured_token_is_accepted(client: FlaskClient, token: str) -> 
 def test_invalid_token_returns_401_before_parsing(client: FlaskClient, header: str | None) -> None:
     headers = {"Authorization": header} if header is not None else {}
     response = client.post("/stub/sync", data=b"not JSON", headers=headers)
-    assert (response.status_code, response.headers["WWW-Authenticate"]) == (401, "Bearer")
+    assert response.status_code == 401
+    assert response.headers["WWW-Authenticate"] == "Bearer"
     assert response.json is not None
     assert response.json["code"] == "Unauthorized"
 
@@ -116,9 +118,11 @@ def test_only_the_exact_paths_and_methods_are_served(
     client: FlaskClient, method: str, path: str, status: int, code: str
 ) -> None:
     response = client.open(path, method=method, data=call(), headers=bearer())
-    assert (response.status_code, "Location" in response.headers) == (status, False)
+    assert response.status_code == status
+    assert "Location" not in response.headers
     assert response.json is not None
-    assert (set(response.json), response.json["code"]) == ({"code", "requestId"}, code)
+    assert set(response.json) == {"code", "requestId"}
+    assert response.json["code"] == code
 
 
 @rows(
@@ -138,7 +142,8 @@ def test_malformed_body_returns_400_without_building_services(hook: str, body: b
     response = client.post(f"/stub/{hook}", data=body, headers=bearer())
     assert response.status_code == 400
     assert response.json is not None
-    assert (set(response.json), response.json["code"]) == ({"code", "requestId"}, "BadRequest")
+    assert set(response.json) == {"code", "requestId"}
+    assert response.json["code"] == "BadRequest"
 
 
 @pytest.mark.parametrize(
@@ -159,7 +164,8 @@ def test_internal_error_returns_500_with_code_and_request_id(hook: str, do: str)
     assert response.status_code == 500
     assert response.json == {"code": "InternalError", "requestId": logs[-1]["request_id"]}
     (line,) = logs
-    assert (line["log_level"], isinstance(line["exc_info"], Exception)) == ("error", True)
+    assert line["log_level"] == "error"
+    assert isinstance(line["exc_info"], Exception)
 
 
 def test_internal_error_does_not_count_as_in_flight() -> None:
@@ -222,7 +228,8 @@ def test_pause_defers_sync_and_finalize_and_is_logged_once() -> None:
     assert [line["event"] for line in logs if line["log_level"] != "debug"] == ["paused"]
     metrics = client.get("/metrics").text
     assert 'count{hook="sync",resource="stub",result="Paused"} 1.0' in metrics
-    assert ("\nhooks_paused 1.0" in metrics, "TooManyRequests" in metrics) == (True, False)
+    assert "\nhooks_paused 1.0" in metrics
+    assert "TooManyRequests" not in metrics
 
 
 def test_pause_leaves_probes_customize_and_authentication_alone() -> None:
@@ -243,8 +250,10 @@ def test_request_logs_one_line_with_object_identity_and_no_body(client: FlaskCli
     with capture_logs(LOG_CONTEXT) as logs:
         client.post("/stub/sync", data=call(), headers=bearer())
     (line,) = logs
-    request_id, seconds = line.pop("request_id"), line.pop("seconds")
-    assert (len(request_id), type(seconds)) == (16, float)
+    request_id = line.pop("request_id")
+    seconds = line.pop("seconds")
+    assert len(request_id) == 16
+    assert type(seconds) == float
     assert line == {
         "event": "hook",
         "log_level": "info",
@@ -264,7 +273,9 @@ def test_request_logs_one_line_with_object_identity_and_no_body(client: FlaskCli
 def test_request_log_includes_ready_status_and_reason(client: FlaskClient) -> None:
     with capture_logs() as logs:
         client.post("/stub/sync", data=call("conflict", reason="Conflict"), headers=bearer())
-    assert (logs[0]["result"], logs[0]["ready"], logs[0]["reason"]) == ("OK", "False", "Conflict")
+    assert logs[0]["result"] == "OK"
+    assert logs[0]["ready"] == "False"
+    assert logs[0]["reason"] == "Conflict"
 
 
 def test_finalize_log_includes_finalized(client: FlaskClient) -> None:
@@ -283,7 +294,9 @@ def test_rejected_request_logs_warning_without_token_or_body(
     with capture_logs(LOG_CONTEXT) as logs:
         client.post("/stub/sync", data=body, headers=bearer(token))
     (line,) = logs
-    assert (line["log_level"], line["result"], "uid" in line) == ("warning", result, False)
+    assert line["log_level"] == "warning"
+    assert line["result"] == result
+    assert "uid" not in line
     logged = json.dumps(line)
     assert [word for word in (token, SECRET, TOKEN) if word in logged] == []
 

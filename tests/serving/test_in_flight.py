@@ -33,7 +33,8 @@ class Requests:
 def test_saturated_resource_does_not_block_other_resources() -> None:
     requests = Requests()
     with requests.begin(*"abcd"):
-        assert (requests.refused("e"), requests.refused("e", "ingestion")) == (2, None)
+        assert requests.refused("e") == 2
+        assert requests.refused("e", "ingestion") is None
     assert requests.refused("e") is None
 
 
@@ -63,7 +64,8 @@ def test_slow_namespace_stays_limited_until_requests_are_fast() -> None:
         requests.now += 20
     assert requests.refused("b") is None
     with requests.begin(*"aa"):
-        assert (requests.refused("a"), requests.refused("b")) == (5, None)
+        assert requests.refused("a") == 5
+        assert requests.refused("b") is None
         requests.now += 1  # and both end in time
     requests.now += 600
     with requests.begin(*"baa"):

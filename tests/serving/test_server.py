@@ -39,7 +39,8 @@ def test_request_over_in_flight_limit_returns_429(server: Server) -> None:
         with server.connected() as connection:
             connection.request("POST", "/stub/sync", call(filler="x" * 100_000), bearer())
             response = connection.getresponse()
-            assert (response.status, response.headers["Retry-After"]) == (429, "2")
+            assert response.status == 429
+            assert response.headers["Retry-After"] == "2"
             response.read()
             assert request(connection, "GET", "/healthz")[0] == 200
         assert [server.get(path)[0] for path in ("/healthz", "/readyz", "/metrics")] == [200] * 3
@@ -75,18 +76,21 @@ def refused(server: Server) -> bool:
 
 def test_keep_alive_connection_is_reused(server: Server) -> None:
     bodies = (call(), b"not JSON", call("raise"), call())
-    responses, ports = [], set()
+    responses = []
+    ports = set()
     with server.connected() as connection:
         for body in bodies:
             responses.append(request(connection, "POST", "/stub/sync", body)[0])
             ports.add(connection.sock.getsockname()[1])
-    assert (responses, len(ports)) == ([200, 400, 500, 200], 1)
+    assert responses == [200, 400, 500, 200]
+    assert len(ports) == 1
 
 
 def test_oversized_request_returns_413(server: Server) -> None:
     with server.connected() as connection:
         response = request(connection, "POST", "/stub/sync", b" " * (10 * 2**20 + 1))
-        assert (response[0], json.loads(response[1])["code"]) == (413, "RequestEntityTooLarge")
+        assert response[0] == 413
+        assert json.loads(response[1])["code"] == "RequestEntityTooLarge"
         assert request(connection, "POST", "/stub/sync", call())[0] == 200
 
 

@@ -159,11 +159,9 @@ def test_nested_effect_argument_is_logged_by_field(stream: io.StringIO) -> None:
     row = Row("u", "i", "main", "ns", "n", "db", "role", "a/b", "sec", extensions=frozenset("ba"))
     telemetry.Effects(telemetry.Metrics())("tenant", InsertRow(row), "Taken")
     logged = lines(stream)[0]["arguments"]["row"]
-    assert (logged["secret_name"], logged["extensions"], logged["state"]) == (
-        "sec",
-        ["a", "b"],
-        "planned",
-    )
+    assert logged["secret_name"] == "sec"
+    assert logged["extensions"] == ["a", "b"]
+    assert logged["state"] == "planned"
 
 
 def test_build_info_metric_has_version() -> None:
