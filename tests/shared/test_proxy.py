@@ -127,9 +127,7 @@ def test_malformed_entry_of_no_proxy_does_not_hide_the_next():
     rng = random.Random(1)  # noqa: S311  reproducible
     parts = [*".:/[]*% ü٣\udcff", "10.1.2.3", "fd00::1", "corp.test", "6443", "0", "x" * 70]
     for _ in range(1000):
-        server, rule = (
-            rng.choice([SERVER, V4, V6]),
-            "".join(rng.choices(parts, k=rng.randint(1, 5))),
-        )
+        server = rng.choice([SERVER, V4, V6])
+        rule = "".join(rng.choices(parts, k=rng.randint(1, 5)))
         assert selected(server, {"HTTPS_PROXY": A, "NO_PROXY": rule}) in (A, DIRECT)
         assert selected(server, {"HTTPS_PROXY": A, "NO_PROXY": f"{rule},*"}) == DIRECT
