@@ -97,14 +97,17 @@ def log_in(sandbox: Sandbox, namespace: str) -> object:
 
 @pytest.mark.exhaustive
 def test_upgraded_objects_are_ready_keep_passwords_and_can_be_deleted(sandbox: Sandbox) -> None:
-    live, before, druid = DemoEnvironment(sandbox), logins(sandbox), sandbox.druids.simulator
+    live = DemoEnvironment(sandbox)
+    before = logins(sandbox)
+    druid = sandbox.druids.simulator
     assert druid is not None
     submitted = list(druid.submissions)
     live.settle(seconds=5)
     lines = [Line.of(each) for each in objects(sandbox)]
     assert [line for line in lines if line.ready != "True"] == []
     assert len(lines) >= 8
-    assert (logins(sandbox), druid.submissions) == (before, submitted)
+    assert logins(sandbox) == before
+    assert druid.submissions == submitted
     assert sandbox.postgres.sql(OWNERS_IN_LOGINS) == []
     for each in sandbox.cluster.list(LOGINS):
         assert manifests.condition(each, "PrivilegesMatch")["status"] == "True"
@@ -171,7 +174,8 @@ def test_recorded_role_setting_is_kept_and_can_be_reset(sandbox: Sandbox) -> Non
     indirect=True,
 )
 def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
-    live, server = DemoEnvironment(sandbox), sandbox.postgres
+    live = DemoEnvironment(sandbox)
+    server = sandbox.postgres
     state = "SELECT rotation FROM tenant_registry.tenant WHERE name = 'rotated'"
     roles = "SELECT rolname FROM pg_roles WHERE rolname ~ '^rotated' AND rolcanlogin ORDER BY 1"
 
@@ -183,11 +187,13 @@ def test_rotation_resumes_after_upgrade(sandbox: Sandbox) -> None:
         query = "SELECT session_user::text, current_user::text"
         return server.sql(query, login=login, database="rotated")
 
-    before, could_log_in = server.sql(state)[0][0], server.sql(roles)
+    before = server.sql(state)[0][0]
+    could_log_in = server.sql(roles)
     live.settle(seconds=5)
     rotated = manifests.condition(live.get(TENANTS, "team-a", "rotated"), "CredentialRotated")
     added = {"valid_until": "", "accepted": before["stamp"]}
-    assert (rotated["reason"], server.sql(state)) == ("OnSchedule", [(added | before,)])
+    assert rotated["reason"] == "OnSchedule"
+    assert server.sql(state) == [(added | before,)]
     assert server.sql(roles) == could_log_in
     assert log_in_with_secret() == [("rotated_b", "rotated")]
 
