@@ -54,7 +54,9 @@ class SimulatedKubectl:
     """
 
     def __init__(self, cluster: MemoryCluster) -> None:
-        self.cluster, self.crds, self.seconds = cluster, crds(), 0.0
+        self.cluster = cluster
+        self.crds = crds()
+        self.seconds = 0.0
         self.hooks: Callable[[list[str]], tuple[int, str]] = lambda _: (1, "")
         self.between_polls: Callable[[], object] = lambda: None
         self.before: dict[str, Callable[[], object]] = {}
@@ -63,7 +65,8 @@ class SimulatedKubectl:
 
     def plugin(self, line: str) -> Outcome:
         """Run `kubectl hooks` with these arguments."""
-        stdout, stderr = io.StringIO(), io.StringIO()
+        stdout = io.StringIO()
+        stderr = io.StringIO()
         with self.patched(), redirect_stdout(stdout), redirect_stderr(stderr):
             code = main(line.split())
         return Outcome(code, stdout.getvalue().splitlines(), stderr.getvalue().splitlines())
@@ -94,7 +97,8 @@ class SimulatedKubectl:
             elif verb == "config":
                 code, printed = 0, self.namespace
             else:
-                code, printed = 0, json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
+                code = 0
+                printed = json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
         except ApiError as error:
             return _completed(args, 1, "", f"error: {error}" if verb == "exec" else error, stderr)
         if stdout is None:
@@ -174,7 +178,8 @@ class SimulatedKubectl:
     def _patch(self, words, options, _stdin):
         (found,) = self._select(words, options)
         test, remove = json.loads(options["patch"])
-        entries, index = found["metadata"]["managedFields"], int(remove["path"].rpartition("/")[2])
+        entries = found["metadata"]["managedFields"]
+        index = int(remove["path"].rpartition("/")[2])
         if entries[index]["manager"] != test["value"]:
             raise ApiError(422, "Invalid", "the test of the patch failed")
         del entries[index]

@@ -23,10 +23,8 @@ def busy(env):
     """Leave fewer connections free than the reserve, even without the controller's idle ones."""
     used = "SELECT count(*) FROM pg_stat_activity WHERE usename = %s AND datid IS NOT NULL"
     with ExitStack() as stack:
-        allowed, superuser = (
-            int(env.query_column("SHOW max_connections")[0]),
-            env.postgres.superuser,
-        )
+        allowed = int(env.query_column("SHOW max_connections")[0])
+        superuser = env.postgres.superuser
         while env.query_column(used, superuser.name)[0] < allowed * 0.8 - 2:
             stack.enter_context(env.session(superuser, "postgres"))
         yield

@@ -184,7 +184,8 @@ class Controller:
         """Create an Instance for the server and sync it; `login` is its admin role."""
         bare = instance(metadata={"name": name, "uid": None, "generation": None}, status=None)
         bare["metadata"]["finalizers"] = [INSTANCE_FINALIZER]
-        server, admin = self.postgres, login or self.postgres.admin
+        server = self.postgres
+        admin = login or self.postgres.admin
         local = LocalServer(server.host, server.hostaddr, server.port, admin.name, admin.password)
         for manifest in localized([bare], local, "database-hooks"):
             if manifest["kind"] == bare["kind"]:

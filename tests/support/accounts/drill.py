@@ -33,7 +33,9 @@ class Drill:
     """A `Delete` Tenant and a `Retain` Tenant, each with a login. The first pair rotates."""
 
     def __init__(self, env, instance="shared"):
-        self.env, self.databases, self.clients = env, (env.name, f"{env.name}kept"), []
+        self.env = env
+        self.databases = (env.name, f"{env.name}kept")
+        self.clients = []
         self.logins = [f"{database}-reader" for database in self.databases]
         env.wait(INTERVAL + 3600)  # by OpenBao's clock, the first rotation is then due at once
         for database, login, policy in zip(
@@ -80,7 +82,9 @@ class Drill:
     @contextmanager
     def undisturbed(self):
         """Assert that reconnecting clients never fail, and that the server is unchanged."""
-        before, failed, stop = self.state(), [], threading.Event()
+        before = self.state()
+        failed = []
+        stop = threading.Event()
 
         def reconnect():
             while not stop.wait(0.2):
@@ -93,7 +97,8 @@ class Drill:
         finally:
             stop.set()
             thread.join()
-        assert (failed + self.failures(), self.state()) == ([], before)
+        assert failed + self.failures() == []
+        assert self.state() == before
 
     def assert_secrets(self, secret):
         """Assert that the Secrets hold the clients' credentials; `secret` reads one by name."""

@@ -157,7 +157,8 @@ class TenantEnvironment(Controller):
 
     def remove(self, kind: ApiKind, existing: Manifest) -> None:
         """Delete an object without finalizing it."""
-        namespace, name = manifests.namespace(existing) or None, manifests.name(existing)
+        namespace = manifests.namespace(existing) or None
+        name = manifests.name(existing)
         existing["metadata"]["finalizers"] = []
         self.cluster.replace(existing)
         if self.cluster.get(kind, namespace, name) is not None:  # it was not being deleted

@@ -37,9 +37,12 @@ def other_warnings(account):
 def assert_idle(account):
     """Assert that a sync takes no transaction ID, which any write or row lock would."""
     env, query = account.env, "SELECT txid_snapshot_xmax(txid_current_snapshot())"
-    before, _ = env.query_column(query), env.effects.clear()
+    before = env.query_column(query)
+    _ = env.effects.clear()
     first, second = (env.sync(account.name, kind=account.kind) for _ in range(2))
-    assert (first, env.effects, env.query_column(query)) == (second, [], before)
+    assert first == second
+    assert env.effects == []
+    assert env.query_column(query) == before
 
 
 def most_hostile(env):

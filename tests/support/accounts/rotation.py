@@ -87,7 +87,8 @@ class Account:
 
 def assert_lifecycle(account):
     """Rotate three times, revoke, turn rotation off, and turn it on again."""
-    role, history = account.role, [account.credentials(), account.start()]
+    role = account.role
+    history = [account.credentials(), account.start()]
     for _ in range(2):
         history.append(account.next_interval())
         assert [account.works(each) for each in history[-3:]] == [False, True, True]
@@ -98,9 +99,12 @@ def assert_lifecycle(account):
     assert [account.works(each) for each in (*history, revoked)] == [False] * 4 + [True]
 
     last = account.annotate(rotate_every=None, rotate_now=None)
-    assert (last.name, account.works(last), account.works(revoked)) == (role, True, True)
+    assert last.name == role
+    assert account.works(last)
+    assert account.works(revoked)
     assert account.next_interval() == last
-    assert (account.roles(), account.condition()) == ([role], (None, None))
+    assert account.roles() == [role]
+    assert account.condition() == (None, None)
     assert account.start().name == f"{role}_a"
     assert account.condition("Ready")[0] == "Ready"
 
@@ -120,12 +124,16 @@ def assert_lifecycle_of_both_kinds(env):
     assert owner.sql(owners) == [(env.name,)]
     env.delete_login()
     env.delete()
-    assert (env.settle(), owner.roles(), reader.roles()) == ({}, [], [])
+    assert env.settle() == {}
+    assert owner.roles() == []
+    assert reader.roles() == []
 
 
 def blocked(account):
     """Return the message of a first rotation that must leave the credential alone."""
     before = account.credentials()
-    assert (account.start(), account.works(before)) == (before, True)
-    assert (account.condition()[0], account.env.reason()) == ("RotationOverdue", "Ready")
+    assert account.start() == before
+    assert account.works(before)
+    assert account.condition()[0] == "RotationOverdue"
+    assert account.env.reason() == "Ready"
     return account.condition()[1]

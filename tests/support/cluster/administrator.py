@@ -83,7 +83,8 @@ class Administrator:
     def _run_checked(self, args: list[str], stdin: str) -> str:
         result = self._run(args, stdin)
         errors = PROGRESS.sub("", KUBECTL_LOG.sub("", result.stderr))
-        assert (result.returncode, errors) == (0, ""), (args, result.stdout, result.stderr)
+        assert result.returncode == 0, (args, result.stdout, result.stderr)
+        assert errors == "", (args, result.stdout, result.stderr)
         return result.stdout
 
     def _run(self, args: list[str], stdin: str) -> subprocess.CompletedProcess[str]:

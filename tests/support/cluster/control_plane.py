@@ -89,7 +89,8 @@ def _api_server(
 
 def _get(control_plane: ControlPlane, token: str, path: str) -> requests.Response:
     headers = {"Authorization": f"Bearer {token}"}
-    url, ca_file = control_plane.url + path, str(control_plane.ca_file)
+    url = control_plane.url + path
+    ca_file = str(control_plane.ca_file)
     return requests.get(url, headers=headers, verify=ca_file, timeout=5)
 
 

@@ -79,7 +79,8 @@ def running(
         "DRUID_CA_FILE": str(authority.ca_file),
         **identity,
     }
-    log, url = directory / "app.log", f"https://{installation.address}"
+    log = directory / "app.log"
+    url = f"https://{installation.address}"
     environment: dict[str, str] = {}
     with ExitStack() as stack:
 
@@ -102,7 +103,8 @@ def _serving(
     args: list[str], environment: Mapping[str, str], log: Path, installation: Installation
 ) -> Iterator[None]:
     process = Process([sys.executable, "-m", "hooks", *args], log=log, env=environment)
-    ready, ca_file = f"https://{installation.address}/readyz", str(installation.ca_file)
+    ready = f"https://{installation.address}/readyz"
+    ca_file = str(installation.ca_file)
     try:
         process.wait_until(
             lambda: requests.get(ready, verify=ca_file, timeout=5).ok,

@@ -81,7 +81,8 @@ def redirected(path: Path, address: str) -> Manifest:
 @contextmanager
 def metacontroller(installation: Installation, directory: Path) -> Iterator[None]:
     """Run Metacontroller for the controllers that were applied, with the current token and CA."""
-    program, kubeconfig = path_from_env("METACONTROLLER_BIN"), installation.control_plane.kubeconfig
+    program = path_from_env("METACONTROLLER_BIN")
+    kubeconfig = installation.control_plane.kubeconfig
     if program is not None:
         with process(
             [program, *METACONTROLLER_FLAGS], kubeconfig, directory / "metacontroller.log"
@@ -115,10 +116,8 @@ def external_secrets(
 
     With `follows_store`, the simulator too connects to the address of the ClusterSecretStore.
     """
-    program, kubeconfig = (
-        path_from_env("EXTERNAL_SECRETS_BIN"),
-        installation.control_plane.kubeconfig,
-    )
+    program = path_from_env("EXTERNAL_SECRETS_BIN")
+    kubeconfig = installation.control_plane.kubeconfig
     if program is not None:
         with process(
             [program, *EXTERNAL_SECRETS_FLAGS], kubeconfig, directory / "external-secrets.log"

@@ -82,7 +82,8 @@ class Kubectl:
         parser.add_argument("verb")
         parser.add_argument("words", nargs="*")
         args = parser.parse_intermixed_args(own)
-        args.stdin, args.inner = stdin, words[len(own) + 1 :]
+        args.stdin = stdin
+        args.inner = words[len(own) + 1 :]
         printed: str | None = getattr(self, f"_{args.verb}")(args)
         return printed or ""
 
@@ -183,7 +184,8 @@ class Kubectl:
             manifest = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": texts}
             self.cluster.create(manifest)
             return ""
-        assert (args.words[:2], args.dry_run) == (["secret", "generic"], "client")
+        assert args.words[:2] == ["secret", "generic"]
+        assert args.dry_run == "client"
         data = {
             name: b64encode((self.home / name).read_bytes()).decode() for name in args.from_file
         }
@@ -207,7 +209,8 @@ class Kubectl:
         assert {one.get("status") for one in conditions.values()} == {"True"}, conditions
 
     def _exec(self, args: Namespace) -> str:
-        assert (args.n, args.words) == ("database-hooks", ["deploy/database-hooks"])
+        assert args.n == "database-hooks"
+        assert args.words == ["deploy/database-hooks"]
         assert args.inner[:3] == ["python", "-m", "hooks"]
         return self.program(args.inner[3:])
 

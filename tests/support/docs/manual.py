@@ -89,7 +89,8 @@ class Manual:
         return output.getvalue()
 
     def settings(self) -> dict[str, str]:
-        ca, token = str(self.env.openbao.ca_file), str(self.home / "token")
+        ca = str(self.env.openbao.ca_file)
+        token = str(self.home / "token")
         return {
             "CONTROLLER_NAMESPACE": "database-hooks",
             "HOOK_TOKEN_FILES": token,

@@ -76,7 +76,8 @@ def batch(interval: str) -> str:
     return edited(BATCH, *path, value=[interval])
 
 
-A, B = batch("2026-03-01/2026-03-02"), batch("2026-04-01/2026-04-02")
+A = batch("2026-03-01/2026-03-02")
+B = batch("2026-04-01/2026-04-02")
 
 
 def _text(spec: str | Manifest) -> str:

@@ -41,7 +41,8 @@ def edit_in_console(env: IngestionEnvironment) -> None:
 def start_task(env, *, supervisor_id="", partitions=()):
     """Start a task of the only supervisor."""
     (supervisor,) = env.druid.supervisors.values()
-    type_, datasource = f"index_{supervisor.spec['type']}", supervisor.status["dataSource"]
+    type_ = f"index_{supervisor.spec['type']}"
+    datasource = supervisor.status["dataSource"]
     start = {
         "stream": supervisor.status["stream"],
         "partitionSequenceNumberMap": dict.fromkeys(

@@ -179,7 +179,8 @@ class InitSqlEnvironment:
 
     def services(self, deadline: Deadline) -> Services:
         """Return the clients for one request."""
-        kubernetes, events = self._kubernetes.bind(deadline), Events(self.events)
+        kubernetes = self._kubernetes.bind(deadline)
+        events = Events(self.events)
         return replace(
             stubs.services(deadline), kubernetes=kubernetes, now=self.now(), events=events
         )

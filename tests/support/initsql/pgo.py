@@ -144,7 +144,8 @@ class Pgo:
 
     def backup(self, observed: Manifest) -> Manifest:
         """Create a backup Job that the cluster owns, as PGO does."""
-        namespace, name = manifests.namespace(observed), manifests.name(observed)
+        namespace = manifests.namespace(observed)
+        name = manifests.name(observed)
         container = {"name": "pgbackrest", "image": "registry.example.com/pgbackrest:1"}
         template = {"spec": {"restartPolicy": "Never", "containers": [container]}}
         return self.cluster.create(

@@ -63,7 +63,8 @@ class Generator:
 
     def text(self, schema: Manifest) -> str:
         """Return a string that is very short, very long, or about as long as a common limit."""
-        least, most = schema.get("minLength", 0), min(schema.get("maxLength", 300), 300_000)
+        least = schema.get("minLength", 0)
+        most = min(schema.get("maxLength", 300), 300_000)
         lengths = (least, 8, 8, 52, 63, 64, 235, 247, 1025, most - 1, most)
         while True:
             length = self.random.choice([each for each in lengths if least <= each <= most])

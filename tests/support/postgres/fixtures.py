@@ -90,6 +90,7 @@ def pytest_generate_tests(metafunc):
 @pytest.fixture
 def env(shared_env, variant):
     """The module's environment, with an unused Tenant name."""
-    shared_env.is_rotated, shared_env.is_custom = variant == "rotated", variant == "custom"
+    shared_env.is_rotated = variant == "rotated"
+    shared_env.is_custom = variant == "custom"
     shared_env.reset()
     return shared_env

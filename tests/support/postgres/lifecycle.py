@@ -77,10 +77,8 @@ def make(admin: Admin, row: Row) -> Row:
     admin.tenants.rows.insert_row(row)
     admin.tenants.roles.create_role(row.uid, credentials_of(row))
     admin.databases.create_database(row.database, owner=row.role)
-    role, database = (
-        not_none(admin.tenants.roles.role(row.role)),
-        not_none(admin.databases.database(row.database)),
-    )
+    role = not_none(admin.tenants.roles.role(row.role))
+    database = not_none(admin.databases.database(row.database))
     assert role == Role(
         oid=role.oid,
         can_login=False,
@@ -112,7 +110,9 @@ def make(admin: Admin, row: Row) -> Row:
 
 def use(env: ServerEnvironment, row: Row) -> None:
     """Verify that only the tenant can connect, and that it has an owner's privileges."""
-    endpoint, login, servers = database_endpoint(env, row), credentials_of(row), env.bind()
+    endpoint = database_endpoint(env, row)
+    login = credentials_of(row)
+    servers = env.bind()
     assert error_of(lambda: servers.log_in(endpoint, make_role(env, "stranger"))) == NO_CONNECT
     with session(env, row.database, login) as connection:
         connection.execute("CREATE SCHEMA things")
@@ -139,7 +139,8 @@ def untrusted(row: Row) -> Denied:
 
 def drop(env: ServerEnvironment, admin: Admin, row: Row) -> None:
     """Drop the tenant while one of its sessions is open."""
-    endpoint, login = database_endpoint(env, row), credentials_of(row)
+    endpoint = database_endpoint(env, row)
+    login = credentials_of(row)
     with session(env, row.database, login):
         admin.tenants.roles.forbid_login(row.role)
         assert error_of(lambda: env.bind().log_in(endpoint, login)) == LOGIN_REJECTED

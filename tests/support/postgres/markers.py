@@ -94,7 +94,8 @@ class MarkedDatabase:
         self.names = {"orders": env.name, "billing": env.name, "jobs": f"{env.name}_jobs"}
         self.names["hooks_admin"] = self.server.admin.name
         self._log_start = len(self.server.log_text())
-        self._heirs, self._rows = set(), {}
+        self._heirs = set()
+        self._rows = {}
         plant_overloads(self.server, env.name, self.owner)
         self.as_owner(_OF_OWNER.format(self.owner.name))
         self.as_superuser(_OF_ADMINISTRATOR)

@@ -89,7 +89,8 @@ class Pooler(PgBouncer):
     def _config(self, server, *_):
         self._write("users.txt", f'"{AUTH_USER.name}" "{AUTH_USER.password}"\n')
         self._write("ca.crt", server.ca_file.read_text())
-        config, written = configparser.ConfigParser(interpolation=None), io.StringIO()
+        config = configparser.ConfigParser(interpolation=None)
+        written = io.StringIO()
         for block in _blocks("ini"):
             config.read_string(block.replace("/etc/pgbouncer", str(self._home)))
         if not has_auth_dbname():

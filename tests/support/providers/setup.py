@@ -32,7 +32,8 @@ def endpoint(server: ManagedServer, provider: Provider) -> Manifest:
 
 def run_documented_sql(server: ManagedServer, provider: Provider, directory: Path) -> Credentials:
     """Run a provider's documented SQL in psql as the initial admin; return the new admin."""
-    (block, *_), (role, _) = sql_blocks("Managed services"), _documented(provider)
+    (block, *_) = sql_blocks("Managed services")
+    (role, _) = _documented(provider)
     script = directory / "page.sql"
     script.write_text(block.replace("PROVIDER_ROLE", role))
     login = Credentials("hooks_admin", secrets.token_urlsafe(24))

@@ -119,7 +119,8 @@ def request(
 def restored_logging() -> Iterator[None]:
     """Restore this process's logging after the controller has configured it."""
     root = logging.getLogger()
-    handlers, level = list(root.handlers), root.level
+    handlers = list(root.handlers)
+    level = root.level
     try:
         yield
     finally:
