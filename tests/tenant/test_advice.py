@@ -68,7 +68,8 @@ class Administrator(Manual):
         if advised(message):
             follow(self.env.postgres, message)
         elif found := _STATEMENT.search(message):
-            named, inside = re.search(r"(?:role|database) '(\w+)'", message), found[2]
+            named = re.search(r"(?:role|database) '(\w+)'", message)
+            inside = found[2]
             statement = found[1].replace("...", f'"{named[1]}"' if named else "")
             self.env.postgres.sql(statement.encode(), database=inside or "postgres")
 
@@ -726,7 +727,5 @@ def test_reassigned_database_survives_deletion_with_its_tables(
     assert administrator.next_commands("pgtenant", target)[0] == show
     chooses('ALTER DATABASE "\\w+" RENAME TO', "BEGIN")(administrator)
     tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
-    assert (env.is_deleted(), env.query_column(tables, database=f"{env.name}_kept")) == (
-        True,
-        ["kept"],
-    )
+    assert env.is_deleted()
+    assert env.query_column(tables, database=f"{env.name}_kept") == ["kept"]

@@ -34,7 +34,8 @@ EXTENSIONS = ["hstore", "pg_trgm"]
 
 def at_once(env: TenantEnvironment) -> set[str]:
     """Send three concurrent requests for the same parent; return the reasons in the responses."""
-    parent, start = env.tenant(), Barrier(3)
+    parent = env.tenant()
+    start = Barrier(3)
 
     def one(_number: int) -> str:
         start.wait(120)
@@ -51,7 +52,9 @@ def test_concurrent_syncs_provision_tenant_once(env: TenantEnvironment) -> None:
     env.settle()
     credential = env.credential()
     assert credential is not None
-    assert (env.reason(), env.resources(), credential.version) == ("Ready", ALL_RESOURCES, 1)
+    assert env.reason() == "Ready"
+    assert env.resources() == ALL_RESOURCES
+    assert credential.version == 1
     env.edit(extensions=EXTENSIONS)
     assert at_once(env) - {"Reconciling"} == {"Ready"}  # only the lock holder applies the edit
     assert env.extensions() == set(EXTENSIONS)
@@ -121,7 +124,9 @@ def test_stale_sync_recreates_nothing_during_deletion(env: TenantEnvironment) ->
         env.sync(wrap=FaultInjector(before=late).services)
         env.project()
     assert brought == [set()] * 6
-    assert (env.call(parent).children, env.resources(), env.snapshot()) == ((), set(), NOTHING)
+    assert env.call(parent).children == ()
+    assert env.resources() == set()
+    assert env.snapshot() == NOTHING
 
 
 def test_stale_sync_does_not_revive_retained_tenant(env: TenantEnvironment) -> None:
@@ -129,7 +134,8 @@ def test_stale_sync_does_not_revive_retained_tenant(env: TenantEnvironment) -> N
     env.delete()
     env.settle()
     before = env.snapshot()
-    assert (env.call(parent).children, env.snapshot()) == ((), before)
+    assert env.call(parent).children == ()
+    assert env.snapshot() == before
     assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
 
 
@@ -138,9 +144,11 @@ def test_stale_sync_creates_nothing_for_recreated_tenant(env: TenantEnvironment)
     env.delete()
     env.settle()
     env.make_tenant()
-    assert (env.call(parent).children, env.snapshot()) == ((), NOTHING)
+    assert env.call(parent).children == ()
+    assert env.snapshot() == NOTHING
     env.settle()
-    assert (env.reason(), env.resources()) == ("Ready", ALL_RESOURCES)
+    assert env.reason() == "Ready"
+    assert env.resources() == ALL_RESOURCES
 
 
 def test_tenant_deleted_during_first_sync_creates_nothing(
@@ -178,7 +186,8 @@ def is_ddl_running(env: TenantEnvironment) -> bool:
 
 def process(env: TenantEnvironment) -> subprocess.Popen[str]:
     """Start a sync in a subprocess."""
-    token, ca_file = str(env.directory / "token"), str(env.openbao.ca_file)
+    token = str(env.directory / "token")
+    ca_file = str(env.openbao.ca_file)
     environment = {
         "HOOK_TOKEN_FILES": token,
         "KUBECONFIG": str(env.directory / "kubeconfig"),
@@ -216,12 +225,15 @@ def test_provisioning_resumes_after_kill_during_create_database(env: TenantEnvir
             run.kill()
             run.wait()
         # The statement continues on the server, and its session holds the lock.
-        assert (env.sync().recheck, env.reason()) == (2.0, "Reconciling")
+        assert env.sync().recheck == 2.0
+        assert env.reason() == "Reconciling"
         assert env.snapshot()["database"] == []
     env.settle()
     credential = env.credential()
     assert credential is not None
-    assert (env.reason(), env.resources(), credential.version) == ("Ready", ALL_RESOURCES, 1)
+    assert env.reason() == "Ready"
+    assert env.resources() == ALL_RESOURCES
+    assert credential.version == 1
 
 
 def near_deadline(env: TenantEnvironment, write: str) -> Callable[[Services], Services]:
@@ -250,6 +262,7 @@ def test_deletion_resumes_after_drop_database_timeout(env: TenantEnvironment) ->
         status = env.tenant()["status"]
         env.wait(1)
         response = env.sync()
-        assert (response.recheck, response.status) == (2.0, status)
+        assert response.recheck == 2.0
+        assert response.status == status
     env.settle()
     assert env.resources() == set()

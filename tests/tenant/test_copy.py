@@ -91,7 +91,8 @@ def assert_application_works_and_reader_cannot_write(env, reader):
 @pytest.mark.matrix
 @pytest.mark.rotated
 def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
-    source, target = env.name, f"{env.name}copy"
+    source = env.name
+    target = f"{env.name}copy"
     create_tenant(env, source, "database")
     env.as_owner(
         *APPLICATION,
@@ -120,7 +121,8 @@ def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
 @pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_copy_omits_user_mappings_and_repeats_or_reports_other_revokes(env):
-    source, target = env.name, f"{env.name}copy"
+    source = env.name
+    target = f"{env.name}copy"
     for name, mounted in ((target, "target"), (source, "database")):
         create_tenant(env, name, mounted)
         env.put(username=name, password=PRINTABLE)
@@ -151,7 +153,8 @@ def test_copy_omits_user_mappings_and_repeats_or_reports_other_revokes(env):
 
 @pytest.mark.exhaustive
 def test_copy_that_fails_late_leaves_the_target_unchanged(env):
-    source, target = env.name, f"{env.name}copy"
+    source = env.name
+    target = f"{env.name}copy"
     create_tenant(env, source, "database")
     env.as_owner(*APPLICATION, "CREATE INDEX taken ON notes (body)")
     create_tenant(env, target, "target")

@@ -59,7 +59,9 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
     )
     assert databases(env) == dict.fromkeys(names, env.name)
     run_advised_drops(env, env.ready()["message"])
-    assert (env.settle(), env.resources(), databases(env)) == ({}, set(), {})
+    assert env.settle() == {}
+    assert env.resources() == set()
+    assert databases(env) == {}
 
 
 @pytest.mark.exhaustive
@@ -77,19 +79,24 @@ def test_attribute_is_drift_again_without_the_entry(env):
 def test_recreated_database_is_a_conflict_that_says_whether_public_can_connect(env):
     env.create_ready_tenant()
     allow(env)
-    secret, other = env.secret(), create_role(env, f"{env.name}_other")
+    secret = env.secret()
+    other = create_role(env, f"{env.name}_other")
     env.annotate(schemas="audit")
     run(env, f"DROP DATABASE {env.name}", *(f"CREATE DATABASE {env.name}{s}" for s in ("", "_t")))
     reason, message = env.settled_status()
-    assert (reason, has_access(env, other), env.secret()) == ("Conflict", True, secret)
+    assert reason == "Conflict"
+    assert has_access(env, other)
+    assert env.secret() == secret
     assert "another owner, and PUBLIC can connect to it: if it was restored" in message
 
     run(env, f"REVOKE ALL ON DATABASE {env.name} FROM PUBLIC")
     assert env.settled_status() == (reason, message.replace(", and PUBLIC can connect to it", ""))
     run(env, f"GRANT ALL ON DATABASE {env.name} TO PUBLIC")
     code, output = adopt(env, "--apply", "restored")
-    assert (code, f"also owns '{env.name}_t'" in output) == (0, True)
-    assert (env.settled_status()[0], has_access(env, other)) == ("Ready", False)
+    assert code == 0
+    assert f"also owns '{env.name}_t'" in output
+    assert env.settled_status()[0] == "Ready"
+    assert not has_access(env, other)
     Account(env).sql("CREATE TABLE audit.log ()")
 
 
@@ -102,7 +109,8 @@ def test_login_regains_its_privileges_in_a_recreated_database(env):
     env.as_owner("CREATE TABLE orders AS SELECT 7")
     env.settle()
     assert adopt(env, "--apply", "restored")[0] == 0
-    assert (env.settled_status()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
+    assert env.settled_status()[0] == "Ready"
+    assert env.login_status("reader")[0] == "Ready"
     assert Account(env, "reader").sql("TABLE orders") == [(7,)]
 
 
@@ -125,13 +133,15 @@ def test_advice_quotes_the_name_that_the_owner_gave_its_database(env):
 def test_name_that_was_taken_is_a_conflict_for_a_new_tenant(env):
     env.create_ready_tenant()
     allow(env)
-    owner, taken = env.name, f"{env.name}wiki"
+    owner = env.name
+    taken = f"{env.name}wiki"
     run(env, f"CREATE DATABASE {taken}")
     env.name = taken
     env.make_tenant(deletionPolicy="Delete")
     assert env.settled_status()[0] == "Conflict"
     env.delete()
-    assert (env.settle(), databases(env)) == ({}, {taken: owner})
+    assert env.settle() == {}
+    assert databases(env) == {taken: owner}
 
 
 @pytest.mark.exhaustive
@@ -140,9 +150,11 @@ def test_created_databases_block_an_import_by_name(env):
     allow(env)
     env.postgres.sql(f"CREATE DATABASE {env.name}_test", login=owner)
     code, output = adopt(env, *IMPORT)
-    assert (code, f"also owns '{env.name}_test'" in output) == (1, True)
+    assert code == 1
+    assert f"also owns '{env.name}_test'" in output
     env.postgres.sql(f"DROP DATABASE {env.name}_test", login=owner)
-    assert (adopt(env, *IMPORT)[0], env.settled_status()[0]) == (0, "Ready")
+    assert adopt(env, *IMPORT)[0] == 0
+    assert env.settled_status()[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -152,10 +164,12 @@ def test_created_databases_block_starting_over_by_name(env):
     allow(env)
     run(env, f"CREATE DATABASE {env.name}_test", f"DROP DATABASE {env.name}")
     code, output = adopt(env, "--apply", "lost")
-    assert (code, f"it owns database '{env.name}_test'" in output) == (1, True)
+    assert code == 1
+    assert f"it owns database '{env.name}_test'" in output
     assert databases(env) == {f"{env.name}_test": env.name}
     run_advised_drops(env, output)
-    assert (adopt(env, "--apply", "lost")[0], env.settled_status()[0]) == (0, "Ready")
+    assert adopt(env, "--apply", "lost")[0] == 0
+    assert env.settled_status()[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -187,4 +201,5 @@ def test_created_database_blocks_the_deletion_of_a_login_by_name(env, creator):
     env.request_deletion()
     assert repr(copy) in env.login_status("reader")[1]
     env.as_superuser(f"DROP DATABASE {copy}")
-    assert (env.settle_login(), env.login_resources()) == ({}, set())
+    assert env.settle_login() == {}
+    assert env.login_resources() == set()

@@ -50,4 +50,5 @@ def test_prepare_is_skipped_for_database_opened_by_earlier_release(
     injector = FaultInjector()
     env.sync(wrap=injector.services)
     assert injector.writes == ["open", "record_extensions"]
-    assert (env.reason(), env.comparable_state()) == ("Ready", before)
+    assert env.reason() == "Ready"
+    assert env.comparable_state() == before

@@ -23,11 +23,15 @@ pytestmark = pytest.mark.rotated
 
 def test_first_finalize_only_records_deleting_phase(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
-    before, (listed,) = env.snapshot(), env.sync().children
+    before = env.snapshot()
+    (listed,) = env.sync().children
     env.delete()
     response = env.sync()
-    assert (response.children, response.recheck, response.finalized) == ((listed,), 1.0, False)
-    assert (env.tenant()["status"]["phase"], env.snapshot()) == ("Deleting", before)
+    assert response.children == (listed,)
+    assert response.recheck == 1.0
+    assert response.finalized is False
+    assert env.tenant()["status"]["phase"] == "Deleting"
+    assert env.snapshot() == before
 
 
 def test_each_deletion_step_completes_before_next(env: TenantEnvironment) -> None:
@@ -58,7 +62,8 @@ def test_finalizer_stays_until_deletion_is_confirmed(env: TenantEnvironment) -> 
         env.sync()
         env.project()
     response = env.sync(wrap=FaultInjector("reply lost", at=4).services)
-    assert (response.finalized, env.resources()) == (False, {"PostgreSQLTenant"})
+    assert response.finalized is False
+    assert env.resources() == {"PostgreSQLTenant"}
     assert env.reason() != "Ready"
     assert env.sync().finalized is True
 
@@ -95,14 +100,16 @@ def test_retain_policy_is_final_once_row_is_unmanaged(env: TenantEnvironment) ->
     before = env.snapshot()
     env.edit(deletionPolicy="Delete")
     env.settle()
-    assert (env.resources(), env.snapshot()) == ({"row unmanaged"} | BACKING_RESOURCES, before)
+    assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
+    assert env.snapshot() == before
 
 
 def test_deleting_phase_restored_from_backup_deletes_nothing(env: TenantEnvironment) -> None:
     env.create_ready_tenant(deletionPolicy="Retain")
     env.lose_status(phase="Deleting")
     env.settle()
-    assert (env.reason(), env.tenant()["status"]["phase"]) == ("Ready", "Ready")
+    assert env.reason() == "Ready"
+    assert env.tenant()["status"]["phase"] == "Ready"
     env.delete()
     env.settle()
     assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
@@ -134,12 +141,14 @@ def test_nothing_is_deleted_while_api_server_is_unavailable(
 ) -> None:
     env.create_ready_tenant()
     env.delete()
-    before, seen = env.snapshot(), env.resources()
+    before = env.snapshot()
+    seen = env.resources()
     env.api.faults.append(Fault(times=999, status=503))
     with pytest.raises(ParentUnreadable):
         env.sync()
     env.api.faults.clear()
-    assert (env.snapshot(), env.resources()) == (before, seen)
+    assert env.snapshot() == before
+    assert env.resources() == seen
 
 
 def test_deletion_without_instance_waits_until_policy_is_retain(env: TenantEnvironment) -> None:
@@ -151,7 +160,9 @@ def test_deletion_without_instance_waits_until_policy_is_retain(env: TenantEnvir
     env.edit(deletionPolicy="Retain")
     gone = env.sync().finalized
     env.make_instance()
-    assert (waiting, gone, env.snapshot()) == ((False, "InstanceNotReady"), True, before)
+    assert waiting == (False, "InstanceNotReady")
+    assert gone is True
+    assert env.snapshot() == before
 
 
 def test_deleting_instance_still_serves_its_tenants(env: TenantEnvironment) -> None:
@@ -219,10 +230,12 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
 def test_nothing_is_deleted_while_credential_has_another_owner(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.set_ownership(**{"tenant-uid": "somebody-else"})
-    before, child = env.snapshot(), env.child()
+    before = env.snapshot()
+    child = env.child()
     env.delete()
     assert env.settled_status()[0] == "Conflict"
-    assert (env.snapshot(), env.child()) == (before, child)
+    assert env.snapshot() == before
+    assert env.child() == child
 
 
 def test_owner_sessions_and_transactions_do_not_block_deletion(

@@ -86,7 +86,8 @@ def test_extension_blocked_by_connection_limit_reports_fix(env: TenantEnvironmen
         assert env.settled_status()[1].endswith(f"in use: run {command} (53300)")
         env.as_superuser(command.replace("NAME", env.name))
         env.wait(60)
-        assert (env.settled_status()[0], env.extensions()) == ("Ready", {"pg_trgm"})
+        assert env.settled_status()[0] == "Ready"
+        assert env.extensions() == {"pg_trgm"}
 
 
 @pytest.mark.parametrize(
@@ -107,10 +108,12 @@ def test_external_secret_is_unchanged_during_failures(
     trouble: Callable[[TenantEnvironment], AbstractContextManager[None]],
     reason: str,
 ) -> None:
-    (listed,), child = resting.sync().children, resting.child()
+    (listed,) = resting.sync().children
+    child = resting.child()
     with trouble(resting):
         assert json.dumps(resting.sync().children) == json.dumps([listed])
-        assert (resting.reason(), resting.child()) == (reason, child)
+        assert resting.reason() == reason
+        assert resting.child() == child
     resting.settle()
     assert resting.reason() == "Ready"
 
@@ -170,7 +173,8 @@ def test_manual_change_is_reported_and_not_reverted(
 ) -> None:
     resting.as_superuser(change)
     before = resting.snapshot()
-    assert (resting.settled_status(), resting.snapshot()) == (expected, before)
+    assert resting.settled_status() == expected
+    assert resting.snapshot() == before
     resting.as_superuser(undo)
     assert resting.settled_status()[0] == "Ready"
 

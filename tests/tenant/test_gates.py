@@ -626,7 +626,8 @@ def test_each_projection_failure_has_distinct_message(
 ) -> None:
     seen = facts(external_secret=observed, secret=secret, previous=NOT_READY_BEFORE)
     decision = evaluate(seen)
-    assert (decision.gate, decision.phase) == ("CredentialProjected", "ExternalSecretCreated")
+    assert decision.gate == "CredentialProjected"
+    assert decision.phase == "ExternalSecretCreated"
     assert isinstance(decision.verdict, Wait)
     assert decision.verdict.reason == "CredentialProjectionFailed"
     assert message in decision.verdict.message

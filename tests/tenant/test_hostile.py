@@ -230,7 +230,8 @@ def test_password_changed_by_owner_is_reset(
     with pytest.raises(psycopg.OperationalError), env.session(login):
         pass
     env.sync()
-    assert (env.reason(), env.login()) == ("Ready", login)
+    assert env.reason() == "Ready"
+    assert env.login() == login
     with env.session(login):
         assert login.password not in env.postgres.log_text()
 

@@ -35,7 +35,8 @@ def test_locale_is_set_at_creation_and_later_mismatch_is_reported(env, options, 
     assert created[:3] == expected
     env.annotate(encoding="WIN1252", icu_locale="'")
     reason, message = env.settled_status()
-    assert (reason, database(env)) == ("Ready", [created])
+    assert reason == "Ready"
+    assert database(env) == [created]
     assert f"ENCODING '{expected[0]}' instead of 'WIN1252'" in message
     assert "icu-locale is invalid" in message
 
@@ -64,7 +65,8 @@ def test_icu_locale_determines_sort_order(env, tag):
 )
 def test_invalid_or_misspelt_annotation_creates_nothing(env, options):
     reason, message = create(env, **options)
-    assert (reason, env.snapshot()) == ("InvalidSpec", NOTHING)
+    assert reason == "InvalidSpec"
+    assert env.snapshot() == NOTHING
     assert f"database.ddupan.top/{min(options)} is" in message
 
 
@@ -88,4 +90,5 @@ def test_comment_is_set_only_on_new_database(env):
     query = "SELECT shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = %s"
     assert env.query_column(query, env.name) == ["made by database-hooks"]
     env.as_owner("COMMENT ON DATABASE {me} IS 'ours'", "GRANT CONNECT ON DATABASE {me} TO PUBLIC")
-    assert (env.settled_status(), env.query_column(query, env.name)) == (READY, ["ours"])
+    assert env.settled_status() == READY
+    assert env.query_column(query, env.name) == ["ours"]

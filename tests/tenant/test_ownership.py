@@ -26,10 +26,12 @@ def assert_takes_over_nothing(env: TenantEnvironment) -> None:
     before = env.snapshot()
     env.make_tenant(deletionPolicy="Delete")
     env.settle()
-    assert (env.reason(), env.cluster.list(EXTERNAL_SECRET)) == ("Conflict", [])
+    assert env.reason() == "Conflict"
+    assert env.cluster.list(EXTERNAL_SECRET) == []
     env.delete()
     env.settle()
-    assert (env.is_deleted(), env.snapshot()) == (True, before)
+    assert env.is_deleted()
+    assert env.snapshot() == before
 
 
 # Names that are in use
@@ -95,13 +97,15 @@ def test_deleting_conflicting_tenant_keeps_owners_database(
     env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
-    before, second = env.snapshot(), f"b{env.name}"
+    before = env.snapshot()
+    second = f"b{env.name}"
     env.make_tenant(second, deletionPolicy="Delete", database=env.name)
     env.settle(second)
     assert env.reason(second) == "Conflict"
     env.delete(second)
     env.settle(second)
-    assert (env.snapshot(), env.settled_status()[0]) == (before, "Ready")
+    assert env.snapshot() == before
+    assert env.settled_status()[0] == "Ready"
 
 
 # Another server, or another Instance
@@ -130,16 +134,20 @@ def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
     env: TenantEnvironment, empty: str, lost: str
 ) -> None:
     env.create_ready_tenant()
-    before, child = env.snapshot(), env.child()
+    before = env.snapshot()
+    child = env.child()
     move(env, "shared", empty)
     if lost == "status":
         env.lose_status()
     for _ in range(2):
         env.sync()
     rows = env.query_column("SELECT uid FROM tenant_registry.tenant", database=empty)
-    assert (env.reason(), rows) == ("Conflict", [])
+    assert env.reason() == "Conflict"
+    assert rows == []
     move(env, "shared", "postgres")
-    assert (env.settled_status()[0], env.snapshot(), env.child()) == ("Ready", before, child)
+    assert env.settled_status()[0] == "Ready"
+    assert env.snapshot() == before
+    assert env.child() == child
 
 
 def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, empty: str) -> None:
@@ -156,7 +164,8 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, e
     before = env.snapshot()
     with before_each_response(env.api, move_at_the_second_look):
         env.sync()
-    status, snapshot = env.current_status(), env.snapshot()
+    status = env.current_status()
+    snapshot = env.snapshot()
     move(env, "shared", "postgres")
     assert status == (
         "InstanceNotReady",
@@ -172,7 +181,8 @@ def test_instance_ref_change_is_rejected_after_status_loss(
     env: TenantEnvironment, empty: str
 ) -> None:
     env.create_ready_tenant()
-    before, child = env.snapshot(), env.child()
+    before = env.snapshot()
+    child = env.child()
     env.make_instance(name="second")
     move(env, "second", empty)
     env.force_spec(instanceRef="second")
@@ -181,19 +191,23 @@ def test_instance_ref_change_is_rejected_after_status_loss(
         env.sync()
     assert env.reason() == "ImmutableField"
     env.force_spec(instanceRef="shared")
-    assert (env.settled_status()[0], env.snapshot(), env.child()) == ("Ready", before, child)
+    assert env.settled_status()[0] == "Ready"
+    assert env.snapshot() == before
+    assert env.child() == child
 
 
 def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
-    before, child = env.snapshot(), env.child()
+    before = env.snapshot()
+    child = env.child()
     env.remove_instance()
     env.make_instance()
     env.settle()
     assert_status_shown("The Instance was recreated", env.current_status())
     for _ in ("sync", "finalize"):
         assert env.settled_status()[0] == "Conflict"
-        assert (env.snapshot(), env.child()) == (before, child)
+        assert env.snapshot() == before
+        assert env.child() == child
         env.delete()
 
 
@@ -248,7 +262,9 @@ def test_manually_recreated_database_is_conflict_and_not_dropped(
 def test_lost_or_stale_status_is_rebuilt_from_observed_state(
     env: TenantEnvironment, claims: dict[str, object]
 ) -> None:
-    status, before = env.create_ready_tenant()["status"], env.snapshot()
+    status = env.create_ready_tenant()["status"]
+    before = env.snapshot()
     env.lose_status(**claims)
     env.settle()
-    assert (env.tenant()["status"], env.snapshot()) == (status, before)
+    assert env.tenant()["status"] == status
+    assert env.snapshot() == before

@@ -64,7 +64,8 @@ def actions(env):
     ids=lambda value: value[:20],
 )
 def test_invalid_lists_are_reported(value):
-    assert (parse(value).schemas, parse(value).invalid) == (None, {"schemas"})
+    assert parse(value).schemas is None
+    assert parse(value).invalid == {"schemas"}
 
 
 def test_parsing_keeps_case_and_ignores_order_repetition_and_separators():
@@ -84,13 +85,19 @@ def test_schemas_precede_the_secret_are_recreated_and_never_dropped(env):
     expected = dict.fromkeys(["keycloak", "Audit-log", "user"], env.name)
     assert len(env.sync().children) == 1
     assert owners(env) == expected
-    assert (warning(env), env.reason(), actions(env)) == ("", "Ready", [])
+    assert warning(env) == ""
+    assert env.reason() == "Ready"
+    assert actions(env) == []
 
     env.as_owner("DROP SCHEMA keycloak")
-    assert (actions(env), owners(env), env.reason()) == (["CreateSchemas"], expected, "Ready")
+    assert actions(env) == ["CreateSchemas"]
+    assert owners(env) == expected
+    assert env.reason() == "Ready"
     for value in ("user", "not valid", "", None):
         env.annotate(schemas=value)
-        assert (actions(env), owners(env), env.reason()) == ([], expected, "Ready")
+        assert actions(env) == []
+        assert owners(env) == expected
+        assert env.reason() == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -105,7 +112,8 @@ def test_no_secret_is_published_before_the_schemas_exist(env, fault):
         env.sync(wrap=injector.services)
     assert injector.writes[-1] == "create_schemas"
     assert ("ExternalSecret" in env.resources()) == (fault == "done twice")
-    assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+    assert env.settled_status()[0] == "Ready"
+    assert owners(env) == {"keycloak": env.name}
 
 
 @pytest.mark.exhaustive
@@ -123,7 +131,8 @@ def test_first_secret_waits_for_a_free_connection_but_a_ready_tenant_does_not(en
         assert "all connections that the role may have are in use" in env.settled_status()[1]
         assert "ExternalSecret" not in env.resources()
         sessions.close()
-        assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+        assert env.settled_status()[0] == "Ready"
+        assert owners(env) == {"keycloak": env.name}
         use_all_connections()
         assert env.settled_status()[0] == "Ready"
 
@@ -133,7 +142,8 @@ def test_database_is_not_created_while_the_list_is_invalid(env, annotation):
     env.make_tenant()
     env.annotate(**annotation)
     reason, message = env.settled_status()
-    assert (reason, env.resources()) == ("InvalidSpec", {"PostgreSQLTenant"})
+    assert reason == "InvalidSpec"
+    assert env.resources() == {"PostgreSQLTenant"}
     assert message.startswith("a new Tenant is not provisioned while an annotation is invalid")
 
 
@@ -151,7 +161,8 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     )
     assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
     env.as_superuser(statement, database=env.name)
-    assert (warning(env), env.reason()) == ("", "Ready")
+    assert warning(env) == ""
+    assert env.reason() == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -160,7 +171,9 @@ def test_public_is_recreated_before_its_extensions(env):
     declare(env, "public", extensions=["hstore"])
     assert bool(warning(env)) == (major_version(env) < 15)
     env.as_superuser("DROP SCHEMA public CASCADE", database=env.name)
-    assert (warning(env), env.reason(), env.extensions()) == ("", "Ready", {"hstore"})
+    assert warning(env) == ""
+    assert env.reason() == "Ready"
+    assert env.extensions() == {"hstore"}
 
 
 @pytest.mark.exhaustive
@@ -170,9 +183,11 @@ def test_revoked_create_privilege_is_reported_and_the_secret_is_maintained(env):
     env.annotate(schemas="keycloak")
     env.put(username=env.name, password="another password")
     reason, message = env.settled_status()
-    assert (reason, env.secret()["password"]) == ("ProvisioningFailed", "another password")
+    assert reason == "ProvisioningFailed"
+    assert env.secret()["password"] == "another password"
     env.as_owner(message.partition(", run ")[2].removesuffix(" (42501)").replace('"NAME"', "{me}"))
-    assert (env.settled_status()[0], owners(env)) == ("Ready", {"keycloak": env.name})
+    assert env.settled_status()[0] == "Ready"
+    assert owners(env) == {"keycloak": env.name}
 
 
 @pytest.mark.exhaustive
@@ -183,13 +198,16 @@ def test_original_role_owns_the_schemas_and_logins_can_use_them(env):
     close_public_schema(env)
     env.create_ready_login()
     env.annotate(schemas="keycloak")
-    assert (warning(env), owners(env)) == ("", {"keycloak": env.name})
+    assert warning(env) == ""
+    assert owners(env) == {"keycloak": env.name}
     owner = Account(env)
     owner.sql("CREATE TABLE keycloak.realm AS SELECT 7")
     assert Account(env, "reader").sql("TABLE keycloak.realm") == [(7,)]
     env.delete_login()
     env.delete()
-    assert (env.settle(), env.resources(), owner.roles()) == ({}, set(), [])
+    assert env.settle() == {}
+    assert env.resources() == set()
+    assert owner.roles() == []
 
 
 @pytest.mark.exhaustive
@@ -197,7 +215,8 @@ def test_schemas_are_created_only_after_an_import(env):
     owner = create_unmanaged(env)
     env.postgres.sql("CREATE SCHEMA existing", database=env.name, login=owner)
     env.annotate(schemas="existing, added")
-    assert (env.settled_status()[0], owners(env)) == ("Conflict", {"existing": env.name})
+    assert env.settled_status()[0] == "Conflict"
+    assert owners(env) == {"existing": env.name}
     assert adopt(env, *IMPORT)[0] == 0
     assert len(env.sync().children) == 1
     assert owners(env) == {"existing": env.name, "added": env.name}
@@ -209,13 +228,18 @@ def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env
     env.settle()
     env.as_owner("DROP SCHEMA dropped")
     restore()
-    assert (env.settled_status()[0], owners(env)) == ("Conflict", {"kept": env.name})
+    assert env.settled_status()[0] == "Conflict"
+    assert owners(env) == {"kept": env.name}
     run_adoption(env, "restored")
     expected = {"kept": env.name, "dropped": env.name}
-    assert (warning(env), env.reason(), owners(env)) == ("", "Ready", expected)
+    assert warning(env) == ""
+    assert env.reason() == "Ready"
+    assert owners(env) == expected
     env.as_superuser("DROP DATABASE {me}")
     run_adoption(env, "lost")
-    assert (warning(env), env.reason(), owners(env)) == ("", "Ready", expected)
+    assert warning(env) == ""
+    assert env.reason() == "Ready"
+    assert owners(env) == expected
 
 
 @pytest.mark.exhaustive
@@ -233,10 +257,13 @@ def test_dump_is_restored_in_one_transaction_before_the_annotation_is_added(env,
     env.as_owner("CREATE TABLE keycloak.realm AS SELECT 7")
     assert client("pg_dump", "-Fc", f"--file={dump}") == 0
     assert client("pg_restore", "--clean", "--single-transaction", dump) == 0
-    assert (actions(env), warning(env)) == ([], "")
+    assert actions(env) == []
+    assert warning(env) == ""
 
     env.reset()
     env.create_ready_tenant()
     assert client("pg_restore", "-O", "-x", "--no-comments", "--single-transaction", dump) == 0
     env.annotate(schemas="keycloak")
-    assert (actions(env), warning(env), owners(env)) == ([], "", {"keycloak": env.name})
+    assert actions(env) == []
+    assert warning(env) == ""
+    assert owners(env) == {"keycloak": env.name}

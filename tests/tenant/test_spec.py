@@ -52,17 +52,10 @@ def test_explicit_names_are_used_without_renaming_external_secret() -> None:
     )
     parsed = parse(given, CONFIG)
     assert isinstance(parsed, TenantSpec)
-    assert (
-        parsed.account.database,
-        parsed.account.role,
-        parsed.extensions,
-        parsed.account.secret_name,
-    ) == (
-        "orders_db",
-        "orders_owner",
-        frozenset({"uuid-ossp", "pg_trgm"}),
-        "orders.database",
-    )
+    assert parsed.account.database == "orders_db"
+    assert parsed.account.role == "orders_owner"
+    assert parsed.extensions == frozenset({"uuid-ossp", "pg_trgm"})
+    assert parsed.account.secret_name == "orders.database"
     assert parsed.account.external_secret_name == "shared-orders-postgresql"
 
 

@@ -27,7 +27,8 @@ def test_refusal_reads_neither_the_secret_nor_the_external_secret(refused):
         assert refused.api.faults == faults
     finally:
         refused.api.faults.clear()
-    assert (refused.current_status(), refused.resources()) == (MISSING, {TENANTS.kind})
+    assert refused.current_status() == MISSING
+    assert refused.resources() == {TENANTS.kind}
 
 
 def test_secret_that_was_created_meanwhile_is_not_taken_over(refused):

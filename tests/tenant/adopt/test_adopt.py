@@ -247,7 +247,8 @@ def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironm
     decided = adopt(ready.services(), ready.config, (NAMESPACE, heir), frozenset({"moved"}))
     assert decided.problems == ()
     ready.settle(heir)
-    assert (ready.reason(heir), ready.credential()) == ("Ready", None)
+    assert ready.reason(heir) == "Ready"
+    assert ready.credential() is None
     assert ready.query_column(
         "SELECT relname FROM pg_class WHERE relname = 'kept'", database=ready.name
     )

@@ -47,7 +47,9 @@ def refused(env, *arguments, **options):
     """Assert that the command fails before any write, and return its output."""
     injector = FaultInjector()
     code, output = adopt(env, *arguments, injector=injector, **options)
-    assert (code, injector.writes, "(done)" in output) == (1, [], False), output
+    assert code == 1, output
+    assert injector.writes == [], output
+    assert "(done)" not in output, output
     assert PASSWORD not in output
     return output
 
@@ -78,17 +80,21 @@ def test_import_keeps_verifier_comment_and_access_of_other_roles(env):
     env.create_ready_tenant()
     neighbour = env.login()
     env.reset()
-    owner, analyst = create_unmanaged(env), create_role(env, "An analyst %s")
+    owner = create_unmanaged(env)
+    analyst = create_role(env, "An analyst %s")
     env.as_superuser(
         f'CREATE ROLE bi ROLE "{analyst.name}"; ALTER ROLE "{analyst.name}" SET role = bi'
     )
     assert "docs/operate/import.md" in env.current_status()[1]
-    before, stored = env.snapshot(), verifier(env)
+    before = env.snapshot()
+    stored = verifier(env)
     code, output = adopt(env, "--password-stdin")
-    assert (code, env.snapshot()) == (0, before), output
+    assert code == 0, output
+    assert env.snapshot() == before, output
     assert "role 'An analyst %s' (relies on PUBLIC) keeps access" in output
     assert_adopted(env, *IMPORT)
-    assert (verifier(env), env.secret()["password"]) == (stored, PASSWORD)
+    assert verifier(env) == stored
+    assert env.secret()["password"] == PASSWORD
     assert env.query_column(COMMENT, env.name) == ["invoices"]
     logins = owner, analyst, neighbour, create_role(env, "later")
     assert [has_access(env, each) for each in logins] == [True, True, False, False]
@@ -96,27 +102,29 @@ def test_import_keeps_verifier_comment_and_access_of_other_roles(env):
 
 def test_keep_connect_selects_the_roles(env):
     create_unmanaged(env)
-    kept, other = create_role(env, "kept"), create_role(env, "other")
+    kept = create_role(env, "kept")
+    other = create_role(env, "other")
     assert "'kpet' is not a login role" in refused(env, *IMPORT, "--keep-connect=kpet")
     with env.session(other):
         output = assert_adopted(env, *IMPORT, "--keep-connect=kept")
     assert "role 'other' (relies on PUBLIC, is connected) loses access" in output
-    assert (has_access(env, kept), has_access(env, other)) == (True, False)
+    assert has_access(env, kept)
+    assert not has_access(env, other)
 
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("write", range(4))
 def test_interrupted_import_can_be_rerun(env, write):
-    owner, stored = create_unmanaged(env), verifier(env)
+    owner = create_unmanaged(env)
+    stored = verifier(env)
     injector = FaultInjector("killed after", at=write)
     with pytest.raises(Killed):
         adopt(env, *IMPORT, injector=injector)
-    assert (env.settled_status()[0], has_access(env, owner)) == (
-        "Ready" if write == 3 else "Conflict",
-        True,
-    )
+    assert env.settled_status()[0] == ("Ready" if write == 3 else "Conflict")
+    assert has_access(env, owner)
     assert_adopted(env, *IMPORT)
-    assert (verifier(env), env.credential().version) == (stored, 1)
+    assert verifier(env) == stored
+    assert env.credential().version == 1
 
 
 @pytest.mark.exhaustive
@@ -143,7 +151,8 @@ def test_printed_sql_unblocks_import(env, statement, problem):
 
 
 def test_one_run_reports_everything_and_both_applications_of_an_owner_keep_working(env):
-    owner, others = create_unmanaged(env, granted=False), [f"{env.name}_{n}" for n in (1, 2)]
+    owner = create_unmanaged(env, granted=False)
+    others = [f"{env.name}_{n}" for n in (1, 2)]
     env.as_superuser(*(f"CREATE DATABASE {other} OWNER {{me}}" for other in others))
     env.as_superuser("ALTER ROLE {me} CREATEDB")
     applications = [application(env, owner, each) for each in (env.name, *others)]
@@ -195,7 +204,8 @@ def test_second_import_reports_the_access_that_the_first_preserved(env):
 
 
 def test_printed_rename_makes_a_database_with_a_hyphen_importable(env):
-    owner, name = create_role(env, f"{env.name}_app"), f"{env.name}-app"
+    owner = create_role(env, f"{env.name}_app")
+    name = f"{env.name}-app"
     env.as_superuser(f'CREATE DATABASE "{name}" OWNER {owner.name}')
     env.as_superuser(f"GRANT {owner.name} TO {env.postgres.admin.name} WITH ADMIN OPTION")
     application(env, owner, name)
@@ -290,19 +300,22 @@ def test_legacy_adoption_steps_still_import(env):
     create_unmanaged(env)
     reader = create_role(env, "reader")
     assert_adopted(env, "--apply=restored,credential")
-    assert (has_access(env, reader), env.query_column(COMMENT, env.name)) == (True, ["invoices"])
+    assert has_access(env, reader)
+    assert env.query_column(COMMENT, env.name) == ["invoices"]
 
 
 @pytest.mark.exhaustive
 def test_restored_database_gets_import_preflight(env):
     env.create_ready_tenant()
-    granted, unrelated = create_role(env, "has_grant"), create_role(env, "unrelated")
+    granted = create_role(env, "has_grant")
+    unrelated = create_role(env, "unrelated")
     env.as_superuser("DROP DATABASE {me}", "DROP ROLE {me}; CREATE ROLE {me} LOGIN")
     env.as_superuser("CREATE DATABASE {me} OWNER {me}")
     env.as_superuser("GRANT USAGE ON SCHEMA public TO has_grant", database=env.name)
     follow_advice(env, refused(env, "--apply=restored"))
     assert "'unrelated' (relies on PUBLIC) loses" in assert_adopted(env, "--apply=restored")
-    assert (has_access(env, granted), has_access(env, unrelated)) == (True, False)
+    assert has_access(env, granted)
+    assert not has_access(env, unrelated)
 
 
 def test_adopted_retained_database_keeps_verifier(env):
@@ -321,8 +334,10 @@ def test_imported_credential_rotates(env):
     owner = create_unmanaged(env)
     assert_adopted(env, *IMPORT)
     account = Account(env)
-    assert (account.works(account.start()), account.works(owner)) == (True, True)
-    assert (account.works(account.next_interval()), account.works(owner)) == (True, False)
+    assert account.works(account.start())
+    assert account.works(owner)
+    assert account.works(account.next_interval())
+    assert not account.works(owner)
     env.as_superuser("DROP DATABASE {me}")
     env.annotate(rotate_every=None)
     assert_adopted(env, "--apply=lost")

@@ -36,7 +36,8 @@ def parse_challenge(data):
 def test_scram_challenge_is_parsed_or_reported_as_error():
     rng = random.Random(1)  # noqa: S311  reproducible input
     for _ in range(500):
-        salt, count = rng.randbytes(rng.randint(1, 40)), rng.randrange(1, 2**31)
+        salt = rng.randbytes(rng.randint(1, 40))
+        count = rng.randrange(1, 2**31)
         first = b"\0\0\0\x0br=nonce,s=%s,i=%d" % (base64.b64encode(salt), count)
         bodies = b"\0\0\0\x0aSCRAM-SHA-256\0\0", first
         data = b"".join(b"R" + (len(body) + 4).to_bytes(4) + body for body in bodies)

@@ -50,7 +50,8 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     rebuild(env, without=["absent"])
     injector = FaultInjector()
     code, results, output = adopt(env, injector=injector)
-    assert (code, injector.writes) == (0, [])
+    assert code == 0
+    assert injector.writes == []
     assert results == {
         "NAME": ("retained,instance", "not done"),
         "absent": ("-", "no object"),
@@ -58,7 +59,8 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
     }
     assert output.splitlines()[-1] == f"{COMMAND} pginstance/shared --apply retained,instance"
     assert adopt(env, "--apply", "retained")[:2] == (1, results)
-    assert (adopt(env, *APPLY)[0], adopt(env, *APPLY)[0]) == (0, 0)
+    assert adopt(env, *APPLY)[0] == 0
+    assert adopt(env, *APPLY)[0] == 0
 
 
 def test_failing_objects_do_not_stop_the_others(env):
@@ -75,19 +77,17 @@ def test_failing_objects_do_not_stop_the_others(env):
     env.kv.update_metadata(f"{env.path}/foreign", custom_metadata={"tenant-uid": "another"})
     rebuild(env)
     code, results, output = adopt(env, *APPLY)
-    assert (code, results) == (
-        1,
-        {
-            "NAME": ("retained,instance", "done"),
-            "foreign": ("-", "failed"),
-            "invalid": ("-", "skipped"),
-            "later": ("-", "new"),
-            "reader": ("retained", "done"),
-            "held": ("-", "skipped"),
-            "NAMEa": ("-", "failed"),
-            "NAMEb": ("lost", "not done"),
-        },
-    )
+    assert code == 1
+    assert results == {
+        "NAME": ("retained,instance", "done"),
+        "foreign": ("-", "failed"),
+        "invalid": ("-", "skipped"),
+        "later": ("-", "new"),
+        "reader": ("retained", "done"),
+        "held": ("-", "skipped"),
+        "NAMEa": ("-", "failed"),
+        "NAMEb": ("lost", "not done"),
+    }
     assert f"pgtenant team-a/{name}a: role '{name}a' has the disallowed attribute" in output
     assert output.splitlines()[-1] == f"{COMMAND} pgtenant/{name}b -n team-a --apply lost"
 
@@ -96,7 +96,8 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     create_unmanaged(env)
     code, _, output = adopt(env, *APPLY)
     words = output.splitlines()[-1].split()
-    assert (code, "--password-stdin" in words) == (0, True)
+    assert code == 0
+    assert "--password-stdin" in words
     assert run_cli(env, *words[words.index("adopt") :])[0] == 0
     assert env.settled_status()[0] == "Ready"
 
@@ -104,7 +105,8 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
 @pytest.mark.exhaustive
 def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, monkeypatch):
     monkeypatch.setattr("hooks.commands.adopt_tenants._PAUSE_SECONDS", 0)
-    name, previous = env.name, manifests.uid(env.create_ready_tenant())
+    name = env.name
+    previous = manifests.uid(env.create_ready_tenant())
     env.make_login()
     env.name = f"{name}z"
     env.create_ready_tenant()
@@ -116,4 +118,5 @@ def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, 
         unlock = FaultInjector(before=lambda _: sync.execute("SELECT pg_advisory_unlock_all()"))
         code, results, _ = adopt(env, *APPLY, injector=unlock)
     done = ("retained,instance", "done")
-    assert (code, list(results.values())) == (0, [done, ("-", "new"), done])
+    assert code == 0
+    assert list(results.values()) == [done, ("-", "new"), done]

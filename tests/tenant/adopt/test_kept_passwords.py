@@ -32,7 +32,8 @@ def lose_credential(env, login):
 def assert_refilled(account, before):
     env = account.env
     assert run_adoption(env, "refill").required == {"refill"}
-    assert (account.reconcile(), account.condition("Ready")[0]) == (before, "Ready")
+    assert account.reconcile() == before
+    assert account.condition("Ready")[0] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -47,7 +48,8 @@ def test_locked_role_is_unlocked_instead_of_losing_its_password(env, login, lock
     advice = "to keep the password if possible" if login else "if a dry run finds none to keep"
     assert advice in account.condition("Ready")[1]
     code, output = adopt(env)
-    assert (code, "new password" in output) == (1, False), output
+    assert code == 1, output
+    assert "new password" not in output, output
     Manual(env, env.directory).run_sql(re.search(r"as the admin role, run (.*)", output)[1])
     assert_refilled(account, before)
 
@@ -63,7 +65,9 @@ def test_rejection_by_pg_hba_does_not_cost_the_password(env, login):
         code, output = adopt(env)
     finally:
         env.set_hba_rules(*HBA)
-    assert (code, "pg_hba.conf" in output, "new password" in output) == (1, True, False), output
+    assert code == 1, output
+    assert "pg_hba.conf" in output, output
+    assert "new password" not in output, output
     assert_refilled(account, before)
 
 
@@ -76,7 +80,8 @@ def test_locked_role_gets_a_new_password_on_request(env, login):
     env.as_superuser(f"ALTER ROLE {account.role} NOLOGIN")
     assert adopt(env, "--apply", "credential")[0] == 0
     env.as_superuser(f"ALTER ROLE {account.role} LOGIN")
-    assert (account.works(account.reconcile()), account.works(before)) == (True, False)
+    assert account.works(account.reconcile())
+    assert not account.works(before)
 
 
 def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
@@ -84,7 +89,8 @@ def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
     before = reader.credentials()
     env.as_superuser(f"DROP OWNED BY {reader.role}", f"DROP ROLE {reader.role}", database=env.name)
     Manual(env, env.directory).follow(env.login_status("reader")[1].partition(", run ")[2])
-    assert (reader.reconcile(), reader.works(before)) == (before, True)
+    assert reader.reconcile() == before
+    assert reader.works(before)
 
 
 @pytest.mark.exhaustive
@@ -95,7 +101,8 @@ def test_plan_refers_to_a_deleted_version_that_can_be_restored(env):
     assert "credentials.md#restore-a-credential" in adopt(env)[1]
     (env.directory / ".vault-token").write_text(env.openbao.root_token)
     Manual(env, env.directory).follow(commands("Restore a credential")[1])
-    assert (run_adoption(env).required, env.login()) == (set(), before)
+    assert run_adoption(env).required == set()
+    assert env.login() == before
 
 
 @pytest.fixture
@@ -119,7 +126,9 @@ def refused_for_base_path(env, steps):
     injector = FaultInjector()
     code, output = adopt(env)
     assert adopt(env, "--apply", steps, injector=injector) == (code, output)
-    assert (code, injector.writes, "new password" in output) == (1, [], False), output
+    assert code == 1, output
+    assert injector.writes == [], output
+    assert "new password" not in output, output
     (advised,) = re.findall(r"OPENBAO_BASE_PATH to '(.*?)'", output)
     return advised
 
@@ -130,11 +139,9 @@ def test_second_cluster_is_told_which_base_path_it_needs(env, use_base_path):
     rebuild(env)
     use_base_path("clusters/green")
     reason, message = env.settled_status()
-    assert (reason, "OPENBAO_BASE_PATH" in message, "--apply" in message) == (
-        "Conflict",
-        True,
-        False,
-    )
+    assert reason == "Conflict"
+    assert "OPENBAO_BASE_PATH" in message
+    assert "--apply" not in message
     use_base_path(refused_for_base_path(env, "retained,instance,credential"))
     table = adopt_all(Manual(env, env.directory).follow)
     assert steps_of(table) == ["retained,instance", "retained"]
@@ -146,8 +153,10 @@ def test_move_from_a_base_path_that_is_out_of_reach_is_refused(env, use_base_pat
     env.delete_login()
     env.delete()
     env.settle()
-    database, env.name = env.name, f"{env.name}heir"
+    database = env.name
+    env.name = f"{env.name}heir"
     env.make_tenant(database=database, loginRole=database)
     use_base_path("clusters/green")
     use_base_path(refused_for_base_path(env, "moved"))
-    assert (adopt(env, "--apply", "moved")[0], env.settled_status()[0]) == (0, "Ready")
+    assert adopt(env, "--apply", "moved")[0] == 0
+    assert env.settled_status()[0] == "Ready"

@@ -39,15 +39,19 @@ def follow_advice(env, message):
 
 @pytest.mark.custom(since=13)
 def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
-    before, credentials = role_of(env), env.credentials_of("reader")
+    before = role_of(env)
+    credentials = env.credentials_of("reader")
     rebuild(env, without=["reader"])
     run_adoption(env, "retained", "instance")
     env.settle()
     env.make_login()
     reason, message = env.login_status("reader")
-    assert (reason, role_of(env), follow_advice(env, message)) == ("Conflict", before, "retained")
+    assert reason == "Conflict"
+    assert role_of(env) == before
+    assert follow_advice(env, message) == "retained"
     assert env.login_status("reader")[0] == "Ready"
-    assert (role_of(env), env.credentials_of("reader")) == (before, credentials)
+    assert role_of(env) == before
+    assert env.credentials_of("reader") == credentials
 
 
 def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
@@ -69,7 +73,8 @@ def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     env.request_deletion()
     before = role_of(env)
     run_adoption(env, "retained", "instance")
-    assert (env.settle_login(), role_of(env)) == ({}, before)
+    assert env.settle_login() == {}
+    assert role_of(env) == before
     rebuild(env)
     env.delete()
     assert "is being deleted" in run_adoption(env, "retained", "instance").problems[0]
@@ -87,7 +92,8 @@ def test_interrupted_adoption_of_a_login_can_be_repeated(env):
         env.settle()
         env.settle_login()
         run_adoption(env, "retained", "instance")
-        assert (env.settled_status()[0], env.login_status("reader")[0]) == ("Ready", "Ready")
+        assert env.settled_status()[0] == "Ready"
+        assert env.login_status("reader")[0] == "Ready"
         assert role_of(env) == before
 
 
@@ -108,7 +114,8 @@ def test_moved_tenant_does_not_take_over_logins(env):
 
 
 def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
-    database, previous = env.name, env.login()
+    database = env.name
+    previous = env.login()
     env.delete()
     env.settle()
     with env.session(previous) as session:
@@ -116,26 +123,27 @@ def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
         env.make_tenant(database=database, loginRole=database)
         run_adoption(env, "moved")
         assert try_sql(session, "SELECT 1") != "yes"
-    current, env.name = env.login(), database
-    assert (adoption.has_access(env, previous), adoption.has_access(env, current)) == (False, True)
+    current = env.login()
+    env.name = database
+    assert not adoption.has_access(env, previous)
+    assert adoption.has_access(env, current)
 
 
 @pytest.mark.exhaustive
 @pytest.mark.custom(since=13)
 def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     oid = "SELECT oid FROM pg_roles WHERE rolname = %s", f"{env.name}_reader"
-    before, owner = env.query_column(*oid), env.login()
+    before = env.query_column(*oid)
+    owner = env.login()
     rebuild(env)
     env.services().credentials.destroy(f"{env.path}/reader")
     run_adoption(env, "retained", "instance")
     env.settle()
     assert "apply the steps listed by" in env.login_status("reader")[1]
     assert run_adoption(env, "retained", "credential").required == {"retained", "credential"}
-    assert (env.login_status("reader")[0], env.query_column(*oid), env.login()) == (
-        "Ready",
-        before,
-        owner,
-    )
+    assert env.login_status("reader")[0] == "Ready"
+    assert env.query_column(*oid) == before
+    assert env.login() == owner
 
 
 @pytest.mark.parametrize("held", ["a wrong password", "another role's credentials"])
@@ -144,12 +152,14 @@ def test_secret_that_does_not_log_in_as_the_role_is_not_stored(env, held):
     values = Credentials(env.name, "wrong") if held == "a wrong password" else other
     env.services().credentials.destroy(env.path)
     env.change_secret(username=values.name, password=values.password)
-    assert (run_adoption(env, "refill").required, env.credential()) == ({"credential"}, None)
+    assert run_adoption(env, "refill").required == {"credential"}
+    assert env.credential() is None
 
 
 def test_refill_does_not_undo_a_password_change(env):
     env.put(username=env.name, password="a-new-one")
-    assert (run_adoption(env, "refill").required, env.login().password) == (set(), "a-new-one")
+    assert run_adoption(env, "refill").required == set()
+    assert env.login().password == "a-new-one"
 
 
 @pytest.mark.exhaustive
@@ -157,7 +167,8 @@ def test_credential_step_replaces_a_password_that_could_be_refilled(env):
     before = env.login()
     env.services().credentials.destroy(env.path)
     assert adoption.adopt(env, "--apply", "credential")[0] == 0
-    assert (env.settled_status()[0], env.login() != before) == ("Ready", True)
+    assert env.settled_status()[0] == "Ready"
+    assert env.login() != before
 
 
 def test_login_deletion_drops_nothing_after_its_tenant_was_handed_over(env):

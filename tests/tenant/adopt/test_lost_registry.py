@@ -64,9 +64,11 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
     before = passwords(env)
     lose_rows(env, "login")
     reason, message = env.login_status("reader")
-    assert (reason, message.partition(" --apply ")[2]) == ("Conflict", "restored")
+    assert reason == "Conflict"
+    assert message.partition(" --apply ")[2] == "restored"
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert (reasons(env), passwords(env)) == (("Ready", "Ready"), before)
+    assert reasons(env) == ("Ready", "Ready")
+    assert passwords(env) == before
     with env.session(env.credentials_of("reader")) as session:
         assert [try_sql(session, f"TABLE {name}") for name in ("shown", "hidden")] == [
             "yes",
@@ -77,19 +79,24 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
 @pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_command_in_the_status_completes_the_deletion_of_a_login(ready):
-    env, reader = ready, Account(ready, "reader")
+    env = ready
+    reader = Account(ready, "reader")
     lose_rows(env)
     env.request_deletion()
     reason, message = env.login_status("reader")
-    assert (reason, env.login_resources()) == ("Conflict", {"role", "credential"})
+    assert reason == "Conflict"
+    assert env.login_resources() == {"role", "credential"}
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert (env.settle_login(), env.login_resources(), reader.roles()) == ({}, set(), [])
+    assert env.settle_login() == {}
+    assert env.login_resources() == set()
+    assert reader.roles() == []
 
 
 @pytest.mark.exhaustive
 @pytest.mark.rotated
 def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
-    env, before = ready, passwords(ready)
+    env = ready
+    before = passwords(ready)
     lose_rows(env)
     for path in (env.path, f"{env.path}/reader"):
         env.services().credentials.destroy(path)
@@ -99,11 +106,13 @@ def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
 
 @pytest.mark.exhaustive
 def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(ready):
-    env, before = ready, passwords(ready)
+    env = ready
+    before = passwords(ready)
     lose_rows(env)
     rebuild(env)
     code, output = adopt(env)
-    assert (code, "credentials.md#ownership-metadata" in output) == (1, True)
+    assert code == 1
+    assert "credentials.md#ownership-metadata" in output
     assert output.endswith("PostgreSQLLogin reader: waits for its Tenant\n")
     (env.directory / ".vault-token").write_text(env.openbao.root_token)
     instance = {"INSTANCE_UID": manifests.uid(env.get(INSTANCES, "shared"))}
@@ -116,7 +125,8 @@ def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(rea
         Manual(env, env.directory, placeholders | instance).follow(*commands("Ownership metadata"))
     assert run_adoption(env).required == {"imported", "restored"}
     assert adopt(env, "--apply", "imported,restored")[0] == 0
-    assert (reasons(env), passwords(env)) == (("Ready", "Ready"), before)
+    assert reasons(env) == ("Ready", "Ready")
+    assert passwords(env) == before
 
 
 def test_role_that_only_has_the_name_in_the_spec_is_not_adopted(env):
@@ -124,16 +134,19 @@ def test_role_that_only_has_the_name_in_the_spec_is_not_adopted(env):
     create_role(env, f"{env.name}_reader")
     env.make_login()
     code, output = adopt(env, "--apply", "restored")
-    assert (code, "nothing shows that it was created for" in output) == (1, True)
+    assert code == 1
+    assert "nothing shows that it was created for" in output
     assert env.login_rows() == []
 
 
 @pytest.mark.exhaustive
 def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
-    env, role = ready, f"{ready.name}_reader"
+    env = ready
+    role = f"{ready.name}_reader"
     lose_rows(env, "login")
     env.services().credentials.destroy(f"{env.path}/reader")
     env.as_superuser(f"ALTER ROLE {role} PASSWORD 'another'")
-    assert (adopt(env, "--apply", "restored,credential")[0], env.login_rows()) == (1, [])
+    assert adopt(env, "--apply", "restored,credential")[0] == 1
+    assert env.login_rows() == []
     env.as_superuser(f"DROP OWNED BY {role}", f"DROP ROLE {role}", database=env.name)
     assert env.login_status("reader")[0] == "Ready"

@@ -29,7 +29,9 @@ def test_invalid_new_tenant_is_skipped_unless_it_is_named(env, spec):
     env.make_login(f"{env.name}-reader")  # other tests leave registry rows of the default name
     for target in (("pginstance/shared",), ("-n", "team-a")):
         code, results, errors = adopt(env, *target)
-        assert (code, results, errors.count(SKIPPED)) == (0, [("skipped", False)] * 2, 2)
+        assert code == 0
+        assert results == [("skipped", False)] * 2
+        assert errors.count(SKIPPED) == 2
     named = adopt(env, "pgtenant", env.name, "-n", "team-a")
     assert named[:2] == (1, [("failed", False), ("skipped", False)])
 
@@ -42,7 +44,8 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
     env.edit(loginRole="pg_invalid", credential={"secretName": "another"})
     safe = (1, [("failed", False), ("waits for its Tenant", False)])
     code, results, errors = adopt(env)
-    assert ((code, results), errors.count("its password is not at risk")) == (safe, 2)
+    assert (code, results) == safe
+    assert errors.count("its password is not at risk") == 2
 
     restored = [env.cluster.create(each) for each in secrets]
     assert adopt(env)[:2] == safe  # OpenBao has the same passwords
@@ -50,7 +53,8 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
     for path in (env.path, f"{env.path}/reader"):
         env.services().credentials.destroy(path)
     code, results, errors = adopt(env)
-    assert (code, results) == (1, [("failed", True), ("waits for its Tenant", True)])
+    assert code == 1
+    assert results == [("failed", True), ("waits for its Tenant", True)]
     assert "its password is at risk: Secret reader-login has one that OpenBao lacks" in errors
 
     for each in restored:
@@ -92,4 +96,5 @@ def test_failed_read_prevents_skipping(env, monkeypatch, client, method, is_at_r
 )
 def test_name_that_matches_nothing_is_an_error(shared_env, target):
     code, output = run_cli(shared_env, "adopt", *target)
-    assert (code, "typo" in output) == (1, True)
+    assert code == 1
+    assert "typo" in output
