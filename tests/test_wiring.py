@@ -56,7 +56,8 @@ def test_removed_token_is_revoked_and_logged_once(
     else:
         rotate(path, "\n")
     with capture_logs() as logs:
-        assert [tokens(), tokens()] == [[b"kept"]] * 2
+        assert tokens() == [b"kept"]
+        assert tokens() == [b"kept"]
     assert logs == [{"event": "token_file_unusable", "log_level": "warning", "path": str(path)}]
     rotate(path, "two")
     assert tokens() == [b"kept", b"two"]

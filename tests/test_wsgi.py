@@ -46,7 +46,8 @@ def test_gunicorn_serves_hooks_with_tls_and_token(settings: dict[str, str], tmp_
         arguments = [sys.executable, "-m", *shlex.split(command)]
         server = subprocess.Popen(arguments, cwd=tmp_path, env=settings, pass_fds=[bound.fileno()])
         url = f"https://127.0.0.1:{bound.getsockname()[1]}/tenant/customize"
-        client.trust_env, client.verify = False, str(authority.ca_file)
+        client.trust_env = False
+        client.verify = str(authority.ca_file)
         try:
             statuses = [
                 client.post(url, json=REQUEST, headers=headers, timeout=60).status_code
@@ -93,7 +94,7 @@ def test_flask_test_client_runs_hook_and_warns_of_ignored_setting(
     env = settings | {"LISTEN_ADDRESS": "127.0.0.1:8080"}
     output = subprocess.check_output([sys.executable, "-c", block.text], cwd=tmp_path, env=env)
     warning, *_, status = output.decode().splitlines()
-    assert (json.loads(warning)["problem"], status) == (
-        "LISTEN_ADDRESS is ignored: use the WSGI server's options",
-        "200 OK",
+    assert (
+        json.loads(warning)["problem"] == "LISTEN_ADDRESS is ignored: use the WSGI server's options"
     )
+    assert status == "200 OK"
