@@ -200,11 +200,11 @@ def test_adoption_is_recorded_for_each_object_unless_it_is_a_dry_run(ready):
     for path in (env.path, url.partition("/data/")[2]):
         env.kv.delete_metadata_and_all_versions(path, mount_point=env.config.mount)
     env.events.take()
-    assert adopt(env)[0] == 0
+    assert adopt(env).code == 0
     assert env.events.take() == []
-    assert adopt(env, "--apply", "moved")[0] == 1
+    assert adopt(env, "--apply", "moved").code == 1
     assert env.events.take() == []
-    assert adopt(env, "--apply", "refill")[0] == 0
+    assert adopt(env, "--apply", "refill").code == 0
     assert env.events.take() == [
         (name, "Adopted", "Adopted with --apply refill") for name in (env.name, "reader")
     ]

@@ -12,6 +12,7 @@ from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import fenced, page_with_heading, section, sql_blocks
 from tests.support.postgres.relay import Relay
 from tests.support.postgres.replication import REPLICATION_HBA, Copy, start_time
+from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.server.process import until
 
 PROCEDURE = "Switch over by logical replication"
@@ -87,12 +88,12 @@ def test_documented_statement_ends_a_leaked_session_on_a_replica(env, primary, t
         with psycopg.connect(uri, sslrootcert=standby.ca_file, autocommit=True) as leaked:
             account.annotate(rotate_now="leak")
             standby.catch_up()
-            assert try_sql(leaked, "TABLE pay") == "yes"
+            assert try_sql(leaked, "TABLE pay") == SUCCEEDED
 
             terminated = standby.sql(terminate.encode(), login=standby.admin)
 
             assert terminated == [(True,)]
-            until(lambda: try_sql(leaked, "TABLE pay") != "yes")
+            until(lambda: try_sql(leaked, "TABLE pay") != SUCCEEDED)
 
 
 @pytest.mark.exhaustive
@@ -142,9 +143,9 @@ def test_revoked_password_is_refused_one_sync_after_a_switchover(
 
         with env.session(leaked[0]) as session:
             env.sync(account.name, kind=account.kind)
-            assert try_sql(session, "SELECT 1") != "yes"
+            assert try_sql(session, "SELECT 1") != SUCCEEDED
         assert [account.works(each) for each in (*leaked, current)] == [False, False, True]
-        assert account.condition("Ready")[0] == "Ready"
+        assert account.condition("Ready").reason == "Ready"
         assert env.events.take_reasons() == ["RoleRetiredAgain", "PasswordChanged"]
 
         env.effects.clear()
@@ -177,7 +178,7 @@ def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary,
         with env.session(deleted[1]) as session:
             for _, *statements in new - old:
                 green.sql("; ".join(statements), login=green.admin)
-            until(lambda: try_sql(session, "SELECT 1") != "yes")
+            until(lambda: try_sql(session, "SELECT 1") != SUCCEEDED)
         assert not any(map(reader.works, deleted))
 
         ((*account, revoked),) = green.sql(revocations, login=green.admin)
@@ -199,7 +200,8 @@ def test_privileges_that_were_reduced_after_the_copy_are_reported(env, primary, 
         env.settle_login()
         green.unsubscribe("postgres")
         switch(env, address, green)
-        assert manifests.condition(env.settle_login(), "PrivilegesMatch")["status"] == "False"
+        env.settle_login()
+        assert manifests.condition(env.login_manifest(), "PrivilegesMatch")["status"] == "False"
 
 
 @pytest.mark.exhaustive
@@ -214,9 +216,11 @@ def test_slot_that_was_enabled_after_the_copy_is_reported_with_a_fix(
         current = owner.next_interval()
         green.unsubscribe("postgres")
         switch(env, address, green)
-        reason, message = env.settled_status()
+        env.settle()
+        reason, message = env.status()
         assert reason == "ProvisioningFailed"
         assert not owner.works(current)
         green.sql(message.partition(" run ")[2].replace("NAME", env.name), login=green.admin)
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         assert owner.works(current)

@@ -93,7 +93,9 @@ class Accidents:
         if how == "revoke":
             self.env.annotate(rotate_now=f"leak-{self.changes}")
         else:
-            self.env.put(username=self.env.login().name, password=f"manual-{self.changes}")
+            self.env.put(
+                username=self.env.owner_credentials().name, password=f"manual-{self.changes}"
+            )
         self.settle()
 
     def back_up(self, _how):

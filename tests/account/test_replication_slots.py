@@ -77,7 +77,7 @@ def test_only_inactive_slots_of_tenants_are_reported(env):
 
     statement = f"SELECT pg_catalog.pg_drop_replication_slot('{env.name}')"
     row = rf"\n{env.name} +{env.name} +[\d.]+\w+ +{re.escape(statement)}\n"
-    assert re.search(row, run_cli(env, "list")[1])
+    assert re.search(row, run_cli(env, "list").output)
     assert list(listed(env)) == [env.name]
     assert warning(env).endswith(f"have a superuser run {statement}")
     env.postgres.sql(statement)
@@ -92,7 +92,8 @@ def test_warning_is_bounded_and_only_on_the_instance_of_a_retained_database(env)
     for number in range(4):
         env.query_column(CREATE, f"{env.name}_{number}", database=env.name)
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert len(listed(env)) == 4
     message = warning(env)
     assert re.findall(rf"_slot\('{env.name}_(\d)'\)", message) == ["0", "1", "2"]
@@ -114,7 +115,8 @@ def test_slot_outlives_its_login_but_not_its_database(env):
     env.delete_login()
     assert list(listed(env)) == [env.name]
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert listed(env) == {}
 
 

@@ -72,7 +72,8 @@ def test_busy_sync_does_not_handle_the_request(env):
     seen = []
     env.sync(wrap=FaultInjector(before=lambda _: seen.append(env.call(env.tenant()))).services)
     assert {handled(each) for each in seen} == {None}
-    assert env.settle()["status"]["lastHandledSyncRequest"] == "1"
+    env.settle()
+    assert env.tenant()["status"]["lastHandledSyncRequest"] == "1"
 
 
 def test_sync_that_runs_out_of_time_does_not_handle_the_request(env):
@@ -92,7 +93,8 @@ def test_failure_is_a_result(env, spec):
     env.make_tenant()
     env.force_spec(**spec)
     request(env, "1")
-    found = env.settle()
+    env.settle()
+    found = env.tenant()
     assert manifests.condition(found, "Ready")["reason"] == "InvalidSpec"
     assert found["status"]["lastHandledSyncRequest"] == "1"
 

@@ -52,6 +52,7 @@ def test_server_that_hangs_fails(env):
     env.make_admin()
     with Relay(env.server.port) as relay:
         env.make(port=relay.port)
-        assert env.synced_status()[0] == "Ready"
+        env.call()
+        assert env.status().reason == "Ready"
         relay.go_silent()
         assert check(env).message.startswith("DependencyUnavailable")

@@ -55,7 +55,7 @@ class Controller:
         return vault_checks.check(self.settings, self.diagnostics())
 
     def run(self, script):
-        assert run_script(shell_of(self.server, self.home), script)[0] == 0
+        assert run_script(shell_of(self.server, self.home), script).code == 0
 
     def onboard(self):
         self.run(onboard.for_all_namespaces(self.settings))

@@ -19,7 +19,7 @@ def test_list_shows_database_usage_and_state(env):
     env.create_ready_tenant()
     name = env.name
     env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 7", "ALTER DATABASE {me} CONNECTION LIMIT 9")
-    with env.session(env.login()), env.session(env.login()):
+    with env.session(env.owner_credentials()), env.session(env.owner_credentials()):
         _, table = run_cli(env, "list")
     assert re.search(rf"\n{name} +{name} +team-a/{name} +managed +\d\.\dMiB +2 +7\n", table)
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me} OWNER {me}")
@@ -50,7 +50,7 @@ def test_list_shows_rotation_of_tenants_and_logins(env):
     entry = listed(env)[env.name]
     assert set(entry["rotation"]) == {"credentialAge", "nextRotation"}
     assert f"{env.name}_reader_a" in entry["logins"][0]["rotation"]["delayedBy"]
-    assert re.search(r"\npglogin team-a/reader .*_reader_a", run_cli(env, "list")[1])
+    assert re.search(r"\npglogin team-a/reader .*_reader_a", run_cli(env, "list").output)
 
 
 def test_list_reports_unknown_instance(shared_env):

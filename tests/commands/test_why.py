@@ -37,30 +37,35 @@ def explained(env: TenantEnvironment, found: Manifest, services: Services | None
 
 def typo(env: TenantEnvironment) -> str:
     env.make_tenant("typo", instanceRef="shraed")
-    return explained(env, env.settle("typo"))
+    env.settle("typo")
+    return explained(env, env.tenant("typo"))
 
 
 def missing_extension(env: TenantEnvironment) -> str:
     env.make_tenant("missing", extensions=["postgiss"])
-    return explained(env, env.settle("missing"))
+    env.settle("missing")
+    return explained(env, env.tenant("missing"))
 
 
 def removed_extension(env: TenantEnvironment) -> str:
     env.create_ready_tenant(extensions=["citext"])
     env.edit(extensions=[])
-    return explained(env, env.settle())
+    env.settle()
+    return explained(env, env.tenant())
 
 
 def renamed(env: TenantEnvironment) -> str:
     env.create_ready_tenant()
     env.as_superuser("ALTER DATABASE {me} RENAME TO {aside}")
-    return explained(env, env.settle())
+    env.settle()
+    return explained(env, env.tenant())
 
 
 def taken(env: TenantEnvironment) -> str:
     env.create_ready_tenant()
     env.make_tenant(f"{env.name}b", database=env.name)
-    return explained(env, env.settle(f"{env.name}b"))
+    env.settle(f"{env.name}b")
+    return explained(env, env.tenant(f"{env.name}b"))
 
 
 def missing_store(env: TenantEnvironment) -> str:
@@ -78,7 +83,8 @@ def store_without_permissions(env: TenantEnvironment) -> str:
     env.make_tenant()
     env.settle()
     env.wait(61)
-    explanation = explained(env, env.settle())
+    env.settle()
+    explanation = explained(env, env.tenant())
     env.reader.write_text(token)
     return explanation
 
@@ -102,7 +108,8 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
     env.make_instance(name="going")
     env.cluster.delete(INSTANCES, None, "going")
     env.make_tenant("late", instanceRef="going")
-    return explained(env, env.settle("late"))
+    env.settle("late")
+    return explained(env, env.tenant("late"))
 
 
 @pytest.mark.variants("exhaustive")
@@ -187,7 +194,8 @@ def test_why_shows_failed_gate_cause_and_next_command(
 
 def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment) -> None:
     env.make_tenant("monthly-reports")
-    shown = explained(env, env.settle("monthly-reports"))
+    env.settle("monthly-reports")
+    shown = explained(env, env.tenant("monthly-reports"))
     assert "set database: monthly_reports and loginRole: monthly_reports" in shown
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
 

@@ -15,6 +15,7 @@ from hooks.core.errors import (
     Unavailable,
 )
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
+from tests.support.postgres.sqlstates import OBJECT_IN_USE
 from tests.support.tables import rows
 
 STEPS = ("row", "role", "database")
@@ -109,7 +110,9 @@ def test_failed_write_ends_loop_with_its_reason() -> None:
 
 
 def test_rejected_write_keeps_gate_reason() -> None:
-    system = FakeSystem(faults={"role": fail(Blocked("PostgreSQL", "it is in use", code="55006"))})
+    system = FakeSystem(
+        faults={"role": fail(Blocked("PostgreSQL", "it is in use", code=OBJECT_IN_USE))}
+    )
     assert system.run().decision.verdict == Wait(
         "ProvisioningFailed", "making role: PostgreSQL: it is in use (55006)"
     )

@@ -37,6 +37,7 @@ from tests.support.docs.pages import (
     commands,
 )
 from tests.support.docs.shell import Shell
+from tests.support.postgres.sqlstates import INVALID_PASSWORD
 from tests.support.server.process import restored_logging
 from tests.support.simulated_kubectl import SimulatedKubectl
 
@@ -119,7 +120,7 @@ def test_rotated_admin_password_takes_effect_on_next_sync(
     env.sync_instance()
     ready = manifests.condition(env.get(INSTANCES, "shared"), "Ready")
     assert ready["reason"] == "AuthenticationFailed"
-    assert "28P01" in ready["message"]
+    assert INVALID_PASSWORD in ready["message"]
 
 
 def test_namespace_restriction_applies_to_new_tenants_only(

@@ -29,7 +29,8 @@ def delete_and_restore(env, *kinds):
     for kind, name in parents:
         env.cluster.delete(kind, NAMESPACE, name)
     for kind, name in parents:
-        assert env.settle(name, kind=kind) == {}
+        env.settle(name, kind=kind)
+        assert env.is_deleted(name, kind=kind)
     assert env.cluster.list(SECRET, NAMESPACE) == []
     for each in backup:
         env.cluster.create(as_velero_restores(each))
@@ -53,7 +54,8 @@ def test_procedure_keeps_retained_data_and_recreates_what_was_dropped(env, kinds
     _, _, owner, (kept, previous, _) = drill.clients
     delete_and_restore(env, *kinds)
     restored = secret_uids(env)
-    assert env.settled_status()[1].endswith("adopt pgtenant/NAME -n team-a --apply lost")
+    env.settle()
+    assert env.status().message.endswith("adopt pgtenant/NAME -n team-a --apply lost")
     assert env.snapshot()["database"] == []
     assert drill.failures([owner]) == []
 
@@ -77,9 +79,11 @@ def test_procedure_for_git_adopts_only_the_retained_database(env):
     _, _, owner, (kept, previous, _) = drill.clients
     delete_and_restore(env)
     env.settle(kept)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.ready(kept)["reason"] == "Conflict"
-    assert env.login_status(drill.logins[1])[0] == "TenantNotReady"
+    env.settle_login(drill.logins[1])
+    assert env.status_of(drill.logins[1]).reason == "TenantNotReady"
 
     dry_run, _ = follow_steps("Recreate the namespace from Git", manual.follow)
     assert re.findall(r"^team-a/(\w+): (\w+): ", dry_run, re.M) == [(kept, "retained")]
@@ -108,12 +112,14 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     assert rows == [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")]
     assert output.endswith(f"adopt pgtenant/{env.name} -n team-a --apply retained,lost\n")
     env.settle()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert env.login_resources() == set()
     Manual(env, env.directory).follow(message.partition(", run ")[2])
     assert table(env)[1][1] == ("pglogin", "-", "nothing to adopt")
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     reader = Account(env, "reader")
     assert reader.works(reader.credentials())
 
@@ -124,8 +130,10 @@ def test_login_without_a_restored_secret_is_listed_as_new(retained):
     code, rows, _ = table(retained, "--apply", "retained")
     assert code == 0
     assert rows == [("pgtenant", "retained", "done"), ("pglogin", "-", "new")]
-    assert retained.settled_status()[0] == "Ready"
-    assert retained.login_status("reader")[0] == "Ready"
+    retained.settle()
+    assert retained.status().reason == "Ready"
+    retained.settle_login()
+    assert retained.status_of("reader").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -143,10 +151,11 @@ def test_restored_secret_does_not_admit_a_namespace_that_is_not_allowed(env):
 def test_dropped_database_keeps_the_password_of_a_restored_vault(env):
     env.create_ready_tenant()
     stored = env.credential()
-    before = env.login()
+    before = env.owner_credentials()
     delete_and_restore(env, SECRET)
     env.put(username=before.name, password=before.password)
     env.set_ownership(**stored.owner)
-    assert adopt(env, "--apply", "lost")[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    assert adopt(env, "--apply", "lost").code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
     assert Account(env).credentials() == before

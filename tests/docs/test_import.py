@@ -12,6 +12,7 @@ from tests.support.accounts.rotation import Account
 from tests.support.docs.advice import psql
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands, sql_blocks
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 pytestmark = pytest.mark.matrix
 
@@ -57,8 +58,8 @@ def users(env):
         created.append(user)
     owner, _, writer = created
     run_as_superuser(env, 'GRANT USAGE, CREATE ON SCHEMA app TO "billing-writer"')
-    assert attempt(env, owner, "CREATE TABLE app.invoices (id serial)") == "yes"
-    assert attempt(env, writer, "CREATE TABLE app.queue (id serial)") == "yes"
+    assert attempt(env, owner, "CREATE TABLE app.invoices (id serial)") == SUCCEEDED
+    assert attempt(env, writer, "CREATE TABLE app.queue (id serial)") == SUCCEEDED
     run_as_superuser(env, 'GRANT USAGE ON SCHEMA app TO "billing-reader"')
     for privileges, kind, group in (
         ("SELECT", "TABLES", "reader"),
@@ -79,8 +80,9 @@ def users(env):
 def import_database(env, manual):
     _annotate, dry_run, apply, _delete = commands(MOVETOKUBE)
     env.make_tenant()
-    assert env.settled_status()[0] == "Conflict"
-    for statement in re.findall(r"have a superuser run (.*)", adopt(env)[1]):
+    env.settle()
+    assert env.status().reason == "Conflict"
+    for statement in re.findall(r"have a superuser run (.*)", adopt(env).output):
         run_as_superuser(env, statement)
     assert re.findall(r": (\w+): .*\(not done", manual.follow(dry_run)) == [
         "imported",
@@ -97,9 +99,9 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
 
     import_database(env, Manual(env, env.directory, {"billing": env.name}))
     assert env.reason() == "Ready"
-    assert work(*users) == ["yes"] * 3
+    assert work(*users) == [SUCCEEDED] * 3
     run_as_superuser(env, *sql_blocks(MOVETOKUBE))
-    assert work(*users) == ["yes"] * 3
+    assert work(*users) == [SUCCEEDED] * 3
 
     if major_version(env) < 15:
         env.as_superuser(CLOSE_PUBLIC_SCHEMA, database=env.name)
@@ -110,19 +112,21 @@ def test_import_from_movetokube_keeps_access_until_its_users_are_removed(env, us
     Account(env).sql("CREATE TABLE app.later ()")
     readers = *users, *logins
     later = [attempt(env, each, "TABLE app.later") for each in readers]
-    assert later == ["yes", "42501", "42501", "yes", "yes"]
+    assert later == [SUCCEEDED, DENIED, DENIED, SUCCEEDED, SUCCEEDED]
     assert [row[0] for row in unexpected_members(env)] == [f'"{users[0].name}"']
 
     removal = "".join(sql_blocks("Remove the previous users"))
     with env.session(users[0]) as forgotten:
         for role in ("api-x7Kq2p", "bi-x7Kq2p", "jobs-x7Kq2p", "reader", "writer"):
             run_as_superuser(env, removal.replace("api-x7Kq2p", role))
-        assert try_sql(forgotten, READ) != "yes"
+        assert try_sql(forgotten, READ) != SUCCEEDED
     assert work(*users) == ["no login"] * 3
     assert unexpected_members(env) == []
-    assert work(tenant, *logins) == ["yes"] * 3
-    assert env.settled_status()[0] == "Ready"
-    assert env.login_status("worker")[0] == "Ready"
+    assert work(tenant, *logins) == [SUCCEEDED] * 3
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login("worker")
+    assert env.status_of("worker").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -146,16 +150,16 @@ def test_members_that_outlast_a_revocation_are_found_and_lose_access(env):
 
     with ExitStack() as stack:
         sessions = [stack.enter_context(env.session(each)) for each in members]
-        assert [try_sql(each, as_owner) for each in sessions] == ["yes"] * 3
+        assert [try_sql(each, as_owner) for each in sessions] == [SUCCEEDED] * 3
         found = unexpected_members(env)
         assert {member for member, _, _ in found} == set(names)
         for _, _, statement in found:
             env.postgres.sql(statement)
         _, terminate = sql_blocks("Members of the role")
         run_as_superuser(env, terminate.replace("'intruder', 'friend'", repr(names)[1:-1]))
-        assert "yes" not in [try_sql(each, "TABLE public.t") for each in sessions]
+        assert SUCCEEDED not in [try_sql(each, "TABLE public.t") for each in sessions]
 
-    assert [attempt(env, each, as_owner) for each in members] == ["42501"] * 3
+    assert [attempt(env, each, as_owner) for each in members] == [DENIED] * 3
     assert unexpected_members(env) == []
     assert account.works(account.annotate(rotate_now="second"))
     assert env.reason() == "Ready"

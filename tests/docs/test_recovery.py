@@ -39,11 +39,11 @@ def secrets(env):
 
 def messages(env):
     """Sync every Tenant and login, and return the reasons and messages of Ready."""
-    found = (
-        manifests.condition(env.settle(manifests.name(each), kind=kind), "Ready")
-        for kind in (TENANTS, LOGINS)
-        for each in env.cluster.list(kind)
-    )
+    found = []
+    for kind in (TENANTS, LOGINS):
+        for name in map(manifests.name, env.cluster.list(kind)):
+            env.settle(name, kind=kind)
+            found.append(manifests.condition(env.get(kind, name, NAMESPACE), "Ready"))
     return [(each["reason"], each["message"]) for each in found]
 
 
@@ -98,7 +98,7 @@ def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_
         until(lambda: read_or_error(env.credential) == stored)
 
         assert advised_steps(env) == [("Conflict", "refill")] * 2
-        assert "is older than the last one, so OpenBao was restored" in env.current_status()[1]
+        assert "is older than the last one, so OpenBao was restored" in env.status().message
         env.wait(3600)
         env.project()
         assert [each.credentials() for each in accounts] == current
@@ -140,7 +140,7 @@ def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
     assert len(drill.failures([leftover])) == 1
     assert drill.failures(others) == []
     assert login not in instance_message(env)
-    databases = json.loads(run_cli(env, "list", "-o", "json")[1])["databases"]
+    databases = json.loads(run_cli(env, "list", "-o", "json").output)["databases"]
     (entry,) = (each for each in databases if each["database"] == env.name)
     assert [each["leftoverFix"] for each in entry["logins"]] == [None]
 

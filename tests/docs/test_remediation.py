@@ -175,7 +175,8 @@ def test_documented_commands_change_login_password(env: TenantEnvironment, manua
     }
     manual.placeholders['"orders"'] = f'"{env.name}_reader"'
     manual.follow(*commands("Change a password"))
-    ready = manifests.condition(env.settle("reader", kind=LOGINS), "Ready")
+    env.settle_login()
+    ready = manifests.condition(env.login_manifest(), "Ready")
     assert ready["status"] == "True"
     assert password(env, "/reader") != before
 

@@ -55,7 +55,7 @@ def test_change_to_a_ready_tenant_is_reported_as_shown(env, cause, title, index)
     env.create_ready_tenant()
     cause(env)
     env.settle()
-    assert_status_shown(title, env.current_status(), index)
+    assert_status_shown(title, env.status(), index)
 
 
 def register_in_another_namespace(env):
@@ -82,7 +82,7 @@ def test_obstacle_to_a_new_tenant_is_reported_as_shown(env, cause, title, index)
     cause(env)
     env.make_tenant()
     env.settle()
-    assert_status_shown(title, env.current_status(), index)
+    assert_status_shown(title, env.status(), index)
 
 
 def test_name_with_a_hyphen_is_reported_as_shown(env):
@@ -96,7 +96,7 @@ def test_stopped_external_secrets_is_reported_as_shown(env):
     env.sync()
     env.wait(61)
     env.sync()
-    assert_status_shown("CredentialProjectionFailed", env.current_status())
+    assert_status_shown("CredentialProjectionFailed", env.status())
 
 
 def test_store_that_cannot_log_in_is_reported_as_shown(env, request):
@@ -107,7 +107,7 @@ def test_store_that_cannot_log_in_is_reported_as_shown(env, request):
     env.settle()
     env.wait(61)
     env.sync()
-    assert_status_shown("CredentialProjectionFailed", env.current_status(), 1)
+    assert_status_shown("CredentialProjectionFailed", env.status(), 1)
 
 
 def test_page_names_the_same_log_as_the_plugin():

@@ -46,7 +46,8 @@ def only_owner_admitted(account):
 @pytest.mark.usefixtures("only_owner_admitted")
 def test_login_without_hba_entry(env):
     env.make_login()
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert_shown(PAGE, "pg_hba.conf does not admit the login", reported(env, login))
 
 
@@ -54,7 +55,8 @@ def test_missing_tenant(env):
     env.make_login()
     env.sync_login()
     env.wait(60)
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert_shown(PAGE, "The login's Tenant is not ready", reported(env, login))
 
 
@@ -64,23 +66,26 @@ def test_too_many_logins(env):
     env.create_ready_login("relay")
     env.create_ready_login("shop")
     env.make_login()
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert_shown(PAGE, "The Tenant has too many logins", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
 def test_open_schema(env):
     open_schema(env)
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert_shown(PAGE, "PUBLIC can create objects", reported(env, login))
 
 
 @pytest.mark.usefixtures("account")
 def test_open_migration(env):
     env.make_login()
-    with env.session(env.login()) as migration:
+    with env.session(env.owner_credentials()) as migration:
         migration.execute("BEGIN; CREATE TABLE invoices ()")
-        login = env.settle_login()
+        env.settle_login()
+        login = env.login_manifest()
     assert_shown(PAGE, "A login waits for a migration", reported(env, login))
 
 
@@ -89,7 +94,8 @@ def test_revoked_privilege(env):
     env.as_owner("CREATE TABLE invoices (); CREATE TABLE users ()")
     env.create_ready_login()
     env.as_owner(f"REVOKE SELECT ON invoices FROM {env.name}_reader")  # noqa: S608
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     message = reported(env, login, "PrivilegesMatch")
     message = re.sub(r"(?<=reapply-privileges=)\w+", "r5c1e07a2", message)  # differs per login
     assert_shown(PAGE, "A login lacks privileges", message)
@@ -105,7 +111,8 @@ def test_absent_table(env):
 def test_large_object(env):
     env.create_ready_login()
     attempt(env, "SELECT lo_create(7)")
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert_shown(PAGE, "A login owns large objects", reported(env, login, "PrivilegesMatch"))
 
 
@@ -154,5 +161,6 @@ def test_unreachable_pooler(env):
         _, port = closed.getsockname()
         set_policy(env, client_endpoint=f"localhost:{port}")
         env.make_tenant()
-        tenant = env.settle()
+        env.settle()
+        tenant = env.tenant()
     assert_shown(PAGE, "The pooler does not respond", reported(env, tenant))

@@ -315,4 +315,4 @@ def test_every_sequence_converges_to_desired_supervisor(
         assert only.suspended is spec["suspend"]
         assert only.spec["ioConfig"]["taskDuration"] == other["ioConfig"]["taskDuration"]
         assert only.id == other["dataSchema"]["dataSource"]
-        assert env.condition()[0] == "True"
+        assert env.condition().status == "True"

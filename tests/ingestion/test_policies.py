@@ -218,7 +218,7 @@ def test_failed_or_premature_read_is_not_treated_as_missing(
     finish(env, "load")
     env.druid.faults.extend([Fault("GET", "/rules/", status=status, body=body)] * 20)
     assert writes(env, "load") == []
-    assert env.condition()[0] == "False"
+    assert env.condition().status == "False"
     env.druid.faults.clear()
     assert writes(env, "load") == []
     assert env.condition() == READY
@@ -254,7 +254,7 @@ def test_peer_deletion_keeps_autocompact_supervisor() -> None:
         finish(env, "april")
         env.delete("april")
         assert writes(env, "april", "load") == []
-        assert env.condition()[0] == "True"
+        assert env.condition().status == "True"
 
 
 def test_nulls_in_rules_and_compaction_stay_out_of_the_status(env: IngestionEnvironment) -> None:

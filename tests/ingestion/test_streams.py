@@ -130,7 +130,7 @@ def test_suspend_and_resume_send_one_post_each(env: IngestionEnvironment) -> Non
             f"POST /druid/indexer/v1/supervisor/{CLICKS}/{verb}"
         ]
         assert env.druid.supervisors[CLICKS].suspended is suspend
-        assert env.condition("Suspended")[0] == str(suspend)
+        assert env.condition("Suspended").status == str(suspend)
 
 
 def test_rejected_update_keeps_previous_supervisor_running(
@@ -250,7 +250,7 @@ def test_two_objects_never_share_a_supervisor(env: IngestionEnvironment) -> None
 class TestDrift:
     def reported(self, env: IngestionEnvironment) -> None:
         round_of(env)
-        assert env.condition()[0] == "False"
+        assert env.condition().status == "False"
 
     def test_externally_terminated_supervisor_is_reported(self, env: IngestionEnvironment) -> None:
         run(env)

@@ -92,7 +92,7 @@ def test_annotation_request_applies_once_and_converges_with_pgo(
 
     assert (env.cluster.resource_version, operator.reconciles) == before
     assert manifests.annotations(env.hippo())[RECORD] == SOURCE
-    assert env.state()[0] == "Applied"
+    assert env.state().reason == "Applied"
     assert rows(server) == 1
     assert status(env) == MEMORY | {"observedGeneration": 1}
     assert env.runner.statistics.of(TEAM, HIPPO).get("status") is None

@@ -17,6 +17,7 @@ from hooks.initsql.script import MissingKey
 from hooks.initsql.spec import parse
 from tests.support.builders import NOW
 from tests.support.initsql.builders import cluster, pod
+from tests.support.postgres.sqlstates import DUPLICATE_TABLE, SYNTAX_ERROR
 from tests.support.tables import rows
 
 FACTS = Facts(
@@ -36,7 +37,9 @@ FAILED = Job(
     source="seed",
     state="failed",
     finished=NOW - timedelta(seconds=4),
-    outcome=Outcome("failed", "the statement that ends on line 1 failed: syntax_error", "42601"),
+    outcome=Outcome(
+        "failed", "the statement that ends on line 1 failed: syntax_error", SYNTAX_ERROR
+    ),
 )
 LOG = (
     "the server's message is in the primary's PostgreSQL log: see"
@@ -112,7 +115,11 @@ def tried(times: int, seconds: float) -> Job:
             Act(Attempt("d2", 1), "Reconciling", STARTING),
         ),
         "partly-applied": (
-            {"jobs": (replace(FAILED, outcome=Outcome("failed", "line 1 failed", "42P07")),)},
+            {
+                "jobs": (
+                    replace(FAILED, outcome=Outcome("failed", "line 1 failed", DUPLICATE_TABLE)),
+                )
+            },
             Wait(
                 "SQLFailed",
                 "line 1 failed (SQLSTATE 42P07): the object already exists: remove the statement"
@@ -150,7 +157,11 @@ def test_first_unmet_gate_determines_verdict(changes: dict[str, object], verdict
     ("first", "latest", "mentions"),
     {
         "error-of-psql": (None, Outcome("failed", "psql meta-command failed on line 1"), 0),
-        "two-server-errors": (FAILED.outcome, Outcome("failed", "line 1 failed", "42P07"), 1),
+        "two-server-errors": (
+            FAILED.outcome,
+            Outcome("failed", "line 1 failed", DUPLICATE_TABLE),
+            1,
+        ),
         "only-the-first": (FAILED.outcome, Outcome("again", "the primary moved"), 1),
     },
 )

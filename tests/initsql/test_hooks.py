@@ -32,6 +32,7 @@ from tests.support.initsql.builders import (
     sync,
 )
 from tests.support.kubernetes import SimulatedApi
+from tests.support.postgres.sqlstates import DUPLICATE_TABLE, UNDEFINED_OBJECT, UNDEFINED_TABLE
 
 FIRST = sync(cluster(), pod(), config_map())
 JOB, *RBAC = created_children(FIRST)
@@ -160,7 +161,7 @@ def test_sql_changed_after_success_is_reported_and_not_run() -> None:
 
 
 def test_failure_reports_line_and_sqlstate_during_retry() -> None:
-    message = Outcome("failed", "the statement that ends on line 7 failed", "42P01").write()
+    message = Outcome("failed", "the statement that ends on line 7 failed", UNDEFINED_TABLE).write()
     its_pod = job_pod(JOB, "terminated", message=message)
     expected = (
         "SQLFailed: the statement that ends on line 7 failed (SQLSTATE 42P01): a likely cause is a"
@@ -188,8 +189,8 @@ def test_failure_reports_line_and_sqlstate_during_retry() -> None:
 
 
 OUTCOMES = {
-    "error": Outcome("failed", "<error>", "42704"),
-    "duplicate": Outcome("failed", "<duplicate>", "42P07"),
+    "error": Outcome("failed", "<error>", UNDEFINED_OBJECT),
+    "duplicate": Outcome("failed", "<duplicate>", DUPLICATE_TABLE),
     "lost": Outcome("unknown", "<lost>"),
     "skipped": Outcome("again", "<skipped>"),
 }

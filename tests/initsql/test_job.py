@@ -30,6 +30,7 @@ from tests.support.initsql.builders import (
     sync,
 )
 from tests.support.kubernetes import SimulatedApi
+from tests.support.postgres.sqlstates import UNDEFINED_TABLE
 from tests.support.tables import rows
 
 JOB = created_children(sync(cluster(), pod(), config_map()))[0]
@@ -94,7 +95,11 @@ def test_reconciler_errors_propagate() -> None:
 @pytest.mark.parametrize(
     ("error", "expected", "code"),
     [
-        (ScriptFailed("PostgreSQL", "x", code="42P01"), Outcome("failed", "x", "42P01"), 1),
+        (
+            ScriptFailed("PostgreSQL", "x", code=UNDEFINED_TABLE),
+            Outcome("failed", "x", UNDEFINED_TABLE),
+            1,
+        ),
         (OutcomeUnknown("PostgreSQL", "lost"), Outcome("unknown", "lost"), 1),
         (NotExecuted("PostgreSQL", "later"), Outcome("again", "PostgreSQL: later"), 75),
     ],
@@ -114,7 +119,7 @@ def test_termination_message_is_bounded_and_invalid_ones_are_ignored() -> None:
 
 
 END = datetime(2026, 3, 1, 10, tzinfo=UTC)
-FAILED = Outcome("failed", "x", "42P01")
+FAILED = Outcome("failed", "x", UNDEFINED_TABLE)
 APPLIED = Outcome("applied", "the SQL was applied")
 
 

@@ -33,7 +33,7 @@ def test_sql_is_applied_once_with_legacy_label(
     finally:
         env.close()
     found = env.hippo()
-    assert env.state()[0] == "Applied"
+    assert env.state().reason == "Applied"
     if label == "composite":
         assert manifests.condition(found, APPLIED)["status"] == "True"
         assert env.record() == SOURCE

@@ -30,6 +30,7 @@ from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, INIT_SQL, blocks
 from tests.support.events import RecordedEvents
 from tests.support.initsql.environment import HIPPO, OURS, SOURCE, TEAM, InitSqlEnvironment
+from tests.support.postgres.sqlstates import SYNTAX_ERROR, UNDEFINED_TABLE
 from tests.support.server.process import until
 
 if TYPE_CHECKING:
@@ -86,7 +87,8 @@ def test_sql_is_applied_once_and_only_job_remains(
     env.settle()
 
     assert env.record() == SOURCE
-    assert env.state() == ("Applied", "the SQL was applied")
+    assert env.state().reason == "Applied"
+    assert env.state().message == "the SQL was applied"
     assert [len(env.names_of(kind)) for kind in OURS] == [1, 0, 0, 0]
     before = (env.cluster.resource_version, env.runner.statistics.writes)
 
@@ -110,7 +112,7 @@ def test_failure_is_reported_and_fixed_sql_runs_immediately(
 
     assert reason == "SQLFailed"
     assert "line 3" in message
-    assert "42P01" in message
+    assert UNDEFINED_TABLE in message
     assert env.record() == SOURCE
     assert rows(server) == 2
 
@@ -119,7 +121,7 @@ def test_failure_is_reported_and_fixed_sql_runs_immediately(
 def test_retry_keeps_first_failure_as_documented(env: InitSqlEnvironment) -> None:
     env.request_sql("CREATE TABLE applied (n int);\nGRANT SELECT ON applied TO missing;\n")
     env.settle()
-    first = env.state()[1]
+    first = env.state().message
     env.settle(within=15)
 
     assert "undefined_object" in first
@@ -128,7 +130,7 @@ def test_retry_keeps_first_failure_as_documented(env: InitSqlEnvironment) -> Non
 
     env.write("TABLE missing;")
     env.settle()
-    assert "undefined_object" not in env.state()[1]
+    assert "undefined_object" not in env.state().message
 
 
 @pytest.mark.exhaustive
@@ -144,12 +146,12 @@ def test_pg_dumpall_output_gets_advice_that_works(
     )
     env.request_sql(dump)
     env.settle()
-    assert "remove CREATE ROLE for existing roles" in env.state()[1]
-    assert "earlier" not in env.state()[1]
+    assert "remove CREATE ROLE for existing roles" in env.state().message
+    assert "earlier" not in env.state().message
 
     env.write(dump.replace("CREATE ROLE", "-- CREATE ROLE"))
     env.settle()
-    assert env.state()[0] == "Applied"
+    assert env.state().reason == "Applied"
 
 
 @pytest.mark.exhaustive
@@ -176,7 +178,7 @@ def test_sql_is_retried_after_container_is_killed(
         pod.kill()
     pod.run()
     env.settle()
-    killed = (env.state()[0], env.record(), rows(server))
+    killed = (env.state().reason, env.record(), rows(server))
     env.settle(within=30)
 
     assert killed == ("OutcomeUnknown", None, 1)
@@ -255,8 +257,8 @@ def test_sql_text_does_not_leak_while_running_or_after_failure(
         running = processes()
 
     shown = env.visible() + running + repr(logs) + server.log_text().replace("SUPERMAN", "")
-    assert env.state()[0] == "SQLFailed"
-    assert "42601" in env.state()[1]
+    assert env.state().reason == "SQLFailed"
+    assert SYNTAX_ERROR in env.state().message
     assert [word for word in (SECRET, "SUPERMAN") if word in shown] == []
 
 

@@ -15,6 +15,7 @@ from hooks.instance.gates import GATES, evaluate
 from hooks.instance.spec import Spec, parse
 from hooks.instance.writes import CreateRegistry, MarkUnmanaged, MigrateRegistry, RecordSweep
 from tests.support.builders import instance
+from tests.support.postgres.sqlstates import INVALID_PASSWORD
 from tests.support.tables import outcome, rows
 
 SPEC = parse(instance())
@@ -77,7 +78,7 @@ def test_healthy_server_is_ready() -> None:
 def test_trailing_newline_in_rejected_admin_password_is_reported(
     password: str, expected: str
 ) -> None:
-    refused = Refused("PostgreSQL", "the password is wrong", code="28P01")
+    refused = Refused("PostgreSQL", "the password is wrong", code=INVALID_PASSWORD)
     verdict = evaluate(facts(credentials=Credentials("admin", password), server=refused)).verdict
     assert verdict == Wait(
         "AuthenticationFailed",
@@ -175,7 +176,7 @@ def test_unverified_or_unusable_server_is_not_ready(seen: Facts, gate: str, expe
 def test_certificate_names_are_not_checked_below_verify_full() -> None:
     spec = replace(READY.spec, endpoint=replace(READY.spec.endpoint, ssl_mode="verify-ca"))
     nameless = CertificateNames(covers_host=False, covers_hostaddr=False)
-    assert outcome(evaluate(facts(spec=spec, certificate=nameless)))[2] == "Ready"
+    assert outcome(evaluate(facts(spec=spec, certificate=nameless))).result == "Ready"
 
 
 @rows(
@@ -209,7 +210,7 @@ def test_missing_privileges_are_reported_with_fix(changes: dict[str, Any], comma
     },
 )
 def test_sufficient_privileges_are_accepted(changes: dict[str, Any]) -> None:
-    assert outcome(evaluate(facts(server=replace(SERVER, **changes))))[2] == "Ready"
+    assert outcome(evaluate(facts(server=replace(SERVER, **changes)))).result == "Ready"
 
 
 @rows(
@@ -230,7 +231,7 @@ def test_sufficient_privileges_are_accepted(changes: dict[str, Any]) -> None:
 def test_registry_gate_creates_migrates_or_rejects_registry(
     registry: object, expected: object
 ) -> None:
-    assert outcome(evaluate(facts(registry=registry)))[2] == expected
+    assert outcome(evaluate(facts(registry=registry))).result == expected
 
 
 @rows(
@@ -242,4 +243,4 @@ def test_registry_gate_creates_migrates_or_rejects_registry(
     },
 )
 def test_sweep_marks_only_verified_orphans(orphans: object, expected: object) -> None:
-    assert outcome(evaluate(facts(orphans=orphans)))[2] == expected
+    assert outcome(evaluate(facts(orphans=orphans))).result == expected

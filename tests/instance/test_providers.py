@@ -54,7 +54,8 @@ def test_next_owner_can_create_tables_after_repeated_prepare(
     azure.reset()
     azure.make_tenant(extensions=["pg_stat_statements"])
     azure.sync()
-    assert azure.settled_status()[0] == "ProvisioningFailed"
+    azure.settle()
+    assert azure.status().reason == "ProvisioningFailed"
     azure.reset()
     azure.create_ready_tenant()
     azure.as_owner("CREATE TABLE public.things ()")
@@ -67,18 +68,18 @@ def test_admin_without_public_schema_ownership_reports_required_grant(
     azure.as_superuser("REVOKE azure_pg_admin FROM hooks_admin GRANTED BY first_admin")
     try:
         azure.make_tenant()
-        assert azure.settled_status() == (
-            "ProvisioningFailed",
-            (
-                "preparing database 'NAME' for its owner: PostgreSQL: schema public belongs to"
-                " azure_pg_admin, so the owner of the database could create no tables there: have"
-                ' an administrator run GRANT "azure_pg_admin" TO <admin role>'
-            ),
+        azure.settle()
+        assert azure.status().reason == "ProvisioningFailed"
+        assert azure.status().message == (
+            "preparing database 'NAME' for its owner: PostgreSQL: schema public belongs to"
+            " azure_pg_admin, so the owner of the database could create no tables there: have"
+            ' an administrator run GRANT "azure_pg_admin" TO <admin role>'
         )
         assert_documented(azure, "azure_pg_admin owns the schema public", azure.ready())
     finally:
         azure.as_superuser("GRANT azure_pg_admin TO hooks_admin GRANTED BY first_admin")
-    assert azure.settled_status()[0] == "Ready"
+    azure.settle()
+    assert azure.status().reason == "Ready"
 
 
 @rows(
@@ -100,12 +101,16 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
         " pg_stat_statements: it is not a trusted extension, or requires one that is not:"
         f" %sadd it to the parameter {listed} (42501)"
     )
-    assert env.settled_status() == ("ProvisioningFailed", message % "")
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == message % ""
     env.as_superuser(f"ALTER ROLE {role} RENAME TO aside")
     env.as_superuser(f"CREATE ROLE {role}")
     try:
         grant = f"run GRANT {role} TO <admin role>, and "
-        assert env.settled_status() == ("ProvisioningFailed", message % grant)
+        env.settle()
+        assert env.status().reason == "ProvisioningFailed"
+        assert env.status().message == message % grant
     finally:
         env.as_superuser(f"DROP ROLE {role}")
         env.as_superuser(f"ALTER ROLE aside RENAME TO {role}")
@@ -125,12 +130,10 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds.reset()
     rds.create_ready_tenant()
     rds.as_superuser("GRANT rds_iam TO {me}")
-    assert rds.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "role 'NAME' is a member of \"rds_iam\": have a superuser"
-            ' run REVOKE "rds_iam" FROM "NAME"'
-        ),
+    rds.settle()
+    assert rds.status().reason == "ProvisioningFailed"
+    assert rds.status().message == (
+        'role \'NAME\' is a member of "rds_iam": have a superuser run REVOKE "rds_iam" FROM "NAME"'
     )
     for ssl_mode, expected in SHUT_OUT.items():
         rds.cluster.replace(
@@ -143,7 +146,8 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
     assert_documented(rds, "rds_iam locks the admin role out", ready)
     rds.as_superuser("REVOKE rds_iam FROM {me}")
     rds.sync_instance()
-    assert rds.settled_status()[0] == "Ready"
+    rds.settle()
+    assert rds.status().reason == "Ready"
 
 
 @pytest.mark.variants("release")

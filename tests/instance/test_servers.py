@@ -47,7 +47,8 @@ def ready(env: InstanceEnvironment) -> InstanceEnvironment:
     """An environment with a Ready Instance."""
     env.make_admin()
     env.make()
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
     env.effects.clear()
     return env
 
@@ -57,7 +58,8 @@ def ready(env: InstanceEnvironment) -> InstanceEnvironment:
 
 def test_instance_waits_for_admin_secret(env: InstanceEnvironment) -> None:
     env.make()
-    before = env.synced_status()
+    env.call()
+    before = env.status()
     env.make_admin()
     assert_status_shown("The admin Secret is missing", before)
     assert before == (
@@ -67,7 +69,8 @@ def test_instance_waits_for_admin_secret(env: InstanceEnvironment) -> None:
             " exist: create it"
         ),
     )
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
 
 
 @rows(
@@ -82,12 +85,11 @@ def test_admin_secret_without_usable_value_is_reported(
     ready: InstanceEnvironment, data: dict[str, bytes], field: str
 ) -> None:
     ready.write_secret(data)
-    assert ready.synced_status() == (
-        "AuthenticationFailed",
-        (
-            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} has no usable value under key"
-            f" {field!r}: add it, or correct spec.adminCredentialRef.{field}Key"
-        ),
+    ready.call()
+    assert ready.status().reason == "AuthenticationFailed"
+    assert ready.status().message == (
+        f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} has no usable value under key"
+        f" {field!r}: add it, or correct spec.adminCredentialRef.{field}Key"
     )
 
 
@@ -101,12 +103,14 @@ def test_suggested_statements_grant_missing_privileges(
     if admin == "the second":
         env.superuser("CREATE SCHEMA {}", env.schema)
     env.make()
-    reason, message = env.synced_status()
+    env.call()
+    reason, message = env.status()
     statements = message.partition(" run ")[2].removesuffix(" as a superuser")
     for statement in statements.split("; "):
         env.superuser(statement.replace("<admin role>", "{}"), name)
     assert reason == "InsufficientPrivileges"
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
     if admin == "the first":
         assert_status_shown("InsufficientPrivileges", (reason, message))
 
@@ -114,13 +118,15 @@ def test_suggested_statements_grant_missing_privileges(
 def test_wrong_admin_password_is_reported(ready):
     name = ready.make_admin()
     ready.new_password(name)
-    status = ready.synced_status()
+    ready.call()
+    status = ready.status()
     assert_status_shown("The server rejects the admin role", status)
 
 
 def test_denied_read_of_admin_secret_is_reported(ready):
     ready.api.faults.append(Fault(path=f"/secrets/{SECRET_NAME}", times=999, status=403))
-    status = ready.synced_status()
+    ready.call()
+    status = ready.status()
     assert_status_shown("The Kubernetes API denies a request", status)
 
 
@@ -140,10 +146,12 @@ def test_suggested_statement_restores_registry_write_access(
     env.call()
     revoke = "REVOKE INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {} FROM {}"
     env.superuser(revoke, env.schema, name)
-    reason, message = env.synced_status()
+    env.call()
+    reason, message = env.status()
     run_advice(env, message, name)
     assert reason == "DependencyUnavailable"
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
 
 
 @pytest.mark.exhaustive
@@ -164,8 +172,10 @@ def test_suggested_statement_transfers_tenant_roles_to_new_admin(
     if superuser:
         env.superuser("REASSIGN OWNED BY {} TO {}", old, new)
     else:
-        run_advice(env, env.synced_status()[1], new)
-    reason, message = env.synced_status()
+        env.call()
+        run_advice(env, env.status().message, new)
+    env.call()
+    reason, message = env.status()
     env.shared_env.settle(names[0])
     assert reason == "Ready"
     assert env.shared_env.ready(names[0])["message"] == (
@@ -174,12 +184,14 @@ def test_suggested_statement_transfers_tenant_roles_to_new_admin(
         f' GRANT "{names[0]}" TO <admin role> WITH ADMIN OPTION (42501)'
     )
     run_advice(env, message, new, None if superuser else former)
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
     for name in names:
         env.shared_env.settle(name)
         assert env.shared_env.ready(name)["status"] == "True"
         env.shared_env.delete(name)
-        assert env.shared_env.settle(name) == {}
+        env.shared_env.settle(name)
+        assert env.shared_env.is_deleted(name)
 
 
 # The server
@@ -211,24 +223,28 @@ def test_instance_becomes_unready_only_after_two_failed_probes(
         assert env.call() == before
         assert relay.refusals == 0
         relay.refusals = 2
-        assert env.synced_status() == (
-            "DependencyUnavailable",
-            "PostgreSQL: no PostgreSQL server that is ready answers there",
+        env.call()
+        assert env.status().reason == "DependencyUnavailable"
+        assert (
+            env.status().message == "PostgreSQL: no PostgreSQL server that is ready answers there"
         )
-        assert env.synced_status() == READY
+        env.call()
+        assert env.status() == READY
 
 
 def test_standby_server_is_rejected_until_promoted(ready: InstanceEnvironment) -> None:
     directory = Path(str(ready.superuser("SHOW data_directory")[0][0]))
     (directory / "standby.signal").touch()
     ready.server.restart()
-    seen = ready.synced_status()
+    ready.call()
+    seen = ready.status()
     ready.superuser("SELECT pg_promote()")
     assert seen == (
         "DependencyUnavailable",
         "the server is a standby: point spec.endpoint at the primary",
     )
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
 
 
 def test_dns_resolved_server_needs_no_ip_address_in_certificate(
@@ -241,11 +257,13 @@ def test_dns_resolved_server_needs_no_ip_address_in_certificate(
     try:
         env.make_admin()
         env.make(host=host)
-        reason, message = env.synced_status()
+        env.call()
+        reason, message = env.status()
         shown = reason, message.replace("127.0.0.1", "192.0.2.10")
         assert_status_shown("The controller rejects the server's certificate", shown, 1)
         env.edit(hostaddr="::")
-        assert env.synced_status() == READY
+        env.call()
+        assert env.status() == READY
     finally:
         own = authority.issue("postgres", dns=["localhost"], ips=["127.0.0.1", "::1"])
         env.server.present(own)
@@ -257,7 +275,8 @@ def test_certificate_of_another_ca_is_reported(env, authority, tmp_path):
     env.make()
     env.server.present(Authority(tmp_path / "other").issue("postgres", **names))
     try:
-        status = env.synced_status()
+        env.call()
+        status = env.status()
     finally:
         env.server.present(authority.issue("postgres", **names))
     assert_status_shown("The controller rejects the server's certificate", status)
@@ -286,8 +305,11 @@ def test_sync_writes_nothing_and_retries_when_lock_is_held(
         response = env.call()
         assert response.recheck == 2.0
         assert env.effects == []
-        assert env.synced_status() == ("Reconciling", "another request is reconciling this object")
-    assert env.synced_status() == READY
+        env.call()
+        assert env.status().reason == "Reconciling"
+        assert env.status().message == "another request is reconciling this object"
+    env.call()
+    assert env.status() == READY
     assert env.effects == [(CreateRegistry(), "ok")]
     add_row(env, "gone")
     set_sweep_age(env, "1 hour")
@@ -320,10 +342,12 @@ def test_condition_observed_generation_advances_only_after_evaluation(
     ready.edit(sslMode="require")
     # Two seconds suffice to read the Instance, but not to log in to its server.
     pending = ("Reconciling", "the edited spec is not reconciled yet")
-    assert ready.synced_status(seconds=2) == pending
+    ready.call(seconds=2)
+    assert ready.status() == pending
     assert observed() == (2, 1)
     assert_status_shown("Reconciling", pending)
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
     assert observed() == (2, 2)
 
 
@@ -349,16 +373,16 @@ def test_legacy_registry_is_migrated_once_tables_are_unlocked(
     with psycopg.connect(make_conninfo(**parameters)) as backup:
         lock = sql.SQL("LOCK TABLE {}.tenant IN ACCESS SHARE MODE")
         backup.execute(lock.format(sql.Identifier(env.schema)))
-        assert env.synced_status() == (
-            "Ready",
-            (
-                f"{READY[1]}; migrating the registry: PostgreSQL: cannot change its"
-                " tables: another session holds a lock: if this persists, find its transaction in"
-                " pg_locks or pg_prepared_xacts, and end it (55P03)"
-            ),
+        env.call()
+        assert env.status().reason == "Ready"
+        assert env.status().message == (
+            f"{READY[1]}; migrating the registry: PostgreSQL: cannot change its"
+            " tables: another session holds a lock: if this persists, find its transaction in"
+            " pg_locks or pg_prepared_xacts, and end it (55P03)"
         )
     env.effects.clear()
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
     assert env.effects == [(MigrateRegistry(), "ok")]
 
 
@@ -370,10 +394,12 @@ def test_suggested_statements_migrate_registry_owned_by_another_role(
     env.superuser("GRANT ALL ON SCHEMA {} TO {}", env.schema, name)
     env.superuser("GRANT ALL ON ALL TABLES IN SCHEMA {} TO {}", env.schema, name)
     env.make()
-    reason, message = env.synced_status()
+    env.call()
+    reason, message = env.status()
     run_advice(env, message, name)
     assert reason == "Ready"
-    assert env.synced_status() == READY
+    env.call()
+    assert env.status() == READY
 
 
 # The sweep
@@ -434,7 +460,8 @@ def test_sweep_marks_only_rows_of_verifiably_deleted_tenants(
     add_row(ready, "of-another-instance", instance_uid=str(uuid.uuid4()))
     add_row(ready, "deleting", state="deleting")
     set_sweep_age(ready, "1 hour")
-    assert ready.synced_status()[0] == "Ready"
+    ready.call()
+    assert ready.status().reason == "Ready"
     assert states(ready) == {
         "again": "unmanaged",
         "alive": "managed",
@@ -465,7 +492,9 @@ def test_recreated_instance_reports_adopt_command(
         "databases of team-a belong to another PostgreSQLInstance of this name: if this Instance"
         f" replaces it, list the adoption steps with {ADOPT}"
     )
-    assert ready.synced_status() == ("Ready", f"{READY[1]}; {hint}")
+    ready.call()
+    assert ready.status().reason == "Ready"
+    assert ready.status().message == f"{READY[1]}; {hint}"
 
 
 def test_same_name_instance_in_another_cluster_is_not_reported(
@@ -476,7 +505,8 @@ def test_same_name_instance_in_another_cluster_is_not_reported(
     add_row(ready, "in-both", instance_uid=theirs, database_name="of-the-other")
     add_row(ready, "in-both", uid=make_tenant(ready, "in-both"))
     make_tenant(ready, "only-here")
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
 
 
 @pytest.mark.exhaustive
@@ -498,10 +528,12 @@ def test_failed_sweep_write_keeps_instance_ready(
     set_sweep_age(ready, "1 hour")
     refuse = "ALTER TABLE {}.tenant ADD CONSTRAINT refuse CHECK (state <> 'unmanaged')"
     ready.superuser(refuse, ready.schema)
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
     assert states(ready) == {"gone": "managed"}
     ready.superuser("ALTER TABLE {}.tenant DROP CONSTRAINT refuse", ready.schema)
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
     assert states(ready) == {"gone": "unmanaged"}
 
 
@@ -512,10 +544,12 @@ def test_sweep_marks_nothing_while_tenant_lookup_fails(
     add_row(ready, "gone")
     set_sweep_age(ready, "1 hour")
     ready.api.faults.append(Fault(path=question, times=999, status=500))
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
     assert states(ready) == {"gone": "managed"}
     ready.api.faults.clear()
-    assert ready.synced_status() == READY
+    ready.call()
+    assert ready.status() == READY
     assert states(ready) == {"gone": "unmanaged"}
 
 
@@ -552,11 +586,15 @@ def test_instance_is_finalized_after_last_tenant_despite_invalid_spec(
     make_tenant(env, "two")
     make_tenant(env, "other", spec={"instanceRef": "another"})
     env.cluster.delete(INSTANCES, None, "shared")
-    assert env.synced_status() == ("Reconciling", STAYING)
+    env.call()
+    assert env.status().reason == "Reconciling"
+    assert env.status().message == STAYING
     assert_status_shown("The Instance is still in use", ("Reconciling", STAYING))
     remove_tenant(env, "one")
     env.cluster.delete(TENANTS, "team-a", "two")
-    assert env.synced_status() == ("Reconciling", LEAVING)
+    env.call()
+    assert env.status().reason == "Reconciling"
+    assert env.status().message == LEAVING
     remove_tenant(env, "two")
     assert env.call().finalized is True
 

@@ -41,13 +41,16 @@ def instance_warning(env, name="shared"):
 def test_warning_is_set_only_while_misconfigured_and_ready(env):
     assert warning_of(env, env.create_ready_tenant()) == ""
     env.annotate(secret_keys="password: mine")
-    assert "rename password, which is a standard key" in warning_of(env, env.settle())
+    env.settle()
+    assert "rename password, which is a standard key" in warning_of(env, env.tenant())
     assert env.sync() == env.sync()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
-    assert manifests.condition(env.settle(), "Warning") == {}
+    env.settle()
+    assert manifests.condition(env.tenant(), "Warning") == {}
     env.as_superuser("ALTER ROLE {me} LOGIN")
     env.annotate(secret_keys=None)
-    assert warning_of(env, env.settle()) == ""
+    env.settle()
+    assert warning_of(env, env.tenant()) == ""
 
 
 @pytest.mark.variants("exhaustive")
@@ -67,7 +70,8 @@ def test_placeholder_in_another_syntax_is_reported_and_stays_text(env, text, is_
     env.create_ready_login()
     env.annotate("reader", kind=LOGINS, secret_keys=f"dsn: '{text}'")
     env.settle_login()
-    assert ("secret-keys: in dsn," in warning_of(env, env.settle_login())) is is_reported
+    env.settle_login()
+    assert ("secret-keys: in dsn," in warning_of(env, env.login_manifest())) is is_reported
     assert (env.secret_of("reader")["dsn"] == text) is ("$(" not in text)
 
 
@@ -76,7 +80,8 @@ def test_failed_move_to_the_client_endpoint_is_a_warning(env):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         set_policy(env, client_endpoint=f"localhost:{closed.getsockname()[1]}")
-        assert warning_of(env, env.settle()).endswith("the Secret keeps its previous address")
+        env.settle()
+        assert warning_of(env, env.tenant()).endswith("the Secret keeps its previous address")
 
 
 def test_limit_exception_without_a_tenant_is_a_warning(env):
@@ -123,10 +128,12 @@ def test_scheduled_deletion_of_the_credential_is_a_warning(env, tmp_path, scope)
     env.openbao.run("write", where, "delete_version_after=720h")
     try:
         env.put(username=env.name, password=before["password"])
-        assert "will be deleted by delete_version_after" in warning_of(env, env.settle())
+        env.settle()
+        assert "will be deleted by delete_version_after" in warning_of(env, env.tenant())
         (tmp_path / ".vault-token").write_text(env.openbao.root_token)
         Manual(env, tmp_path).follow(*commands("Automatic deletion"))
     finally:
         env.openbao.run("write", f"{MOUNT}/config", "delete_version_after=0s")
-    assert warning_of(env, env.settle()) == ""
+    env.settle()
+    assert warning_of(env, env.tenant()) == ""
     assert env.secret() == before

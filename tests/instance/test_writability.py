@@ -82,31 +82,37 @@ def test_nothing_is_written_to_a_read_only_server_before_the_instance_notices(en
     configure(env, "default_transaction_read_only", "on")
     before = env.snapshot()
     existing = env.name
-    with env.session(env.login()) as application:
+    with env.session(env.owner_credentials()) as application:
         env.edit(extensions=["hstore"])
-        assert READ_ONLY in env.settled_status()[1]
+        env.settle()
+        assert READ_ONLY in env.status().message
         assert env.extensions() == set()
         env.delete()
-        assert READ_ONLY in env.settled_status()[1]
+        env.settle()
+        assert READ_ONLY in env.status().message
         assert env.snapshot() == before
         assert env.secret()["database"] == existing
         assert application.execute("SELECT 1").fetchall() == [(1,)]
     env.name = f"{existing}new"
     env.make_tenant()
-    assert READ_ONLY in env.settled_status()[1]
+    env.settle()
+    assert READ_ONLY in env.status().message
     assert env.resources() == {"PostgreSQLTenant"}
 
     configure(env, "default_transaction_read_only", "off")
     env.sync(existing)
-    assert env.settled_status()[0] == "Ready"
-    assert env.settle(existing) == {}
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle(existing)
+    assert env.is_deleted(existing)
 
 
 @pytest.mark.exhaustive
 def test_owner_read_only_setting_does_not_block_controller(env):
     env.as_owner("ALTER DATABASE {me} SET default_transaction_read_only = on")
     env.edit(extensions=["hstore"])
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.extensions() == {"hstore"}
     env.create_ready_login()
     env.delete_login()
@@ -116,7 +122,8 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     configure(env, "synchronous_standby_names", "standby")
     env.name += "new"
     env.make_tenant()
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "DependencyUnavailable"
     assert message.endswith(NO_STANDBY)
     assert waiting_sessions(env) == 0
@@ -125,7 +132,8 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
 
     configure(env, "synchronous_standby_names", "")
     assert instance_status(env)[0] == "Ready"
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -154,7 +162,9 @@ def test_one_session_waits_for_a_standby_that_does_not_respond(env):
 
         standby.send(signal.SIGCONT)
         until(lambda: instance_status(env)[0] == "Ready")
-        assert {env.settle(name)["status"]["phase"] for name in names} == {"Ready"}
+        for name in names:
+            env.settle(name)
+        assert {env.tenant(name)["status"]["phase"] for name in names} == {"Ready"}
 
 
 @pytest.mark.exhaustive
@@ -162,5 +172,5 @@ def test_full_server_names_the_standby_instead_of_a_role(env):
     configure(env, "synchronous_standby_names", "standby")
     env.restart()
     with ExitStack() as sessions:
-        exhaust_connections(env, env.login(), sessions)
+        exhaust_connections(env, env.owner_credentials(), sessions)
         assert instance_status(env)[1].endswith(f"no free connection (53300); {NO_STANDBY}")

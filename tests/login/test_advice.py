@@ -18,9 +18,11 @@ from tests.support.accounts.login_advice import (
 def test_remediation_makes_login_ready(env: TenantEnvironment, expected: str) -> None:
     cause, remediation = CASES[expected]
     cause(env)
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason != "Ready", message
     assert re.search(re.escape(expected), message), message
     remediation(env)
     env.wait(60)
-    assert env.login_status("reader")[0] == "Ready", env.get(LOGINS, "reader", NAMESPACE)["status"]
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready", env.get(LOGINS, "reader", NAMESPACE)["status"]

@@ -11,9 +11,9 @@ import yaml
 from psycopg.errors import InsufficientPrivilege
 
 from tests.support.accounts.environment import set_policy, try_sql
-from tests.support.accounts.privileges import DENIED
 from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import commands, page_with_heading, section, sql_blocks
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.server.process import until
 
 TITLE = "Set up change data capture"
@@ -42,13 +42,13 @@ def cdc(env):
     set_policy(env, allowed_role_attributes=allowed)
     env.as_superuser(attribute)
     with env.session(env.credentials_of("cdc")) as session:
-        assert try_sql(session, "TABLE outbox") == "yes"
+        assert try_sql(session, "TABLE outbox") == SUCCEEDED
         assert try_sql(session, publication) == DENIED
     env.as_owner(publication)
     account = Account(env, "cdc")
     account.reconcile()
-    assert account.condition("PrivilegesMatch")[0] == "AsSpecified"
-    assert account.condition("Ready")[0] == "Ready"
+    assert account.condition("PrivilegesMatch").reason == "AsSpecified"
+    assert account.condition("Ready").reason == "Ready"
     yield account
     slot(env, "pg_drop_replication_slot(slot_name)")
 
@@ -84,7 +84,8 @@ def test_consumer_receives_changes(env, cdc, tmp_path):
     with consuming(cdc, output := tmp_path / "changes"):
         publish(env, "order placed")
         receive(output, "order placed")
-        assert env.login_status("cdc")[0] == "Ready"
+        env.settle_login("cdc")
+        assert env.status_of("cdc").reason == "Ready"
     with pytest.raises(InsufficientPrivilege, match="superuser"):
         env.as_owner("CREATE PUBLICATION everything FOR ALL TABLES")
 
@@ -95,7 +96,7 @@ def test_consumer_resumes_after_each_rotation(env, cdc, tmp_path):
     for number, suffix in enumerate("aba"):
         with consuming(cdc, output):
             cdc.next_interval() if number else cdc.start()
-            if asked := re.search("have a superuser run (.*REPLICATION)", cdc.condition()[1]):
+            if asked := re.search("have a superuser run (.*REPLICATION)", cdc.condition().message):
                 env.as_superuser(asked[1])
             assert cdc.reconcile().name == f"{cdc.role}_{suffix}"
             publish(env, event := f"during rotation {number}")

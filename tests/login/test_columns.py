@@ -13,6 +13,7 @@ from tests.support.accounts.privileges import (
     IN_SYNC,
     MISSING,
     allowed,
+    assert_ready_with,
     columns,
     dump,
     empty_entry,
@@ -20,7 +21,6 @@ from tests.support.accounts.privileges import (
     match_of,
     restore,
     set_access,
-    sync,
 )
 from tests.support.accounts.rotation import Account
 
@@ -45,7 +45,8 @@ def role(env):
 
 @pytest.mark.matrix
 def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role):
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert usable(env, "TABLE app.users") == [ID, NAME]
     env.effects.clear()
     idle = env.sync_login()
@@ -60,15 +61,19 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
         "ALTER TABLE app.users DROP name, ADD name text",
     ):
         env.as_owner(change)
-        assert (change, sync(env)[:2], usable(env)) == (change, IN_SYNC, [ID, NAME])
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC, change)
+        assert usable(env) == [ID, NAME], change
 
     env.as_owner("ALTER TABLE app.users RENAME name TO old")
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert env.sync_login().recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: column "app"."users"."name"')
     assert allowed(env, ID, "SELECT old FROM app.users") == [ID]
 
-    assert set_access(env, [empty_entry("app")])[:2] == IN_SYNC
+    set_access(env, [empty_entry("app")])
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, ID) == []
 
 
@@ -77,13 +82,15 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
 @pytest.mark.usefixtures("role")
 def test_rotation_restore_and_deletion(env):
     older = dump(env)
-    assert set_access(env, NO_TABLE, columnGrants=[columns("app", "users", "id")])[:2] == IN_SYNC
+    set_access(env, NO_TABLE, columnGrants=[columns("app", "users", "id")])
+    assert_ready_with(env, IN_SYNC)
     reader = Account(env, "reader")
     assert reader.rotate_twice().name == f"{reader.role}_b"
     assert usable(env) == [ID]
     for options in ((), ("--no-acl",)):
         restore(env, older, *options)
-        assert sync(env)[:2] == IN_SYNC
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
         assert usable(env) == [ID]
     env.delete_login()
     assert env.login_resources() == set()
@@ -96,11 +103,14 @@ def test_whole_table_overrides_columns_with_a_warning_and_can_be_narrowed_again(
     def warning():
         return manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Warning").get("message")
 
-    assert set_access(env, [entry("app", "users")], columnGrants=LISTED)[:2] == IN_SYNC
+    set_access(env, [entry("app", "users")], columnGrants=LISTED)
+    assert_ready_with(env, IN_SYNC)
     assert usable(env) == [ID, NAME, SECRET, OTHERS[0]]
     assert 'spec.columnGrants hides no column of table "app"."users"' in warning()
-    assert set_access(env, "ReadWrite")[:2] == IN_SYNC
-    assert set_access(env, NO_TABLE, columnGrants=LISTED)[:2] == IN_SYNC
+    set_access(env, "ReadWrite")
+    assert_ready_with(env, IN_SYNC)
+    set_access(env, NO_TABLE, columnGrants=LISTED)
+    assert_ready_with(env, IN_SYNC)
     assert usable(env) == [ID, NAME]
     assert warning() is None
 
@@ -117,12 +127,14 @@ def test_views_partitioned_tables_absent_objects_and_extension_types(env):
     env.create_ready_login(access="Custom", grants=NO_TABLE, columnGrants=listed)
     reads = ["SELECT a FROM t", "SELECT a FROM v"]
     others = ["SELECT b FROM v", "SELECT count(*) FROM part"]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *reads, *others) == reads
 
     listed += [columns("x", "t", "a"), columns("public", "x", "a"), columns("public", "t", "b")]
     listed += [columns("public", "s", "last_value")]
-    assert set_access(env, NO_TABLE, columnGrants=listed)[:2] == MISSING
+    set_access(env, NO_TABLE, columnGrants=listed)
+    assert_ready_with(env, MISSING)
     assert 'schema "x"; table "public"."x"; column "public"."s"."last_value"' in match_of(env)
     assert '(add the entry {schema: "ext", tables: []})' in match_of(env)
 
@@ -133,7 +145,8 @@ def test_more_listed_columns_than_access_control_lists_are_supported(env):
     env.as_owner(*(f"CREATE TABLE {t} ({' int, '.join(c)} int)" for t, c in tables.items()))
     listed = [columns("public", table, *names) for table, names in tables.items()]
     env.create_ready_login(access="Custom", grants=NO_TABLE, columnGrants=listed)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, "TABLE t24") == ["TABLE t24"]
 
 
@@ -143,11 +156,11 @@ def test_listed_columns_stay_readable_while_a_locked_table_delays_the_narrowing(
     env.as_owner("CREATE SCHEMA app", USERS, "CREATE TABLE app.busy ()")
     env.create_ready_login()
     env.edit_login("reader", access="Custom", grants=NO_TABLE, columnGrants=LISTED)
-    with env.session(env.login()) as migration:
+    with env.session(env.owner_credentials()) as migration:
         migration.execute("BEGIN; LOCK TABLE app.busy")
         env.sync_login()
         assert usable(env) == [ID, NAME]
 
-    reasons = sync(env)[:2]
-    assert reasons == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert usable(env, "TABLE app.busy") == [ID, NAME]

@@ -10,13 +10,22 @@ import pytest
 from hooks.tenant.adopt import adopt
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import DENIED, attempt, dump, follow, reapply, restore, sync
+from tests.support.accounts.privileges import (
+    IN_SYNC,
+    MISSING,
+    assert_ready_with,
+    attempt,
+    dump,
+    follow,
+    match_reason,
+    reapply,
+    restore,
+)
 from tests.support.docs.advice import POINTER
 from tests.support.faults import FaultInjector
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 pytestmark = pytest.mark.matrix
-
-IN_SYNC = ("Ready", "AsSpecified")
 
 
 @pytest.fixture
@@ -29,7 +38,8 @@ def role(env):
 
 def set_access(env, access):
     env.edit_login("reader", access=access)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
 
 def secure_rows(env, role):
@@ -41,7 +51,7 @@ def secure_rows(env, role):
 
 
 def rows_of_owner(env):
-    return len(env.postgres.sql("TABLE t", login=env.login(), database=env.name))
+    return len(env.postgres.sql("TABLE t", login=env.owner_credentials(), database=env.name))
 
 
 def test_login_row_policy_never_applies_to_owner(env, role):
@@ -61,16 +71,20 @@ def test_owner_membership_in_login_is_revoked_or_reported(env, role):
     secure_rows(env, role)
     env.postgres.sql(f"GRANT {role} TO {env.name}", login=env.postgres.admin)
     assert rows_of_owner(env) == 2
-    assert env.settled_status()[0] == "Ready"
-    assert sync(env)[:2] == IN_SYNC
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert rows_of_owner(env) == 1
 
     env.as_superuser(f"CREATE ROLE {{aside}} IN ROLE {role}", "GRANT {aside} TO {me}")
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "ProvisioningFailed"
     assert "row security policies" in message
     follow(env, message)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert rows_of_owner(env) == 1
 
 
@@ -81,8 +95,8 @@ def test_login_credentials_can_terminate_own_sessions(env):
         " WHERE usename = session_user AND pid <> pg_backend_pid()"
     )
     with env.session(env.credentials_of("reader")) as session:
-        assert attempt(env, terminate) == "yes"
-        assert try_sql(session, "SELECT pg_sleep(5)") != "yes"
+        assert attempt(env, terminate) == SUCCEEDED
+        assert try_sql(session, "SELECT pg_sleep(5)") != SUCCEEDED
 
 
 def test_restored_excess_privileges_are_revoked_without_new_grants(env, role):
@@ -91,12 +105,13 @@ def test_restored_excess_privileges_are_revoked_without_new_grants(env, role):
     set_access(env, "ReadOnly")
     restore(env, archive)
     env.as_owner(f"REVOKE SELECT ON pay FROM {role}; GRANT TRUNCATE ON pay TO {role}")
-    assert attempt(env, "DELETE FROM t") == "yes"
-    assert sync(env)[0] == "Ready"
+    assert attempt(env, "DELETE FROM t") == SUCCEEDED
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     env.as_owner("CREATE TABLE later ()")
     for each in ("DELETE FROM t", "DELETE FROM later", "SELECT nextval('t_i_seq')", "TABLE pay"):
         assert attempt(env, each) == DENIED, each
-    assert attempt(env, "TABLE t", "TRUNCATE pay") == "yes"
+    assert attempt(env, "TABLE t", "TRUNCATE pay") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -108,8 +123,9 @@ def test_restore_into_new_database_keeps_owner_revokes(env, role):
     env.as_superuser("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database=env.name)
     adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset({"restored"}))
     env.settle()
-    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
-    assert attempt(env, "TABLE t") == "yes"
+    env.settle_login()
+    assert_ready_with(env, MISSING)
+    assert attempt(env, "TABLE t") == SUCCEEDED
     assert attempt(env, "TABLE pay") == DENIED
 
 
@@ -117,39 +133,47 @@ def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
     env.as_owner(
         "DROP OWNED BY CURRENT_USER", "CREATE SCHEMA app CREATE TABLE a () CREATE TABLE b ()"
     )
-    ready, match, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
+    match = match_reason(env)
     assert ready == "ProvisioningFailed"
     assert match == "MissingPrivileges"
     assert attempt(env, "TABLE app.a") == DENIED
     reapply(env, message)
-    assert sync(env)[:2] == IN_SYNC
-    assert attempt(env, "TABLE app.a") == "yes"
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+    assert attempt(env, "TABLE app.a") == SUCCEEDED
 
     env.as_owner(f"REVOKE SELECT ON app.a FROM {role}")
     env.cluster.replace_status(env.get(LOGINS, "reader", NAMESPACE) | {"status": {}})
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "Ready"
     assert "lacks SELECT on table app.a." in message
     assert attempt(env, "TABLE app.a") == DENIED
 
     env.as_owner(f"REVOKE CONNECT ON DATABASE {{me}} FROM {role}")
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "ProvisioningFailed"
     assert "CONNECT on database" in message
     reapply(env, message)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
 
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_tables_of_another_role_are_reported_with_required_grant(env):
     restore(env, dump(env), "--no-owner", "--no-acl", "--schema=public")
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "ProvisioningFailed"
     assert "kubectl" not in message
     follow(env, message)
-    assert sync(env)[:2] == IN_SYNC
-    assert attempt(env, "TABLE t") == "yes"
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+    assert attempt(env, "TABLE t") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -159,17 +183,20 @@ def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
         f" ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO {role}"
     )
     env.as_owner(grants)
-    ready, match, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
+    match = match_reason(env)
     assert ready == "Ready"
     assert match == "ExcessPrivileges"
-    assert attempt(env, "UPDATE t SET i = 1") == "yes"
+    assert attempt(env, "UPDATE t SET i = 1") == SUCCEEDED
     assert "UPDATE (i) on table public.t" in message
     assert "future tables in schema public" in message
     env.effects.clear()
     assert env.sync_login() == env.sync_login()
     assert env.effects == []
     follow(env, message)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
     set_access(env, "ReadWrite")
     env.as_owner(grants)
@@ -186,7 +213,10 @@ def test_indirect_privileges_are_reported(env, role):
         "CREATE FUNCTION f() RETURNS void SECURITY DEFINER LANGUAGE sql AS ''",
         database=env.name,
     )
-    assert sync(env)[2].partition("ReadOnly: ")[2].partition(". A revoke")[0].split("; ") == [
+    env.settle_login()
+    assert env.status_of("reader").message.partition("ReadOnly: ")[2].partition(". A revoke")[
+        0
+    ].split("; ") == [
         "membership in pg_read_all_stats",
         (
             "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC (in database"
@@ -207,7 +237,8 @@ def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, rol
     env.as_superuser(
         "CREATE EXTENSION dblink", f"ALTER {installed} SECURITY DEFINER", database=env.name
     )
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     env.as_superuser(
         f"GRANT EXECUTE ON {installed} TO {role}",
         "GRANT EXECUTE ON FUNCTION dblink_connect_u(text) TO PUBLIC",
@@ -218,7 +249,8 @@ def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, rol
         "CREATE FUNCTION added() RETURNS void SECURITY DEFINER LANGUAGE sql AS ''",
         "CREATE EXTENSION tcn; ALTER EXTENSION tcn ADD FUNCTION added()",
     )
-    assert sorted(set(re.findall(r"public\.(\w+)\(", sync(env)[2]))) == [
+    env.settle_login()
+    assert sorted(set(re.findall(r"public\.(\w+)\(", env.status_of("reader").message))) == [
         "added",
         "dblink_connect_u",
         "dblink_get_connections",
@@ -230,10 +262,12 @@ def test_execute_of_public_is_ignored_only_as_an_extension_installed_it(env, rol
 @pytest.mark.usefixtures("role")
 def test_later_schema_grant_to_public_is_reported(env):
     env.as_owner("GRANT CREATE ON SCHEMA public TO PUBLIC")
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "ProvisioningFailed"
     follow(env, message)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
 
 @pytest.mark.exhaustive
@@ -241,7 +275,8 @@ def test_privileges_are_corrected_at_connection_limit(env, role):
     with env.session(env.credentials_of("reader")) as session:
         env.as_superuser(f"ALTER ROLE {role} CONNECTION LIMIT 1")
         env.as_owner(f"ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role}; CREATE TABLE n ()")
-        assert sync(env)[:2] == IN_SYNC
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
         assert try_sql(session, "DELETE FROM n") == DENIED
 
 
@@ -249,12 +284,15 @@ def test_privileges_are_corrected_at_connection_limit(env, role):
 def test_superuser_grant_blocks_deletion_until_remediated(env, role):
     grant = f"GRANT SELECT ON ALL TABLES IN SCHEMA public TO {role}"
     env.as_superuser("CREATE EXTENSION pg_stat_statements", grant, database=env.name)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     env.request_deletion()
-    message = sync(env)[2]
+    env.settle_login()
+    message = env.status_of("reader").message
     assert "view public.pg_stat_statements" in message
     follow(env, message)
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
 
 
@@ -263,7 +301,8 @@ def test_tenant_recreated_with_another_database_is_conflict(env):
     env.delete()
     env.settle()
     env.create_ready_tenant(database=f"{env.name}_new")
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     assert ready == "Conflict"
     assert f"now has database '{env.name}_new'" in message
     env.delete_login()

@@ -11,6 +11,7 @@ from hooks.shared import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.faults import Fault, FaultInjector, Killed
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 PROVISIONING = [
     "insert_row",
@@ -69,7 +70,7 @@ def run_lifecycle(env: TenantEnvironment, fault: Fault | None) -> list[str]:
         ends.append(comparable_state(env))
         if writes is PROVISIONING:
             with env.session(env.credentials_of("reader")) as session:
-                assert try_sql(session, "TABLE rows") == "yes"
+                assert try_sql(session, "TABLE rows") == SUCCEEDED
             env.request_deletion()
     return ends
 

@@ -16,6 +16,7 @@ from tests.support.accounts.privileges import (
     MISSING,
     advised_functions,
     allowed,
+    assert_ready_with,
     dump,
     empty_entry,
     entry,
@@ -24,7 +25,6 @@ from tests.support.accounts.privileges import (
     match_of,
     restore,
     set_access,
-    sync,
 )
 from tests.support.accounts.rotation import Account
 from tests.support.docs.examples import examples
@@ -65,13 +65,15 @@ def test_login_of_the_guide(env):
     env.as_owner(f"CREATE FUNCTION later() {BODY}")
     listed = ["SELECT api.place_order()", "SELECT id, name FROM users"]
     others = [OTHER, "SELECT later()", "TABLE users"]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *listed, *others) == listed
 
 
 @pytest.mark.matrix
 def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER, "TABLE orders") == [PLACE]
     before = env.login_rows()
     env.effects.clear()
@@ -89,14 +91,17 @@ def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
     """)
     overloads = [PLACE, "CALL api.place('a', '{}')", "SELECT api.place(1)"]
     assert allowed(env, *overloads, OTHER) == [OTHER]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *overloads, OTHER, "SELECT public.place()") == overloads
 
     env.as_owner("ALTER FUNCTION api.place() RENAME TO old")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, "SELECT api.old()") == []
 
-    assert set_access(env, [empty_entry("api")])[:2] == IN_SYNC
+    set_access(env, [empty_entry("api")])
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *overloads[1:]) == []
 
 
@@ -105,24 +110,29 @@ def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
 @pytest.mark.usefixtures("role")
 def test_rotation_restore_and_deletion(env):
     older = dump(env)
-    assert set_access(env, NO_TABLE, functionGrants=[functions("api", "other")])[:2] == IN_SYNC
+    set_access(env, NO_TABLE, functionGrants=[functions("api", "other")])
+    assert_ready_with(env, IN_SYNC)
     reader = Account(env, "reader")
     assert reader.rotate_twice().name == f"{reader.role}_b"
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == [OTHER]
 
     restore(env, older)
     assert allowed(env, PLACE, OTHER) == [PLACE]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == [OTHER]
 
     env.as_owner("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
     restore(env, older, "--no-acl")
-    assert sync(env)[:2] == EXCESS
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     assert allowed(env, PLACE, OTHER) == [PLACE, OTHER]
     assert "api.other" not in match_of(env)
     follow(env, match_of(env))
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == [OTHER]
 
     env.delete_login()
@@ -135,11 +145,13 @@ def test_absent_function_is_named_and_rechecked_sooner(env):
     env.as_owner("CREATE TABLE f ()")
     listed = [*LISTED, functions("public", "f")]
     env.create_ready_login(access="Custom", grants=[entry("public", "f")], functionGrants=listed)
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert env.sync_login().recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: schema "api"; function "public"."f"')
     env.as_owner(API, f"CREATE FUNCTION f() {BODY}")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE) == [PLACE]
 
 
@@ -155,24 +167,30 @@ def test_manual_grants_are_kept_until_the_first_list_whose_suggestion_has_them_a
     env.as_owner(f"GRANT EXECUTE ON ROUTINE {', '.join(f'api.{n}' for n in names)} TO {role}")
     env.as_superuser(f"GRANT EXECUTE ON ROUTINE theirs TO {role}", database=env.name)
     calls = [f"SELECT api.{name}()" for name in names]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *calls) == calls
     assert "Manual grants of EXECUTE are kept on routine api.m000(), api" in match_of(env)
     for access in ("ReadOnly", grants):
-        assert set_access(env, access)[:2] == IN_SYNC
+        set_access(env, access)
+        assert_ready_with(env, IN_SYNC)
         assert allowed(env, calls[0]) == calls[:1]
 
     env.as_owner("ALTER TABLE orders ALTER i SET DEFAULT api.other()")
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     advised = advised_functions(match_of(env))
     calls = [*calls, "INSERT INTO orders DEFAULT VALUES"]
-    assert set_access(env, grants, functionGrants=advised)[:2] == IN_SYNC
+    set_access(env, grants, functionGrants=advised)
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *calls, PLACE) == calls
     assert "Manual" not in match_of(env)
 
-    assert set_access(env, grants, functionGrants=[functions("api", "other")])[:2] == EXCESS
+    set_access(env, grants, functionGrants=[functions("api", "other")])
+    assert_ready_with(env, EXCESS)
     follow(env, match_of(env))  # the owner cannot revoke the superuser's grant
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *calls) == calls[-1:]
 
 
@@ -182,11 +200,13 @@ def test_no_first_list_is_suggested_that_would_omit_a_manual_grant(env, monkeypa
     env.create_ready_login(access="Custom", grants=[entry("public", "orders", access="ReadWrite")])
     env.as_owner(f"CREATE FUNCTION f() {BODY}; GRANT ALL ON ROUTINE f TO {env.name}_reader")
     monkeypatch.setattr("hooks.login.advice.MAX_GRANTED_FUNCTIONS", 0)
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert advised_functions(match_of(env)) is None
     follow(env, match_of(env))
     both = ["SELECT f()", "INSERT INTO orders DEFAULT VALUES"]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *both) == both
 
 
@@ -195,10 +215,12 @@ def test_empty_list_revokes_manual_grants(env):
     env.as_owner(API)
     env.create_ready_login(access="Custom", grants=[empty_entry("api")])
     env.as_owner(f"GRANT EXECUTE ON ALL ROUTINES IN SCHEMA api TO {env.name}_reader")
-    assert sync(env)[:2] == EXCESS
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     assert allowed(env, PLACE, OTHER) == [PLACE, OTHER]
     assert advised_functions(match_of(env)) == [functions("api", "other", "place")]
-    assert set_access(env, [empty_entry("api")], functionGrants=[])[:2] == IN_SYNC
+    set_access(env, [empty_entry("api")], functionGrants=[])
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == []
 
 
@@ -206,12 +228,15 @@ def test_empty_list_revokes_manual_grants(env):
 @pytest.mark.parametrize("level", ["ReadOnly", "ReadWrite"])
 def test_change_to_a_level_revokes_also_while_a_problem_is_reported(env, role, level):
     env.as_superuser(f"ALTER ROLE {role} CREATEROLE")
-    assert set_access(env, level)[0] == "ProvisioningFailed"
+    set_access(env, level)
+    assert env.status_of("reader").reason == "ProvisioningFailed"
     assert allowed(env, PLACE) == []
     env.as_superuser(f"ALTER ROLE {role} NOCREATEROLE")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     env.as_owner(f"GRANT EXECUTE ON ROUTINE api.other TO {role}")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == [OTHER]
 
 
@@ -224,7 +249,8 @@ def test_list_that_is_removed_after_an_interrupted_sync_leaves_no_grant(env):
         env.edit_login("reader", functionGrants=LISTED)
         with suppress(Killed):
             env.sync("reader", wrap=FaultInjector("killed after", at=number).services, kind=LOGINS)
-        assert set_access(env, grants)[:2] == IN_SYNC
+        set_access(env, grants)
+        assert_ready_with(env, IN_SYNC)
         assert allowed(env, PLACE) == []
         env.delete_login()
 
@@ -236,13 +262,16 @@ def test_no_function_is_granted_before_the_registry_can_record_it(env):
     rename = "ALTER TABLE tenant_registry.login RENAME {} TO {}"
     env.as_superuser(rename.format("had_function_grants", "hidden"))
     try:
-        assert sync(env)[:2] == IN_SYNC
-        message = set_access(env, [empty_entry("api")], functionGrants=LISTED)[2]
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
+        set_access(env, [empty_entry("api")], functionGrants=LISTED)
+        message = env.status_of("reader").message
         assert "has not migrated the registry" in message
         assert allowed(env, PLACE) == []
     finally:
         env.as_superuser(rename.format("hidden", "had_function_grants"))
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE) == [PLACE]
 
 
@@ -253,12 +282,15 @@ def test_function_of_an_extension_is_reported_only_if_the_login_cannot_execute_i
     env.as_owner("CREATE EXTENSION fuzzystrmatch")
     listed = [*LISTED, functions("public", "soundex")]
     call = "SELECT soundex('a')"
-    assert set_access(env, NO_TABLE, functionGrants=listed)[:2] == IN_SYNC
+    set_access(env, NO_TABLE, functionGrants=listed)
+    assert_ready_with(env, IN_SYNC)
     env.as_superuser("REVOKE ALL ON ROUTINE soundex FROM PUBLIC", database=env.name)
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert allowed(env, call) == []
     follow(env, match_of(env))
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, call) == [call]
 
 

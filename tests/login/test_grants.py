@@ -14,16 +14,19 @@ from hooks.login.privileges import ABSENT_RECHECK, NAMED_RECHECK
 from hooks.shared import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.privileges import (
-    DENIED,
+    EXCESS,
+    IN_SYNC,
+    MISSING,
     allowed,
+    assert_ready_with,
     attempt,
     dump,
     empty_entry,
     entry,
     follow,
+    match_reason,
     restore,
     set_access,
-    sync,
 )
 from tests.support.accounts.rotation import Account
 from tests.support.builders import merged
@@ -31,8 +34,8 @@ from tests.support.docs.advice import POINTER
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import ROOT
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
-IN_SYNC = ("Ready", "AsSpecified")
 TABLES = """
     CREATE SCHEMA reporting CREATE TABLE daily (i serial);
     CREATE TABLE outbox (i serial); CREATE TABLE pay (i serial)
@@ -78,7 +81,8 @@ def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
     assert allowed(env, *listed, *others) == listed
     before = env.login_rows()
     env.effects.clear()
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert env.sync_login() == env.sync_login()
     assert env.effects == []
     assert env.login_rows() == before
@@ -87,16 +91,18 @@ def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
 @pytest.mark.exhaustive
 def test_absent_objects_are_named_and_rechecked_sooner(env):
     env.create_ready_login(access="Custom", grants=[*GRANTS, entry("reporting", "daily")])
-    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert message_of(env) == (
         "role 'NAME_reader' is waiting for objects in spec.grants that do not exist:"
         ' schema "reporting"; table "public"."outbox"'
     )
     assert env.sync_login().recheck == ABSENT_RECHECK
-    assert attempt(env, "SELECT") == "yes"
+    assert attempt(env, "SELECT") == SUCCEEDED
     env.as_owner(TABLES)
-    assert sync(env)[:2] == IN_SYNC
-    assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == "yes"
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+    assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == SUCCEEDED
     assert env.sync_login().recheck == NAMED_RECHECK
     env.edit_login("reader", grants=[entry("reporting"), empty_entry("public")])
     assert env.sync_login().recheck > 5 * NAMED_RECHECK
@@ -104,7 +110,8 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
 
 def test_missing_privileges_have_a_condition_that_excess_does_not_hide(env):
     def reported():
-        match = sync(env)[1]
+        env.settle_login()
+        match = match_reason(env)
         found = env.get(LOGINS, "reader", NAMESPACE)
         return match, manifests.condition(found, "PrivilegesMissing").get("status")
 
@@ -125,7 +132,8 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     usage = ["SELECT reporting.f()"]
     whole = [*usage, "DELETE FROM reporting.daily", "CREATE TEMP TABLE mine ()"]
     env.create_ready_login(access="Custom", grants=[omitted])
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert warning_of(env) is None
     assert allowed(env, *whole) == whole
     assert message_of(env) == (
@@ -136,7 +144,8 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
     notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
     env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *whole) == usage
     assert re.search('no table of schema "reporting".* set tables: \\[]', warning_of(env))
     reader = Account(env, "reader")
@@ -144,7 +153,8 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     assert reader.works(reader.annotate(rotate_now="leak"))
     assert not reader.works(leaked)
 
-    assert set_access(env, [empty_entry("reporting", "ReadWrite")])[:2] == IN_SYNC
+    set_access(env, [empty_entry("reporting", "ReadWrite")])
+    assert_ready_with(env, IN_SYNC)
     assert warning_of(env) is None
     assert allowed(env, *whole) == usage
     assert defaults_of(env) == []
@@ -162,7 +172,8 @@ def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(en
         CREATE TABLE nested (pair pair, i serial); CREATE TABLE plain ()
     """)
     env.create_ready_login(access="Custom", grants=[entry("public", "plain", "nested_i_seq")])
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
     def matches():
         with env.session(env.credentials_of("reader")) as session:
@@ -170,11 +181,13 @@ def test_schema_of_an_extension_type_is_reported_with_the_entry_that_fixes_it(en
             return session.execute("SELECT name FROM v WHERE name = 'ann'").fetchall()
 
     grants = [entry("public", "v", "nested")]
-    assert set_access(env, grants)[:2] == ("Ready", "MissingPrivileges")
+    set_access(env, grants)
+    assert_ready_with(env, MISSING)
     assert matches() == []
     advised = [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})", message_of(env))]
     assert advised == [{"schema": "other", "tables": []}, {"schema": "É x", "tables": []}]
-    assert set_access(env, grants + advised)[:2] == IN_SYNC
+    set_access(env, grants + advised)
+    assert_ready_with(env, IN_SYNC)
     assert matches() == [("Ann",)]
 
 
@@ -195,7 +208,8 @@ def test_role_sets_its_search_path_also_with_rotation(env):
 def test_login_is_ready_while_none_of_its_tables_exists(env):
     env.as_owner(TABLES)
     env.create_ready_login(access="Custom", grants=[entry("public", "Outbox")])
-    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert attempt(env, "TABLE outbox") == DENIED
 
 
@@ -210,7 +224,8 @@ def test_manual_grants_and_revokes_are_undone(env, role):
         ALTER DEFAULT PRIVILEGES GRANT ALL ON FUNCTIONS TO {role};
         ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO {role}
     """)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     env.as_owner("CREATE TABLE later (); CREATE TABLE reporting.later ()")
     listed = ["INSERT INTO outbox DEFAULT VALUES", "TABLE reporting.daily", "TABLE reporting.later"]
     others = ["SELECT i FROM pay", "TABLE pay_i_seq", "DELETE FROM reporting.daily", "TABLE later"]
@@ -229,12 +244,14 @@ def test_hidden_table_stays_hidden_after_restore_and_older_dump_is_corrected(env
     env.as_owner(TABLES)
     env.create_ready_login(access="ReadWrite")
     older = dump(env)
-    assert set_access(env, GRANTS)[:2] == IN_SYNC
+    set_access(env, GRANTS)
+    assert_ready_with(env, IN_SYNC)
     restore(env, dump(env))
     assert allowed(env, "TABLE pay", "TABLE outbox") == ["TABLE outbox"]
     for options in ((), ("--no-acl",)):
         restore(env, older, *options)
-        assert sync(env)[:2] == IN_SYNC
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
         assert allowed(env, "TABLE pay", "TABLE outbox") == ["TABLE outbox"]
 
 
@@ -258,9 +275,10 @@ def test_tables_get_only_the_sequences_that_they_need(env):
     grants = [entry("app", access="ReadWrite"), written, entry("public", "shown", "v")]
     env.create_ready_login(access="Custom", grants=grants)
     inserts = [f"INSERT INTO {each} DEFAULT VALUES" for each in ("app.t", "v", "own", "parts")]
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, *inserts, "TABLE part") == inserts
-    assert attempt(env, "INSERT INTO v DEFAULT VALUES", "SELECT lastval()") == "yes"
+    assert attempt(env, "INSERT INTO v DEFAULT VALUES", "SELECT lastval()") == SUCCEEDED
     usable = (
         "SELECT relname || ' ' || string_agg(privilege_type, ' ' ORDER BY privilege_type)"
         " FROM pg_class, aclexplode(relacl) WHERE relkind = 'S'"
@@ -288,7 +306,8 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
         "CREATE TABLE reporting.theirs ()",
         database=env.name,
     )
-    assert sync(env)[:2] == ("Ready", "ExcessPrivileges")
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     assert message_of(env) == (
         "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"  # noqa: S608
         " SELECT on table public.theirs (in database 'NAME'"
@@ -299,9 +318,11 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
         f" {POINTER}, have role 'postgres' run"
         ' GRANT SELECT ON TABLE reporting.theirs TO "NAME_reader")'
     )
-    follow(env, sync(env)[2])
+    env.settle_login()
+    follow(env, env.status_of("reader").message)
     env.as_owner("REVOKE SELECT ON pay FROM PUBLIC")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
 
 @pytest.mark.exhaustive
@@ -312,11 +333,13 @@ def test_revocation_is_urgent_and_grant_waits_while_a_problem_is_reported(env, b
     set_access(env, before)
     env.as_owner("CREATE TABLE fresh ()", f"REVOKE ALL ON fresh FROM {env.name}_reader")
     env.as_superuser(f"ALTER ROLE {env.name}_reader CREATEROLE")
-    assert set_access(env, [entry("public", "fresh")])[0] == "ProvisioningFailed"
+    set_access(env, [entry("public", "fresh")])
+    assert env.status_of("reader").reason == "ProvisioningFailed"
     assert allowed(env, "TABLE pay", "TABLE fresh") == []
     env.as_superuser(f"ALTER ROLE {env.name}_reader NOCREATEROLE")
-    assert set_access(env, before)[:2] == IN_SYNC
-    assert attempt(env, "TABLE pay") == "yes"
+    set_access(env, before)
+    assert_ready_with(env, IN_SYNC)
+    assert attempt(env, "TABLE pay") == SUCCEEDED
 
 
 # Logs what the role can do after each GRANT, REVOKE and ALTER DEFAULT PRIVILEGES.
@@ -354,7 +377,8 @@ def test_change_keeps_the_role_and_never_exceeds_both_specs(env, role):
         (GRANTS, listed),
     ):
         env.as_superuser("DELETE FROM information_schema.seen", database=env.name)
-        assert set_access(env, access)[0] == "Ready"
+        set_access(env, access)
+        assert env.status_of("reader").reason == "Ready"
         seen = set(env.query_column("TABLE information_schema.seen", database=env.name))
         assert expected <= seen <= expected | previous
         previous = expected
@@ -364,7 +388,8 @@ def test_change_keeps_the_role_and_never_exceeds_both_specs(env, role):
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_change_to_a_level_leaves_no_defaults_of_the_list(env):
-    assert set_access(env, "ReadWrite")[:2] == IN_SYNC
+    set_access(env, "ReadWrite")
+    assert_ready_with(env, IN_SYNC)
     assert defaults_of(env) == ["- S", "- n", "- r"]
 
 
@@ -376,21 +401,24 @@ def test_interrupted_change_can_be_reverted(env):
         env.edit_login("reader", access="Custom", grants=GRANTS)
         with suppress(Killed):
             env.sync("reader", wrap=FaultInjector("killed after", at=number).services, kind=LOGINS)
-        assert set_access(env, "ReadWrite")[:2] == IN_SYNC
-        assert attempt(env, "DELETE FROM pay") == "yes"
+        set_access(env, "ReadWrite")
+        assert_ready_with(env, IN_SYNC)
+        assert attempt(env, "DELETE FROM pay") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("role")
 def test_open_migration_delays_only_a_change_of_default_privileges(env):
-    with env.session(env.login()) as migration:
+    with env.session(env.owner_credentials()) as migration:
         migration.execute("BEGIN; CREATE TABLE early ()")
-        assert set_access(env, [*GRANTS, entry("public", "pay")])[:2] == IN_SYNC
+        set_access(env, [*GRANTS, entry("public", "pay")])
+        assert_ready_with(env, IN_SYNC)
         env.edit_login("reader", grants=[entry("public")])
         assert "a transaction that creates tables is open" in env.sync_login().ready["message"]
         migration.execute("COMMIT")
-    assert sync(env)[:2] == IN_SYNC
-    assert attempt(env, "TABLE early") == "yes"
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+    assert attempt(env, "TABLE early") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -399,7 +427,8 @@ def test_names_that_the_database_cannot_hold_are_absent(shared_env):
     env.reset()
     env.make_tenant()
     env.annotate(encoding="LATIN1", locale="C")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     env.as_owner(f'CREATE TABLE "{long}" ()')
     env.create_ready_login(access="Custom", grants=[entry("public", long, "表"), entry("表")])
     assert message_of(env).endswith('do not exist: table "public"."表"; schema "表"')
@@ -411,7 +440,8 @@ def test_manual_revoke_from_a_level_points_to_custom(env):
     env.as_owner(TABLES)
     env.create_ready_login()
     env.as_owner(f"REVOKE ALL ON pay FROM {env.name}_reader")
-    assert sync(env)[:2] == ("Ready", "MissingPrivileges")
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert (
         "lacks SELECT on table public.pay. A manual revoke does not survive a restore or a"
         " recreated table: to limit the role to some schemas or tables, use spec.access Custom."

@@ -9,6 +9,7 @@ import pytest
 
 from hooks_demo.servers.postgres import HBA, Credentials
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION
 
 NOT_ADMITTED, NO_CONNECT = "pg_hba.conf", "permission denied for database"
 
@@ -35,13 +36,16 @@ def test_documented_hba_lines_admit_only_intended_roles(guarded: TenantEnvironme
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, tenants)
     env.make_login()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "ProvisioningFailed", message
-    assert "28000" in message, message
+    assert INVALID_AUTHORIZATION in message, message
     env.set_hba_rules(admin, tenants, login)
     env.wait(60)
-    assert env.login_status("reader")[0] == "Ready"
-    assert env.settled_status()[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     for who in (other_role, env.credentials_of("reader")):
         assert NOT_ADMITTED in refused(env, who, "postgres")
     assert NOT_ADMITTED in refused(env, other_role, env.name)
@@ -56,6 +60,7 @@ def test_catch_all_hba_line_keeps_unmanaged_role_out_of_tenant_database(
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, *env.documented_hba_rules()[1])
     env.create_ready_login()
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert NOT_ADMITTED in refused(env, other_role, "postgres")
     assert NO_CONNECT in refused(env, other_role, env.name)

@@ -7,18 +7,18 @@ import re
 import pytest
 
 from tests.support.accounts.privileges import (
-    DENIED,
     EXCESS,
     IN_SYNC,
     allowed,
+    assert_ready_with,
     attempt,
     entry,
     match_of,
     owner_can_dump,
-    sync,
 )
 from tests.support.accounts.rotation import Account
 from tests.support.docs.pages import sql_blocks
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 pytestmark = pytest.mark.matrix
 
@@ -38,22 +38,27 @@ def count(env):
 def test_each_fix_repairs_the_dump_and_the_deletion(env):
     env.as_owner(CREATE)
     env.create_ready_login()
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
-    assert attempt(env, CREATE) == "yes"
+    assert attempt(env, CREATE) == SUCCEEDED
     assert not owner_can_dump(env)
-    assert sync(env)[:2] == EXCESS
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     _, role, delete = fixes(env)
     assert role == f"{env.name}_reader"
-    assert attempt(env, delete) == "yes"
-    assert sync(env)[:2] == IN_SYNC
+    assert attempt(env, delete) == SUCCEEDED
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert owner_can_dump(env)
     assert count(env) == 3
 
-    assert attempt(env, CREATE) == "yes"
-    assert sync(env)[:2] == EXCESS
+    assert attempt(env, CREATE) == SUCCEEDED
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     env.postgres.sql(fixes(env)[0].encode(), database=env.name)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert owner_can_dump(env)
     assert count(env) == 6
     env.delete_login()
@@ -64,12 +69,12 @@ def test_login_can_read_and_write_but_not_unlink_its_transferred_objects(env):
     env.create_ready_login(access="Custom", grants=[entry("public")])
     Account(env, "reader").start()
     attempt(env, "SELECT lo_from_bytea(7, 'x')")
-    sync(env)
+    env.settle_login()
 
     env.postgres.sql(fixes(env)[0].encode(), database=env.name)
-    reasons = sync(env)[:2]
+    env.settle_login()
 
-    assert reasons == IN_SYNC
+    assert_ready_with(env, IN_SYNC)
     kept = ["SELECT lo_get(7)", "SELECT lo_put(7, 0, 'y')"]
     assert allowed(env, *kept, "SELECT lo_unlink(7)") == kept
 
@@ -84,7 +89,8 @@ def test_upgrade_step_gives_back_only_the_transferred_object(env):
     (statement,) = sql_blocks("From 0.7.0")
     env.as_owner(statement.replace("orders", env.name))
 
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     restored = ["SELECT lo_get(24528)", "SELECT lo_put(24528, 0, 'y')"]
     assert allowed(env, *restored, "SELECT lo_get(7)") == restored
 
@@ -93,10 +99,14 @@ def test_upgrade_step_gives_back_only_the_transferred_object(env):
 def test_objects_of_a_rotation_slot_are_reported(env):
     env.create_ready_login()
     slot = Account(env, "reader").start()
-    assert attempt(env, "SET ROLE NONE", CREATE) == "yes"
-    assert sync(env)[:2] == EXCESS
+    assert attempt(env, "SET ROLE NONE", CREATE) == SUCCEEDED
+    env.settle_login()
+    assert_ready_with(env, EXCESS)
     _, role, delete = fixes(env)
-    assert (role, attempt(env, delete), sync(env)[:2]) == (slot.name, "yes", IN_SYNC)
+    assert role == slot.name
+    assert attempt(env, delete) == SUCCEEDED
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
 
 
 @pytest.mark.exhaustive
@@ -107,6 +117,7 @@ def test_documented_statements_leave_large_objects_to_the_owner(env):
     creators = (CREATE, "SELECT lo_create(0)", "SELECT lo_creat(-1)")
     assert [attempt(env, each) for each in creators] == [DENIED] * 3
     env.as_owner(*creators)
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert owner_can_dump(env)
     assert count(env) == 5

@@ -14,10 +14,9 @@ from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.privileges import follow
 from tests.support.builders import merged
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 pytestmark = [pytest.mark.rotated, pytest.mark.custom]
-
-DENIED = "42501"
 
 
 def test_login_becomes_ready_and_secret_grants_read_access(env: TenantEnvironment) -> None:
@@ -32,7 +31,7 @@ def test_login_becomes_ready_and_secret_grants_read_access(env: TenantEnvironmen
     assert sorted(env.secret_of("reader")) == sorted(env.secret())
     env.as_owner("CREATE TABLE later (a int)")
     with env.session(env.credentials_of("reader")) as reader:
-        assert try_sql(reader, "TABLE early", "TABLE later") == "yes"
+        assert try_sql(reader, "TABLE early", "TABLE later") == SUCCEEDED
         assert try_sql(reader, "INSERT INTO early VALUES (1)") == DENIED
 
 
@@ -56,25 +55,29 @@ def test_unvalidated_instance_edit_does_not_change_status(env: TenantEnvironment
     assert (env.tenant(), env.get(LOGINS, "reader", NAMESPACE)) == before
     env.cluster.replace(merged(env.get(INSTANCES, "shared"), {"spec": checked["spec"]}))
     env.sync_instance()
-    assert env.settle_login() == before[1]
+    env.settle_login()
+    assert env.login_manifest() == before[1]
 
 
 def test_access_change_applies_to_existing_credentials(env: TenantEnvironment) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
     login = env.credentials_of("reader")
-    for access, written in (("ReadWrite", "yes"), ("ReadOnly", DENIED)):
+    for access, written in (("ReadWrite", SUCCEEDED), ("ReadOnly", DENIED)):
         env.edit_login("reader", access=access)
-        assert env.settle_login()["status"]["access"] == env.reported_access(access)
+        env.settle_login()
+        assert env.login_manifest()["status"]["access"] == env.reported_access(access)
         with env.session(login) as session:
             assert try_sql(session, "INSERT INTO rows VALUES (1)") == written
 
 
 def test_login_waits_for_missing_tenant_then_reports_it(env: TenantEnvironment) -> None:
     env.make_login("early", tenantRef="missing")
-    assert env.login_status("early")[0] == "Reconciling"
+    env.settle_login("early")
+    assert env.status_of("early").reason == "Reconciling"
     env.wait(APPLY_SECONDS)
-    reason, message = env.login_status("early")
+    env.settle_login("early")
+    reason, message = env.status_of("early")
     assert reason == "TenantNotReady"
     assert message.startswith(
         "PostgreSQLTenant missing does not exist in this namespace, or is being deleted: create"
@@ -90,7 +93,8 @@ def test_login_keeps_secret_after_tenant_deletion(env: TenantEnvironment) -> Non
     env.delete()
     env.settle()
     assert env.is_deleted()
-    assert env.login_status("reader")[0] == "TenantNotReady"
+    env.settle_login()
+    assert env.status_of("reader").reason == "TenantNotReady"
     assert env.secret_of("reader") == secret
 
 
@@ -107,11 +111,12 @@ def test_login_deletion_removes_role_and_keeps_database(
         if not connected:
             session.close()
         env.delete_login()
-        assert connected is False or try_sql(session, "SELECT 1") != "yes"
+        assert connected is False or try_sql(session, "SELECT 1") != SUCCEEDED
     assert env.login_resources() == set()
     env.as_owner("TABLE rows")
     assert env.snapshot()["row"] == before["row"]
-    assert env.settle()["status"]["phase"] == "Ready"
+    env.settle()
+    assert env.tenant()["status"]["phase"] == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -166,7 +171,7 @@ def test_deleting_one_login_does_not_affect_another(env: TenantEnvironment) -> N
     env.create_ready_login("worker", access="ReadWrite")
     env.delete_login("reader")
     with env.session(env.credentials_of("worker")) as worker:
-        assert try_sql(worker, "INSERT INTO rows VALUES (1)") == "yes"
+        assert try_sql(worker, "INSERT INTO rows VALUES (1)") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -177,9 +182,10 @@ def test_existing_login_can_read_recreated_tenant(env: TenantEnvironment) -> Non
     env.settle()
     env.create_ready_tenant()
     env.as_owner("CREATE TABLE fresh (a int)")
-    assert env.settle_login()["status"]["phase"] == "Ready"
+    env.settle_login()
+    assert env.login_manifest()["status"]["phase"] == "Ready"
     with env.session(login) as reader:
-        assert try_sql(reader, "TABLE fresh") == "yes"
+        assert try_sql(reader, "TABLE fresh") == SUCCEEDED
 
 
 def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironment) -> None:
@@ -191,7 +197,8 @@ def test_objects_owned_by_login_are_reported_and_not_dropped(env: TenantEnvironm
         session.execute("CREATE TABLE app.mine (a int)")
     env.request_deletion()
     env.settle_login()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "ProvisioningFailed"
     assert "the login owns objects in database" in message
     follow(env, message)
@@ -213,7 +220,8 @@ def test_unmanaged_secret_causes_conflict(env: TenantEnvironment) -> None:
     }
     env.cluster.create(secret)
     env.make_login()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert "Secret reader-login exists" in message
     assert env.login_resources() == set()
@@ -225,7 +233,8 @@ def test_existing_role_is_not_taken_over(env: TenantEnvironment, role: str) -> N
         role = f"{env.name}_other"
         env.as_superuser(f'CREATE ROLE "{role}"')
     env.cluster.load(env.make_login() | {"spec": {"tenantRef": env.name, "loginRole": role}})
-    reason, _ = env.login_status("reader")
+    env.settle_login()
+    reason, _ = env.status_of("reader")
     assert reason in ("Conflict", "InvalidSpec")
     assert env.login_resources() == set()
 

@@ -14,6 +14,7 @@ from hooks.login.hooks import LoginHooks
 from hooks.shared import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import try_sql
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.server.process import until
 
 LOCK = "SELECT pg_advisory_lock(hashtextextended(%s, 0))"
@@ -87,7 +88,7 @@ def test_login_that_is_narrowed_while_it_waits_never_gets_its_former_access(env)
     with queued(env, reader(env)) as (call,):
         env.edit_login("reader", access="ReadOnly")
     with env.session(env.credentials_of("reader")) as session:
-        assert try_sql(session, "INSERT INTO orders VALUES (1)") == "42501"
+        assert try_sql(session, "INSERT INTO orders VALUES (1)") == DENIED
     assert [manifests.name(child) for child in call.result().children] == ["reader-login"]
 
 
@@ -161,7 +162,8 @@ def test_lock_that_stays_held_is_not_awaited_for_a_while(env, waits, monkeypatch
         for name in ("a", "b", "c"):
             env.call(env.make_login(name))
     assert waits == [key_of(env)] * count
-    assert env.login_status("a")[0] == "Ready"
+    env.settle_login("a")
+    assert env.status_of("a").reason == "Ready"
 
 
 def test_lock_that_changes_hands_is_awaited_again(env, waits, monkeypatch):
@@ -189,10 +191,10 @@ def test_request_near_its_deadline_responds_as_busy(env):
 
 
 def test_session_of_another_role_that_holds_the_lock_is_ended(env):
-    with env.session(env.login(), "postgres") as owner:
+    with env.session(env.owner_credentials(), "postgres") as owner:
         owner.execute(LOCK, [key_of(env)])
         env.create_ready_login()
-        assert try_sql(owner, "SELECT 1") != "yes"
+        assert try_sql(owner, "SELECT 1") != SUCCEEDED
 
 
 @pytest.mark.usefixtures("waits")

@@ -16,6 +16,7 @@ from tests.support.accounts.privileges import (
     MISSING,
     advised_functions,
     allowed,
+    assert_ready_with,
     columns,
     empty_entry,
     entry,
@@ -23,7 +24,6 @@ from tests.support.accounts.privileges import (
     functions,
     match_of,
     set_access,
-    sync,
 )
 
 OBJECTS = """
@@ -104,7 +104,8 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
     env.create_ready_login(access="Custom", grants=grants)
     for name, (definition, needing) in CASES.items():
         env.as_owner(OBJECTS, definition)
-        status = set_access(env, grants)[:2]
+        set_access(env, grants)
+        assert_ready_with(env, MISSING if needing in statements else IN_SYNC, name)
         works = allowed(env, *statements) == statements
         message = match_of(env)
         with monkeypatch.context() as patch:  # as if the login had many tables
@@ -113,24 +114,23 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
             assert match_of(env) == message
         advised = advised_functions(message)
         if needing not in statements:
-            assert name == name
-            assert status == IN_SYNC
-            assert works is True
-            assert advised is None
+            assert works, name
+            assert advised is None, name
             continue
-        assert name == name
-        assert status == MISSING
-        assert works is False
+        assert not works, name
         assert advised == [functions("lib", "f")]
-        status = set_access(env, grants, functionGrants=advised)[:2]
-        assert (name, status, allowed(env, *statements)) == (name, IN_SYNC, statements)
+        set_access(env, grants, functionGrants=advised)
+        assert_ready_with(env, IN_SYNC, name)
+        assert allowed(env, *statements) == statements, name
 
 
 def test_default_is_reported_to_a_writer_and_not_granted(env):
     env.as_owner(CLOSE_FUNCTIONS, OBJECTS, CASES["a default"][0])
     env.create_ready_login(access="Custom", grants=[entry("app")])
-    assert sync(env)[:2] == IN_SYNC
-    assert set_access(env, [entry("app", access="ReadWrite")])[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+    set_access(env, [entry("app", access="ReadWrite")])
+    assert_ready_with(env, MISSING)
     assert match_of(env).replace(env.name, "NAME") == (
         "role 'NAME_reader' cannot fully use its tables without EXECUTE on routine lib.f(integer)"
         " for a default of table app.t. To list the functions that it needs or was granted, set"
@@ -148,13 +148,16 @@ def test_default_is_reported_to_a_writer_and_not_granted(env):
 def test_level_is_told_the_grant_that_its_tables_and_views_need(env):
     env.as_owner(CLOSE_FUNCTIONS, OBJECTS, CASES["a default"][0])
     env.create_ready_login()
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     env.as_owner("CREATE VIEW v AS SELECT lib.f(1, 1)")
     for access, statement in (("ReadOnly", "TABLE v"), ("ReadWrite", WRITE)):
-        assert set_access(env, access)[:2] == MISSING
+        set_access(env, access)
+        assert_ready_with(env, MISSING)
         assert allowed(env, statement) == []
         follow(env, match_of(env))
-        assert sync(env)[:2] == IN_SYNC
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
         assert allowed(env, statement) == [statement]
 
 
@@ -164,10 +167,12 @@ def test_listed_columns_need_what_a_reader_needs(env, case):
     env.as_owner(CLOSE_FUNCTIONS, OBJECTS, CASES[case][0])
     listed = [columns("app", "t", "a", *(["f"] if case == "a view" else []))]
     env.create_ready_login(access="Custom", grants=[empty_entry("app")], columnGrants=listed)
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert allowed(env, READ) == []
     env.edit_login("reader", functionGrants=advised_functions(match_of(env)))
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, READ) == [READ]
 
 
@@ -187,10 +192,12 @@ def test_definer_in_a_schema_without_usage_is_reported_if_a_listed_relation_call
     for name in names:
         definition, statement = cases[name]
         env.as_owner(OBJECTS, definers, definition)
-        assert (name, set_access(env, grants)[:2]) == (name, EXCESS)
+        set_access(env, grants)
+        assert_ready_with(env, EXCESS, name)
         message = match_of(env)
         assert re.findall(r"DEFINER routine (\S+) through PUBLIC", message) == ["lib.f(integer)"]
         follow(env, message)
         env.as_owner("REVOKE ALL ON ROUTINE lib.f(int, int) FROM PUBLIC")
-        status = set_access(env, grants, functionGrants=advised_functions(message))[:2]
-        assert (name, status, allowed(env, statement)) == (name, IN_SYNC, [statement])
+        set_access(env, grants, functionGrants=advised_functions(message))
+        assert_ready_with(env, IN_SYNC, name)
+        assert allowed(env, statement) == [statement], name

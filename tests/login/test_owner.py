@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.docs.advice import advised, follow, psql
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 SHUT = {
     "NOLOGIN": "ALTER ROLE {me} NOLOGIN",
@@ -27,7 +28,7 @@ def busy(env: TenantEnvironment, request: pytest.FixtureRequest) -> Iterator[Ten
     with ExitStack() as application:
         with suppress(psycopg.OperationalError):
             while True:
-                application.enter_context(env.session(env.login()))
+                application.enter_context(env.session(env.owner_credentials()))
         yield env
 
 
@@ -44,9 +45,11 @@ def test_login_blocked_by_owner_connection_limit_reports_fix(
     busy: TenantEnvironment,
 ) -> None:
     busy.make_login()
-    run_advice(busy, busy.login_status("reader")[1])
+    busy.settle_login()
+    run_advice(busy, busy.status_of("reader").message)
     busy.wait(60)
-    assert busy.login_status("reader")[0] == "Ready"
+    busy.settle_login()
+    assert busy.status_of("reader").reason == "Ready"
     busy.delete_login()
     assert busy.login_resources() == set()
 
@@ -56,12 +59,14 @@ def test_login_blocked_by_owner_connection_limit_reports_fix(
 def test_new_login_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment, how: str) -> None:
     env.as_superuser(SHUT[how])
     env.make_login()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason != "Ready"
     assert f"as role '{env.name}', which owns the database" in message
     run_advice(env, message)
     env.wait(60)
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -72,11 +77,13 @@ def test_deleting_login_reports_fix_when_owner_cannot_log_in(
     env.create_ready_login()
     env.as_superuser(SHUT[how])
     env.request_deletion()
-    _, message = env.login_status("reader")
+    env.settle_login()
+    _, message = env.status_of("reader")
     assert f"as role '{env.name}', which owns the database" in message
     run_advice(env, message)
     env.wait(60)
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
 
 
@@ -86,10 +93,12 @@ def test_access_change_reports_fix_when_owner_cannot_log_in(env: TenantEnvironme
     env.create_ready_login()
     env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 0")
     env.edit_login("reader", access="ReadWrite")
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason != "Ready"
     run_advice(env, message)
     env.wait(60)
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     with env.session(env.credentials_of("reader")) as reader:
-        assert try_sql(reader, "INSERT INTO rows VALUES (1)") == "yes"
+        assert try_sql(reader, "INSERT INTO rows VALUES (1)") == SUCCEEDED

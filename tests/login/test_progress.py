@@ -13,15 +13,18 @@ def test_login_applied_before_tenant_reports_only_progress(shared_env):
     shared_env.wait(APPLY_SECONDS)
     assert shared_env.sync_login().ready["status"] == "Unknown"
     shared_env.settle()
-    assert shared_env.login_status("reader")[0] == "Ready"
+    shared_env.settle_login()
+    assert shared_env.status_of("reader").reason == "Ready"
 
 
 def test_persistently_missing_or_failed_dependency_is_failure(shared_env):
     shared_env.reset()
     shared_env.make_tenant(instanceRef="missing")
-    assert shared_env.settled_status()[0] == "Reconciling"
+    shared_env.settle()
+    assert shared_env.status().reason == "Reconciling"
     shared_env.wait(APPLY_SECONDS)
-    assert shared_env.settled_status()[0] == "InstanceNotReady"
+    shared_env.settle()
+    assert shared_env.status().reason == "InstanceNotReady"
     shared_env.make_tenant("invalid", extensions=["nosuch"])
     shared_env.sync("invalid")
     shared_env.make_login(tenantRef="invalid")
@@ -35,4 +38,5 @@ def test_unevaluated_edit_is_not_ready(env):
     env.edit(extensions=["pg_trgm"])
     assert env.sync().ready["status"] == "Unknown"
     env.sync_instance()
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"

@@ -10,7 +10,12 @@ import random
 import pytest
 
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import DENIED, dump, reapply, restore, sync
+from tests.support.accounts.privileges import (
+    dump,
+    reapply,
+    restore,
+)
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED, UNDEFINED_TABLE
 
 STEPS = 30
 CHANGES = (
@@ -44,8 +49,8 @@ def abilities(owner, login):
     found = {}
     for (table,) in owner.execute(TABLES).fetchall():
         outcomes = {name: try_sql(login, each.format(table)) for name, each in STATEMENTS.items()}
-        assert set(outcomes.values()) <= {"yes", DENIED}
-        found[table] = {name for name, outcome in outcomes.items() if outcome == "yes"}
+        assert set(outcomes.values()) <= {SUCCEEDED, DENIED}
+        found[table] = {name for name, outcome in outcomes.items() if outcome == SUCCEEDED}
     owner.execute(f"DROP TABLE {', '.join(FUTURE)}")
     return found
 
@@ -63,7 +68,8 @@ def random_change(rng, role):
 
 def sync_and_compare(env, owner, login, access, history):
     before = abilities(owner, login)
-    ready, _, message = sync(env)
+    env.settle_login()
+    ready, message = env.status_of("reader")
     after = abilities(owner, login)
     allowed = ALLOWED[access]
     context = (history, after, message)
@@ -87,7 +93,10 @@ def test_status_matches_effective_privileges(env, version):
     role = env.create_ready_login(access=access)["status"]["loginRole"]
     archive = dump(env)
     history = []
-    with env.session(env.login()) as owner, env.session(env.credentials_of("reader")) as login:
+    with (
+        env.session(env.owner_credentials()) as owner,
+        env.session(env.credentials_of("reader")) as login,
+    ):
         for _ in range(STEPS):
             step = rng.choice(["access", "reapply", "dump", "restore", *["sql"] * 6])
             if step == "access":
@@ -102,6 +111,6 @@ def test_status_matches_effective_privileges(env, version):
                 restore(env, archive)
             else:
                 step = random_change(rng, role)
-                assert try_sql(owner, step) in ("yes", "42P01")
+                assert try_sql(owner, step) in (SUCCEEDED, UNDEFINED_TABLE)
             history.append(step)
             message = sync_and_compare(env, owner, login, access, history)

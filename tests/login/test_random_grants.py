@@ -12,15 +12,15 @@ import pytest
 from hooks.core.text import quote
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import (
-    DENIED,
     can_dump,
     dump,
     empty_entry,
     entry,
+    match_reason,
     restore,
     set_access,
-    sync,
 )
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 STEPS = 15
 SCHEMAS = ("public", "app", "App", 'a "b".c')
@@ -79,8 +79,8 @@ def level_of(grants, schema, name=None):
 
 def succeeding(login, statements, subject):
     outcomes = {each: try_sql(login, each.format(subject)) for each in statements}
-    assert set(outcomes.values()) <= {"yes", DENIED}, outcomes
-    return {each for each, outcome in outcomes.items() if outcome == "yes"}
+    assert set(outcomes.values()) <= {SUCCEEDED, DENIED}, outcomes
+    return {each for each, outcome in outcomes.items() if outcome == SUCCEEDED}
 
 
 def compare(owner, login, grants):
@@ -88,7 +88,7 @@ def compare(owner, login, grants):
     schemas = [name for (name,) in owner.execute(OWN_SCHEMAS)]
     future = [qualified(schema, "future") for schema in (*schemas, "future")]
     created = (CREATE.format(table=table) for table in future)
-    assert try_sql(owner, "CREATE SCHEMA future", *created) == "yes"
+    assert try_sql(owner, "CREATE SCHEMA future", *created) == SUCCEEDED
     relations = owner.execute(RELATIONS).fetchall()
     bases = {row[:2]: row[2:] for row in owner.execute(BASES)}
     written = {row[:2] for row in relations if level_of(grants, *row[:2]) == "ReadWrite"}
@@ -105,7 +105,7 @@ def compare(owner, login, grants):
             expected = ON_SEQUENCES[level_of(grants, schema)] | needed
             assert succeeding(login, (LAST, NEXT, SET), oid) == expected, table
     assert not any(succeeding(login, ["CREATE TABLE {}.mine ()"], quote(each)) for each in schemas)
-    assert try_sql(owner, f"DROP TABLE {', '.join(future)}", "DROP SCHEMA future") == "yes"
+    assert try_sql(owner, f"DROP TABLE {', '.join(future)}", "DROP SCHEMA future") == SUCCEEDED
     named = {(each["schema"], name) for each in grants for name in each.get("tables") or [None]}
     return named <= {row[:2] for row in relations} | {(schema, None) for schema in schemas}
 
@@ -145,7 +145,7 @@ def change(rng, owner, role):
             existing=qualified(*existing[:2]),
             role=role,
         )
-        if try_sql(owner, statement) == "yes":
+        if try_sql(owner, statement) == SUCCEEDED:
             return
 
 
@@ -155,18 +155,22 @@ def empty(owner):
         owner.execute(f"DROP SCHEMA IF EXISTS {quote(schema)} CASCADE")
     for schema, name, is_view in owner.execute(RELATIONS).fetchall():
         kind = "VIEW" if is_view else "TABLE"
-        assert try_sql(owner, f"DROP {kind} IF EXISTS {qualified(schema, name)} CASCADE") == "yes"
+        assert (
+            try_sql(owner, f"DROP {kind} IF EXISTS {qualified(schema, name)} CASCADE") == SUCCEEDED
+        )
 
 
 @pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_statements_succeed_on_exactly_what_is_listed(env, version):
     rng = random.Random(version)  # noqa: S311  reproducible
-    with env.session(env.login()) as owner:
+    with env.session(env.owner_credentials()) as owner:
         for schema in SCHEMAS[:3]:
             pairs = zip((CREATE, CREATE_IDENTITY), rng.sample(NAMES, 2), strict=True)
             tables = (create.format(table=qualified(schema, name)) for create, name in pairs)
-            assert try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables) == "yes"
+            assert (
+                try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables) == SUCCEEDED
+            )
         role = env.create_ready_login(access="ReadWrite")["status"]["loginRole"]
         archive = dump(env)
         (sent, grants) = random_grants(rng)
@@ -186,7 +190,9 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
                 elif step == "restore":
                     empty(owner)
                     restore(env, archive, *rng.choice([[], ["--no-acl"]]))
-                ready, match, message = sync(env)
+                env.settle_login()
+                ready, message = env.status_of("reader")
+                match = match_reason(env)
                 expected = "AsSpecified" if compare(owner, login, grants) else "MissingPrivileges"
                 assert ready == "Ready", message
                 assert match == expected, message

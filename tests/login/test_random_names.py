@@ -14,6 +14,7 @@ from tests.support.accounts.privileges import (
     MISSING,
     advised_functions,
     allowed,
+    assert_ready_with,
     columns,
     empty_entry,
     entry,
@@ -21,6 +22,7 @@ from tests.support.accounts.privileges import (
     match_of,
     set_access,
 )
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 PIECES = [
     *"\"'\\;,.()*% \n\t{}aAé\U0001f418\x85\u2028",
@@ -64,7 +66,7 @@ def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
     schemas = random_names(rng, 6)
     names = random_names(rng, 60)
     expected, lists = [], {"functionGrants": [], "columnGrants": []}
-    with env.session(env.login()) as owner:
+    with env.session(env.owner_credentials()) as owner:
         statements = [CLOSE_FUNCTIONS, "CREATE TABLE pay (a int)"]
         for schema in schemas:
             table, *members = rng.sample(names, 13)
@@ -82,13 +84,14 @@ def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
             expected += [(schema, table, each, "SELECT") for each in members[4:]]
         calls = " + ".join(f"{quoted(schema, each)}()" for each in members)
         statements.append(f"ALTER TABLE pay ALTER a SET DEFAULT {calls}")
-        assert try_sql(owner, *statements) == "yes"
+        assert try_sql(owner, *statements) == SUCCEEDED
 
     env.create_ready_login(access="Custom", grants=[empty_entry("public")], **lists)
     assert granted(env) == sorted(expected)
 
     absent = [functions(schemas[0], *(f"x{each}" for each in names))]
-    assert set_access(env, [empty_entry("public")], functionGrants=absent)[:2] == MISSING
+    set_access(env, [empty_entry("public")], functionGrants=absent)
+    assert_ready_with(env, MISSING)
     assert granted(env) == []
     assert_advice_lists(env, functions(schemas[-1], *sorted(members)))
 
@@ -96,8 +99,10 @@ def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
 def assert_advice_lists(env, needed):
     grants = [entry("public", "pay", access="ReadWrite")]
     insert = "INSERT INTO pay DEFAULT VALUES"
-    assert set_access(env, grants)[:2] == MISSING
+    set_access(env, grants)
+    assert_ready_with(env, MISSING)
     advised = advised_functions(match_of(env))
     assert advised == [needed]
-    assert set_access(env, grants, functionGrants=advised)[:2] == IN_SYNC
+    set_access(env, grants, functionGrants=advised)
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, insert) == [insert]

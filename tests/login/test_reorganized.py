@@ -12,6 +12,7 @@ from metalocal.cluster.kinds import ApiKind
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.docs.advice import follow
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.tables import rows
 
 _ADVICE = re.compile(
@@ -35,7 +36,8 @@ PRELOAD = "SET local_preload_libraries = 'nonesuch'"
 
 def ready(env: TenantEnvironment, kind: ApiKind, name: str) -> tuple[str, str]:
     """Reconcile an object, and return the reason and message of Ready."""
-    found = env.settle(name, kind=kind)
+    env.settle(name, kind=kind)
+    found = env.cluster.get(kind, NAMESPACE, name or env.name) or {}
     condition = manifests.condition(found, "Ready")
     return (condition["reason"], condition["message"]) if found else ("Deleted", "")
 
@@ -119,8 +121,8 @@ def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) 
     env.make_login()
     assert resolve(env, LOGINS, "reader") == "Ready"
     with env.session(env.credentials_of("reader")) as session:
-        assert try_sql(session, "TABLE t") == "yes"
-        assert try_sql(session, "DELETE FROM t") == "42501"
+        assert try_sql(session, "TABLE t") == SUCCEEDED
+        assert try_sql(session, "DELETE FROM t") == DENIED
     assert access_of_others(env) <= before
 
 
@@ -133,8 +135,8 @@ def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, ch
     env.edit_login("reader", access="ReadOnly")
     assert resolve(env, LOGINS, "reader") == "Ready"
     with env.session(env.credentials_of("reader")) as session:
-        assert try_sql(session, "TABLE u") == "yes"
-        assert try_sql(session, "DELETE FROM u") == "42501"
+        assert try_sql(session, "TABLE u") == SUCCEEDED
+        assert try_sql(session, "DELETE FROM u") == DENIED
 
 
 @pytest.mark.exhaustive
@@ -162,9 +164,12 @@ def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnviro
     env.make_login()
     env.as_superuser(f"{CLOSE_SCHEMA}; ALTER SCHEMA public OWNER TO postgres", database=env.name)
     assert resolve(env, LOGINS, "reader") == "Ready"
-    with env.session(env.credentials_of("reader")) as reader, env.session(env.login()) as owner:
-        assert try_sql(reader, "TABLE public.t") == "yes"
-        assert try_sql(owner, "TABLE public.t") == "42501"
+    with (
+        env.session(env.credentials_of("reader")) as reader,
+        env.session(env.owner_credentials()) as owner,
+    ):
+        assert try_sql(reader, "TABLE public.t") == SUCCEEDED
+        assert try_sql(owner, "TABLE public.t") == DENIED
 
 
 @pytest.mark.exhaustive

@@ -18,6 +18,7 @@ from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.restore import Restore, run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=18)]
 
@@ -45,12 +46,15 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env.create_ready_login()
     before = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
     restore()
-    accept(env, env.settled_status()[1].replace("NAME", env.name))
-    assert env.settled_status()[0] == "Ready"
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle()
+    accept(env, env.status().message.replace("NAME", env.name))
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     env.as_owner("CREATE TABLE later (a int)")
     with env.session(env.credentials_of("reader")) as reader:
-        assert try_sql(reader, "TABLE rows", "TABLE later") == "yes"
+        assert try_sql(reader, "TABLE rows", "TABLE later") == SUCCEEDED
     after = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
     assert after == before
 
@@ -66,9 +70,10 @@ def test_login_role_missing_after_restore_is_recreated(
     env.as_superuser(f'DROP ROLE "{login.name}"')
     run_adoption(env, "restored")
     env.settle()
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     with env.session(login) as reader:
-        assert try_sql(reader, "SELECT 1") == "yes"
+        assert try_sql(reader, "SELECT 1") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -79,15 +84,18 @@ def test_login_names_adopt_command_after_legacy_tenant_adoption(
     restore()
     run_adoption(env, "restored")
     env.as_superuser("UPDATE tenant_registry.login SET role_oid = 7")
-    assert env.settled_status()[0] == "Ready"
-    _, message = env.login_status("reader")
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    _, message = env.status_of("reader")
     found = env.get(LOGINS, "reader", NAMESPACE)
     preview = f"kubectl hooks adopt pgtenant/{env.name} -n team-a\n"
     assert preview in text(
         LOGIN, found, env.logins.explain(found, env.services()), "database-hooks"
     )
     accept(env, message)
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
 
 
 def test_deleting_login_keeps_secret_until_ownership_is_verified(
@@ -97,12 +105,14 @@ def test_deleting_login_keeps_secret_until_ownership_is_verified(
     credentials = env.credentials_of("reader")
     restore()
     env.request_deletion()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert env.credentials_of("reader") == credentials
     accept(env, message)
     env.settle()
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
 
 
@@ -116,8 +126,10 @@ def test_adopt_unblocks_deletion_of_login_without_tenant(
     env.settle()
     restore()
     env.request_deletion()
-    accept(env, env.login_status("reader")[1])
-    assert env.settle_login() == {}
+    env.settle_login()
+    accept(env, env.status_of("reader").message)
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
 
 
@@ -151,11 +163,12 @@ def test_login_newer_than_backup_is_recreated_with_same_password(
     env.create_ready_login()
     login = env.credentials_of("reader")
     forget(env)
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     if env.is_rotated:  # a new role starts without slots, so it cannot reuse a slot's credential
         login = Account(env, "reader").reconcile()
     with env.session(login) as reader:
-        assert try_sql(reader, "SELECT 1") == "yes"
+        assert try_sql(reader, "SELECT 1") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -173,7 +186,8 @@ def test_login_deletion_reports_conflict_when_tenant_row_is_missing(
     forget(env)
     env.as_superuser("DELETE FROM tenant_registry.tenant")
     env.request_deletion()
-    assert env.login_status("reader")[0] == "Conflict"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Conflict"
 
 
 @pytest.mark.exhaustive
@@ -184,9 +198,12 @@ def test_logins_on_recreated_instance_are_adopted_with_tenant(env: TenantEnviron
     env.make_instance()
     env.request_deletion("worker")
     for name in ("reader", "worker"):
-        reason, message = env.login_status(name)
+        env.settle_login(name)
+        reason, message = env.status_of(name)
         assert reason == "Conflict", message
         assert f"adopt pgtenant/{env.name} -n team-a --apply instance" in message, message
     run_adoption(env, "instance")
-    assert env.login_status("reader")[0] == "Ready"
-    assert env.settle_login("worker") == {}
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
+    env.settle_login("worker")
+    assert env.is_login_deleted("worker")

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.accounts.privileges import follow, sync
+from tests.support.accounts.privileges import (
+    follow,
+)
 
 pytestmark = pytest.mark.matrix
 
 
 def assert_fixed_by_advice(env, cause, database="postgres"):
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     assert cause in env.ready()["message"]
     follow(env, env.ready()["message"], database)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_disallowed_attribute_is_reported_with_fix(env):
@@ -29,10 +33,12 @@ def test_predefined_roles_with_cross_tenant_access_are_disallowed(env):
     for name in env.query_column("SELECT rolname FROM pg_roles WHERE rolname ~ %s", pattern):
         env.as_superuser(f"GRANT {name} TO {{me}}, {env.name}_reader")
         assert_fixed_by_advice(env, f'is a member of "{name}"')
-        ready, _, message = sync(env)
+        env.settle_login()
+        ready, message = env.status_of("reader")
         assert ready == "ProvisioningFailed"
         follow(env, message, "postgres")
-        assert sync(env)[0] == "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready"
 
 
 def test_indirect_membership_from_another_grantor_is_reported(env):

@@ -8,7 +8,11 @@ import pytest
 from hooks_demo.servers.openbao import MOUNT
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import DENIED, attempt, follow, sync
+from tests.support.accounts.privileges import (
+    attempt,
+    follow,
+)
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 PASSWORD = "a-new-password"
 
@@ -20,7 +24,8 @@ def alter_login(change):
 def retain_tenant(env):
     env.edit(deletionPolicy="Retain")
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
 
 
 def change_login_password(env):
@@ -48,9 +53,11 @@ TENANT_PROBLEMS = {
 @pytest.mark.parametrize("problem", TENANT_PROBLEMS)
 def test_tenant_password_change_applies_despite_reported_problem(env, problem):
     TENANT_PROBLEMS[problem](env)
-    reported = env.settled_status()
+    env.settle()
+    reported = env.status()
     env.put(username=env.name, password=PASSWORD)
-    assert env.settled_status() == reported
+    env.settle()
+    assert env.status() == reported
     assert reported[0] != "Ready"
     assert_new_password_works(env)
 
@@ -89,7 +96,8 @@ def test_downgrade_applies_to_open_sessions_despite_reported_problem(env, proble
     with env.session(env.credentials_of("reader")) as session:
         LOGIN_PROBLEMS[problem](env)
         env.edit_login("reader", access="ReadOnly")
-        assert sync(env)[0] != "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason != "Ready"
         assert try_sql(session, "DELETE FROM t") == DENIED
 
 
@@ -100,7 +108,8 @@ def test_access_upgrade_waits_while_problem_is_reported(env):
     retain_tenant(env)
     env.edit_login("reader", access="ReadWrite")
     change_login_password(env)
-    assert sync(env)[0] == "TenantNotReady"
+    env.settle_login()
+    assert env.status_of("reader").reason == "TenantNotReady"
     assert attempt(env, "DELETE FROM t") == DENIED
     assert env.credentials_of("reader").password == PASSWORD
 
@@ -120,14 +129,16 @@ def test_failing_password_change_does_not_block_downgrade(env):
 @pytest.mark.exhaustive
 def test_failing_downgrade_does_not_block_password_change(env):
     env.create_ready_login(access="ReadWrite")
-    with env.session(env.login()) as owner:
+    with env.session(env.owner_credentials()) as owner:
         owner.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [f"{env.name}_reader"])
         env.edit_login("reader", access="ReadOnly")
-        assert sync(env)[0] == "ProvisioningFailed"
+        env.settle_login()
+        assert env.status_of("reader").reason == "ProvisioningFailed"
         change_login_password(env)
-        assert sync(env)[0] == "ProvisioningFailed"
+        env.settle_login()
+        assert env.status_of("reader").reason == "ProvisioningFailed"
     assert env.credentials_of("reader").password == PASSWORD
-    assert attempt(env, "SELECT") == "yes"
+    assert attempt(env, "SELECT") == SUCCEEDED
 
 
 def test_role_with_unrecorded_oid_is_untouched(env):
@@ -138,5 +149,6 @@ def test_role_with_unrecorded_oid_is_untouched(env):
     env.edit_login("reader", access="ReadOnly")
     change_login_password(env)
     env.effects.clear()
-    assert sync(env)[0] == "Conflict"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Conflict"
     assert env.effects == []

@@ -14,11 +14,11 @@ from hooks.plugin.sync_requests import Result
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import major_version, try_sql
 from tests.support.accounts.privileges import (
-    DENIED,
     IN_SYNC,
     MISSING,
     advised_functions,
     allowed,
+    assert_ready_with,
     attempt,
     columns,
     empty_entry,
@@ -26,8 +26,8 @@ from tests.support.accounts.privileges import (
     functions,
     match_of,
     set_access,
-    sync,
 )
+from tests.support.postgres.sqlstates import DENIED, NOT_IN_PREREQUISITE_STATE, SUCCEEDED
 
 INVOKER = "WITH (security_invoker) AS"
 PLAIN = "CREATE VIEW v AS TABLE t"
@@ -133,7 +133,7 @@ WRITES_SINCE_15 = {
     ),
 }
 WRITES = ("INSERT INTO app.v (a) VALUES (1)", "UPDATE app.v SET a = 1", "DELETE FROM app.v")
-NOT_UPDATABLE = "55000"
+NOT_UPDATABLE = NOT_IN_PREREQUISITE_STATE
 
 
 def advised_entries(message):
@@ -149,7 +149,7 @@ def advised_columns(message):
 def is_denied(env, statements):
     with env.session(env.credentials_of("reader")) as session:
         outcomes = {try_sql(session, each) for each in statements}
-    assert outcomes <= {"yes", DENIED, NOT_UPDATABLE}
+    assert outcomes <= {SUCCEEDED, DENIED, NOT_UPDATABLE}
     return DENIED in outcomes
 
 
@@ -177,9 +177,8 @@ def compare_with_queries(env, cases, access, statements):
                 functionGrants=advised_functions(needs),
                 columnGrants=advised_columns(needs),
             )
-            fixed = ("its views" in match_of(env), is_denied(env, statements))
-            assert name == name
-            assert fixed == (False, False)
+            assert "its views" not in match_of(env), name
+            assert not is_denied(env, statements), name
 
 
 @pytest.mark.exhaustive
@@ -205,7 +204,8 @@ def sync_failure(env):
 def test_base_table_is_reported_and_not_granted(env):
     env.as_owner(f'CREATE TABLE "É 1" (); CREATE SCHEMA app CREATE VIEW v {INVOKER} TABLE "É 1"')
     env.create_ready_login(access="Custom", grants=[entry("app")])
-    assert sync(env)[:2] == MISSING
+    env.settle_login()
+    assert_ready_with(env, MISSING)
     assert attempt(env, "TABLE app.v") == DENIED
     assert sync_failure(env).replace(env.name, "NAME") == (
         "MissingPrivileges: role 'NAME_reader' cannot fully use its views without SELECT on table"
@@ -215,9 +215,10 @@ def test_base_table_is_reported_and_not_granted(env):
     env.effects.clear()
     assert env.sync_login() == env.sync_login()
     assert env.effects == []
-    assert set_access(env, [entry("app"), *advised_entries(match_of(env))])[:2] == IN_SYNC
+    set_access(env, [entry("app"), *advised_entries(match_of(env))])
+    assert_ready_with(env, IN_SYNC)
     assert sync_failure(env) is None
-    assert attempt(env, "TABLE app.v") == "yes"
+    assert attempt(env, "TABLE app.v") == SUCCEEDED
 
 
 def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
@@ -230,8 +231,8 @@ def test_advice_for_a_missing_column_keeps_the_others_hidden(env):
     advised = advised_columns(match_of(env))
     assert advised == [columns("public", "t", "b")]
 
-    reasons = set_access(env, grants, columnGrants=listed + advised)[:2]
-    assert reasons == IN_SYNC
+    set_access(env, grants, columnGrants=listed + advised)
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, "TABLE v", "SELECT c FROM t") == ["TABLE v"]
 
 
@@ -244,8 +245,8 @@ def test_table_that_a_listed_function_reads_is_reported(env):
     message = match_of(env)
     assert "its functions without SELECT on table public.t for routine public.f()" in message
 
-    result = set_access(env, grants, functionGrants=listed, columnGrants=advised_columns(message))
-    assert result[:2] == IN_SYNC
+    set_access(env, grants, functionGrants=listed, columnGrants=advised_columns(message))
+    assert_ready_with(env, IN_SYNC)
     assert allowed(env, "SELECT f()", "SELECT b FROM t") == ["SELECT f()"]
 
 
@@ -267,7 +268,8 @@ def test_views_that_cannot_be_followed_are_not_verified_and_delay_no_revocation(
     grants = [entry("public", "t", "v", access="ReadWrite")]
     env.create_ready_login(access="Custom", grants=[*grants, entry("public", "pay")])
     monkeypatch.setattr("hooks.clients.postgres.privileges.needs.MAX_DEPENDENCIES", 5)
-    assert set_access(env, grants)[:2] == ("Ready", "NotVerified")
+    set_access(env, grants)
+    assert_ready_with(env, "NotVerified")
     assert sync_failure(env).endswith("the most that the controller evaluates: list fewer views")
     assert attempt(env, "TABLE pay") == DENIED
 
@@ -283,13 +285,15 @@ def test_cycles_and_shared_views_are_followed_once_without_locking_a_table(env):
         f"CREATE OR REPLACE VIEW v0 {INVOKER} SELECT t.a FROM t, v59",
     )
     env.create_ready_login(access="Custom", grants=[entry("public", access="ReadWrite")])
-    with env.session(env.login()) as migration:
+    with env.session(env.owner_credentials()) as migration:
         migration.execute("BEGIN; LOCK TABLE t")
-        assert sync(env)[:2] == IN_SYNC
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
 
 
 def test_ordinary_views_are_not_followed(env, monkeypatch):
     env.as_owner(f"CREATE TABLE t (a serial); {FUNCTION} AS 'SELECT 1'; {CALLS} FROM t")
     monkeypatch.setattr("hooks.clients.postgres.privileges.needs.MAX_DEPENDENCIES", 0)
     env.create_ready_login(access="Custom", grants=[entry("public", "v")])
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)

@@ -19,6 +19,7 @@ from hooks_demo.sandbox import NAMESPACE, Sandbox
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, ApiKind
 from tests.support.accounts.controller import GROUP, TENANTS
+from tests.support.results import ConditionState
 from tests.support.secret_login import log_in_with_secret
 
 TEAM = "team-a"
@@ -64,9 +65,9 @@ class DemoEnvironment:
     def tenant(self, name: str) -> Manifest:
         return self.get(TENANTS, TEAM, name)
 
-    def ready(self, name: str) -> tuple[str, str]:
+    def ready(self, name: str) -> ConditionState:
         ready = manifests.condition(self.tenant(name), "Ready")
-        return ready["status"], ready["reason"]
+        return ConditionState(ready["status"], ready["reason"])
 
     def secret(self, name: str) -> dict[str, str]:
         status = self.tenant(name)["status"]

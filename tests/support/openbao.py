@@ -15,6 +15,7 @@ import requests
 from hooks.commands.onboard import controller_policy
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.http_server import HttpServer, Request, Response
+from tests.support.results import CommandResult
 
 BASE = "postgres"
 KV1_MOUNT = "old"
@@ -75,9 +76,9 @@ def shell_of(server: OpenBaoServer, home: Path) -> Mapping[str, str]:
     }
 
 
-def run_script(shell: Mapping[str, str], script: str) -> tuple[int, str]:
+def run_script(shell: Mapping[str, str], script: str) -> CommandResult:
     """Run a shell script; return its exit code and output."""
     ended = subprocess.run(
         ["/bin/sh"], input=script, env=shell, text=True, capture_output=True, check=False
     )
-    return ended.returncode, ended.stdout
+    return CommandResult(ended.returncode, ended.stdout)

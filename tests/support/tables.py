@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 import pytest
 
@@ -14,12 +15,20 @@ def rows(names: str | tuple[str, ...], table: Mapping[str, object]) -> pytest.Ma
     return pytest.mark.parametrize(names, list(table.values()), ids=list(table))
 
 
-def outcome(decision: Decision[A]) -> tuple[str, str, object]:
-    """Summarize a decision without its message: the gate, the phase, and the reason or action."""
+class Outcome(NamedTuple):
+    """A row of a decision table; `result` is the reason or the action."""
+
+    gate: str
+    phase: str
+    result: object
+
+
+def outcome(decision: Decision[A]) -> Outcome:
+    """Summarize a decision without its message."""
     match decision.verdict:
         case Act(action=action):
-            return decision.gate, decision.phase, action
+            return Outcome(decision.gate, decision.phase, action)
         case Wait(reason=reason) | Stuck(reason=reason):
-            return decision.gate, decision.phase, reason
+            return Outcome(decision.gate, decision.phase, reason)
         case Met():
-            return decision.gate, decision.phase, "Ready"
+            return Outcome(decision.gate, decision.phase, "Ready")

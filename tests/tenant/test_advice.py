@@ -40,6 +40,13 @@ from tests.support.docs.pages import (
     section,
     sql_blocks,
 )
+from tests.support.postgres.sqlstates import (
+    DENIED,
+    DEPENDENT_OBJECTS_STILL_EXIST,
+    INVALID_AUTHORIZATION,
+    TOO_MANY_CONNECTIONS,
+    UNDEFINED_FILE,
+)
 from tests.support.server.process import until
 
 _STATEMENT = re.compile(
@@ -399,13 +406,13 @@ PROVISIONING_CASES = [
     ),
     Case("needs a superuser", edits(extensions=["dblink"])),
     Case(
-        "42501",
+        DENIED,
         creates(extensions=["dblink"]),
         lambda admin: admin.env.as_superuser("CREATE EXTENSION dblink", database=admin.env.name),
     ),
     Case("may not act as role", change_the_admin, hand_over),
     Case(
-        "58P01",
+        UNDEFINED_FILE,
         lock_everybody_out,
         lambda admin: admin.follow_runbook("A parameter makes every connection fail"),
     ),
@@ -476,13 +483,14 @@ def test_remediation_makes_tenant_ready(
         shown = adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset())
         assert shown.steps or shown.problems
     case.remediation(administrator)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 # The server
 
 
-HBA_ERRORS = {"reject": "28000", "trust": "does not ask for a SCRAM password"}
+HBA_ERRORS = {"reject": INVALID_AUTHORIZATION, "trust": "does not ask for a SCRAM password"}
 
 
 @pytest.mark.exhaustive
@@ -496,7 +504,8 @@ def test_documented_hba_lines_admit_tenant(
         env.set_hba_rules(admin, f"host all all 127.0.0.1/32 {method}")
         assert sync_until_reported(env, expected)
         env.set_hba_rules(admin, *others)
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         env.reset()
         env.create_ready_tenant()
     finally:
@@ -507,7 +516,7 @@ def connect(env: TenantEnvironment, sessions: ExitStack) -> None:
     """Open connections as an application until the server refuses one."""
     with suppress(psycopg.OperationalError):
         while True:
-            sessions.enter_context(env.session(env.login()))
+            sessions.enter_context(env.session(env.owner_credentials()))
 
 
 @pytest.mark.exhaustive
@@ -520,7 +529,7 @@ def test_remediation_for_full_server_restores_controller_access(
         env.postgres.restart()
         with ExitStack() as application:
             connect(env, application)
-            assert sync_until_reported(env, "53300")
+            assert sync_until_reported(env, TOO_MANY_CONNECTIONS)
             env.sync_instance()
             # Another admin Secret would be of no use.
             entry = "docs/reference/reasons.md#dependencyunavailable"
@@ -533,7 +542,8 @@ def test_remediation_for_full_server_restores_controller_access(
         with ExitStack() as application:
             connect(env, application)
             env.sync_instance()
-            assert env.settled_status()[0] == "Ready"
+            env.settle()
+            assert env.status().reason == "Ready"
     finally:
         env.as_superuser("ALTER SYSTEM RESET ALL")
         env.postgres.restart()
@@ -549,7 +559,7 @@ def superuser_session(env: TenantEnvironment) -> psycopg.Connection:
 
 
 def prepare(env: TenantEnvironment) -> None:
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         for statement in ("BEGIN", "CREATE TABLE held ()", "PREPARE TRANSACTION 'held'"):
             session.execute(statement.encode())
 
@@ -647,7 +657,7 @@ DELETION_CASES = [
     ),
     Case("a replication slot in it is being read", read_a_slot, stop_reading),
     Case(
-        "2BP01",
+        DEPENDENT_OBJECTS_STILL_EXIST,
         lambda env: env.as_superuser("CREATE TABLE theirs ()", "ALTER TABLE theirs OWNER TO {me}"),
     ),
     Case(

@@ -90,7 +90,8 @@ def test_request_returns_previous_state_when_lock_is_held(env: TenantEnvironment
     before = env.snapshot()
     with locked(env):
         env.sync()
-    assert env.current_status() == ("Reconciling", "the edited spec is not reconciled yet")
+    assert env.status().reason == "Reconciling"
+    assert env.status().message == "the edited spec is not reconciled yet"
     for _ in ("sync", "finalize"):
         parent = env.tenant()
         with locked(env):
@@ -258,7 +259,8 @@ def test_deletion_resumes_after_drop_database_timeout(env: TenantEnvironment) ->
     with database_ddl_blocked(env):
         env.sync(wrap=near_deadline(env, "drop_database"))
         assert is_ddl_running(env)
-        assert env.current_status() == ("Reconciling", "dropping database 'NAME'")
+        assert env.status().reason == "Reconciling"
+        assert env.status().message == "dropping database 'NAME'"
         status = env.tenant()["status"]
         env.wait(1)
         response = env.sync()

@@ -11,9 +11,9 @@ from tests.support.accounts.controller import NAMESPACE
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.privileges import close_public_schema
 from tests.support.docs.pages import ROOT, commands
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
-DENIED = "42501"
 ODD = '"odd\'s $$ \\ name\nCOMMIT;\n"'
 STEPS = (
     "use_secret /etc/database\nsh dump-for-copy.sh\n",
@@ -81,9 +81,9 @@ def assert_application_works_and_reader_cannot_write(env, reader):
     env.as_owner("CREATE FUNCTION later() RETURNS int LANGUAGE sql AS 'SELECT 1'")
     with env.session(reader) as session:
         calls = ("SELECT purge()", f"CALL {ODD}(1)", "SELECT later()", "SELECT total()")
-        assert [try_sql(session, call) for call in calls] == [DENIED, DENIED, DENIED, "yes"]
+        assert [try_sql(session, call) for call in calls] == [DENIED, DENIED, DENIED, SUCCEEDED]
     assert read(env, reader, "TABLE news") == [(1,), (2,)]
-    notes = read(env, env.login(), "SELECT body, lo_get(file) FROM notes")
+    notes = read(env, env.owner_credentials(), "SELECT body, lo_get(file) FROM notes")
     assert notes == [("COMMIT;", b"attached")]
     env.as_owner("ALTER TABLE notes ADD author text", "SELECT purge()")
 
@@ -108,7 +108,7 @@ def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
     assert run(env, dump + restore) == ""
 
     assert_application_works_and_reader_cannot_write(env, reader)
-    assert len(read(env, env.login(), "TABLE orders")) == 3
+    assert len(read(env, env.owner_credentials(), "TABLE orders")) == 3
     assert read(env, reader, "TABLE orders") == []
     file = env.directory / "pod" / "policies.sql"
     file.write_text(file.read_text().replace(f"{source}_reader", f"{target}_reader"))
@@ -164,4 +164,4 @@ def test_copy_that_fails_late_leaves_the_target_unchanged(env):
 
     assert 'relation "taken" already exists' in errors
     left = "SELECT to_regclass('notes'), count(*) FROM pg_largeobject_metadata"
-    assert read(env, env.login(), left) == [(None, 0)]
+    assert read(env, env.owner_credentials(), left) == [(None, 0)]

@@ -21,7 +21,7 @@ def allow(env, role=""):
 def run(env, *statements):
     """Run statements as the owner, from another database."""
     for statement in statements:
-        env.postgres.sql(statement, login=env.login())
+        env.postgres.sql(statement, login=env.owner_credentials())
 
 
 def databases(env):
@@ -41,25 +41,26 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
     allow(env)
     names = [f"{env.name}_test", f'{env.name}_"; --']
     run(env, *(f"CREATE DATABASE {quote(name)}" for name in names))
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     other = create_role(env, f"{env.name}_other")
     assert env.postgres.sql("SELECT 1", database=names[0], login=other) == [(1,)]
 
     kept = f'"kept-{Account(env).attribute("oid")}-NAME"'
     env.delete()
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "dropping role 'NAME': PostgreSQL: cannot drop the role: it owns databases"
-            """ 'NAME_"; --', 'NAME_test': if they are to stay, have a superuser run CREATE"""
-            f' ROLE {kept} NOLOGIN; ALTER DATABASE "NAME_""; --" OWNER TO {kept}; ALTER DATABASE'
-            f' "NAME_test" OWNER TO {kept}; if not, run DROP DATABASE "NAME_""; --", then'
-            ' DROP DATABASE "NAME_test" (2BP01)'
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "dropping role 'NAME': PostgreSQL: cannot drop the role: it owns databases"
+        """ 'NAME_"; --', 'NAME_test': if they are to stay, have a superuser run CREATE"""
+        f' ROLE {kept} NOLOGIN; ALTER DATABASE "NAME_""; --" OWNER TO {kept}; ALTER DATABASE'
+        f' "NAME_test" OWNER TO {kept}; if not, run DROP DATABASE "NAME_""; --", then'
+        ' DROP DATABASE "NAME_test" (2BP01)'
     )
     assert databases(env) == dict.fromkeys(names, env.name)
     run_advised_drops(env, env.ready()["message"])
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert env.resources() == set()
     assert databases(env) == {}
 
@@ -70,7 +71,8 @@ def test_attribute_is_drift_again_without_the_entry(env):
     allow(env)
     assert Account(env).rotate_twice().name == f"{env.name}_b"
     set_policy(env, allowed_role_attributes=f"{env.name}=BYPASSRLS")
-    assert env.settled_status()[1].endswith('run ALTER ROLE "NAME" NOCREATEDB')
+    env.settle()
+    assert env.status().message.endswith('run ALTER ROLE "NAME" NOCREATEDB')
 
 
 @pytest.mark.exhaustive
@@ -83,19 +85,23 @@ def test_recreated_database_is_a_conflict_that_says_whether_public_can_connect(e
     other = create_role(env, f"{env.name}_other")
     env.annotate(schemas="audit")
     run(env, f"DROP DATABASE {env.name}", *(f"CREATE DATABASE {env.name}{s}" for s in ("", "_t")))
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "Conflict"
     assert has_access(env, other)
     assert env.secret() == secret
     assert "another owner, and PUBLIC can connect to it: if it was restored" in message
 
     run(env, f"REVOKE ALL ON DATABASE {env.name} FROM PUBLIC")
-    assert env.settled_status() == (reason, message.replace(", and PUBLIC can connect to it", ""))
+    env.settle()
+    assert env.status().reason == reason
+    assert env.status().message == message.replace(", and PUBLIC can connect to it", "")
     run(env, f"GRANT ALL ON DATABASE {env.name} TO PUBLIC")
     code, output = adopt(env, "--apply", "restored")
     assert code == 0
     assert f"also owns '{env.name}_t'" in output
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert not has_access(env, other)
     Account(env).sql("CREATE TABLE audit.log ()")
 
@@ -108,9 +114,11 @@ def test_login_regains_its_privileges_in_a_recreated_database(env):
     run(env, f"DROP DATABASE {env.name}", f"CREATE DATABASE {env.name}")
     env.as_owner("CREATE TABLE orders AS SELECT 7")
     env.settle()
-    assert adopt(env, "--apply", "restored")[0] == 0
-    assert env.settled_status()[0] == "Ready"
-    assert env.login_status("reader")[0] == "Ready"
+    assert adopt(env, "--apply", "restored").code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert Account(env, "reader").sql("TABLE orders") == [(7,)]
 
 
@@ -122,11 +130,13 @@ def test_advice_quotes_the_name_that_the_owner_gave_its_database(env):
     renamed = f'{env.name}" OWNER TO postgres; --'
     run(env, f"ALTER DATABASE {env.name} RENAME TO {quote(renamed)}")
     statement = f'ALTER DATABASE {quote(renamed)} RENAME TO "{env.name}"'
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert env.ready()["message"].endswith(f": run {statement}")
-    assert f": run {statement}\n" in adopt(env)[1]
+    assert f": run {statement}\n" in adopt(env).output
     run(env, statement)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -138,9 +148,11 @@ def test_name_that_was_taken_is_a_conflict_for_a_new_tenant(env):
     run(env, f"CREATE DATABASE {taken}")
     env.name = taken
     env.make_tenant(deletionPolicy="Delete")
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert databases(env) == {taken: owner}
 
 
@@ -153,8 +165,9 @@ def test_created_databases_block_an_import_by_name(env):
     assert code == 1
     assert f"also owns '{env.name}_test'" in output
     env.postgres.sql(f"DROP DATABASE {env.name}_test", login=owner)
-    assert adopt(env, *IMPORT)[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    assert adopt(env, *IMPORT).code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -168,8 +181,9 @@ def test_created_databases_block_starting_over_by_name(env):
     assert f"it owns database '{env.name}_test'" in output
     assert databases(env) == {f"{env.name}_test": env.name}
     run_advised_drops(env, output)
-    assert adopt(env, "--apply", "lost")[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    assert adopt(env, "--apply", "lost").code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -179,7 +193,8 @@ def test_created_databases_do_not_block_the_adoption_of_a_restored_server(env, r
     run(env, f"CREATE DATABASE {env.name}_test")
     restore()
     run_adoption(env, "restored")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     run(env, f"DROP DATABASE {env.name}_test", f"CREATE DATABASE {env.name}_test")
 
 
@@ -197,9 +212,12 @@ def test_created_database_blocks_the_deletion_of_a_login_by_name(env, creator):
     else:
         allow(env, f"{env.name}_reader")
         Account(env, "reader").sql(f"CREATE DATABASE {copy}")
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     env.request_deletion()
-    assert repr(copy) in env.login_status("reader")[1]
+    env.settle_login()
+    assert repr(copy) in env.status_of("reader").message
     env.as_superuser(f"DROP DATABASE {copy}")
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()

@@ -33,7 +33,8 @@ def test_secret_works_after_password_change_during_provisioning(
     env.make_tenant(extensions=["pg_trgm"])
     env.sync()
     env.as_superuser("ALTER ROLE {me} PASSWORD 'another'")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert works(env)
 
 

@@ -207,20 +207,19 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
     env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         session.execute("BEGIN")
         session.execute("CREATE TABLE half_done (x int)")
         session.execute("PREPARE TRANSACTION 'half-done'")
     env.delete()
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "dropping database 'NAME': PostgreSQL: cannot drop the database: a transaction is"
-            f" prepared in it: in database 'NAME' {POINTER}, have a superuser run ROLLBACK"
-            " PREPARED for each of its gids in pg_catalog.pg_prepared_xacts (55006)"
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "dropping database 'NAME': PostgreSQL: cannot drop the database: a transaction is"
+        f" prepared in it: in database 'NAME' {POINTER}, have a superuser run ROLLBACK"
+        " PREPARED for each of its gids in pg_catalog.pg_prepared_xacts (55006)"
     )
-    assert_status_shown("What keeps a database", env.current_status())
+    assert_status_shown("What keeps a database", env.status())
     assert env.resources() >= {"role", "credential", "row deleting"}
     env.as_superuser("ROLLBACK PREPARED 'half-done'", database=env.name)
     env.settle()
@@ -233,7 +232,8 @@ def test_nothing_is_deleted_while_credential_has_another_owner(env: TenantEnviro
     before = env.snapshot()
     child = env.child()
     env.delete()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert env.snapshot() == before
     assert env.child() == child
 
@@ -242,7 +242,7 @@ def test_owner_sessions_and_transactions_do_not_block_deletion(
     env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         session.execute("BEGIN")
         session.execute("CREATE TABLE half_done (x int)")
         env.delete()

@@ -71,7 +71,7 @@ def api_server_failing(env: TenantEnvironment) -> Iterator[None]:
 @contextmanager
 def all_connections_in_use(env: TenantEnvironment, of: str) -> Iterator[None]:
     env.as_superuser(f"ALTER {of} {{me}} CONNECTION LIMIT 2")
-    with env.session(env.login()), env.session(env.login()):
+    with env.session(env.owner_credentials()), env.session(env.owner_credentials()):
         yield
     env.as_superuser(f"ALTER {of} {{me}} CONNECTION LIMIT -1")
 
@@ -83,10 +83,12 @@ def test_extension_blocked_by_connection_limit_reports_fix(env: TenantEnvironmen
     with all_connections_in_use(env, of):
         env.edit(extensions=["pg_trgm"])
         command = f'ALTER {of.upper()} "NAME" CONNECTION LIMIT 3'
-        assert env.settled_status()[1].endswith(f"in use: run {command} (53300)")
+        env.settle()
+        assert env.status().message.endswith(f"in use: run {command} (53300)")
         env.as_superuser(command.replace("NAME", env.name))
         env.wait(60)
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         assert env.extensions() == {"pg_trgm"}
 
 
@@ -173,10 +175,12 @@ def test_manual_change_is_reported_and_not_reverted(
 ) -> None:
     resting.as_superuser(change)
     before = resting.snapshot()
-    assert resting.settled_status() == expected
+    resting.settle()
+    assert resting.status() == expected
     assert resting.snapshot() == before
     resting.as_superuser(undo)
-    assert resting.settled_status()[0] == "Ready"
+    resting.settle()
+    assert resting.status().reason == "Ready"
 
 
 @pytest.mark.postgresql(since=16)  # membership options
@@ -185,5 +189,6 @@ def test_revoked_admin_membership_is_restored(resting: TenantEnvironment) -> Non
     member = "SELECT pg_has_role(%s, %s, 'SET')"
     resting.as_superuser(f"REVOKE {{me}} FROM {admin} GRANTED BY {admin}")
     assert resting.query_column(member, admin, resting.name) == [False]
-    assert resting.settled_status()[0] == "Ready"
+    resting.settle()
+    assert resting.status().reason == "Ready"
     assert resting.query_column(member, admin, resting.name) == [True]

@@ -85,7 +85,7 @@ def test_path_keeps_its_characters_in_a_database_of_another_encoding(env):
     env.edit(extensions=["roads", "rivers"])
     env.settle()
 
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         (default,) = session.execute("SHOW search_path").fetchone()
     assert default == f"{path}, roads, rivers"
 
@@ -94,7 +94,7 @@ def test_path_keeps_its_characters_in_a_database_of_another_encoding(env):
 def test_owner_extends_the_databases_path_and_runs_none_of_its_own_code(env):
     path = r'public, pg_catalog, "a\ -c role=é"'
     env.create_ready_tenant()
-    plant_overloads(env.postgres, env.name, env.login())
+    plant_overloads(env.postgres, env.name, env.owner_credentials())
     env.as_owner(f"ALTER DATABASE {{me}} SET search_path = {path}")
     env.annotate(role_settings="search_path: own, public, pg_catalog")
     env.settle()

@@ -49,6 +49,7 @@ from tests.support.builders import (
     instance,
     spec,
 )
+from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION, INVALID_PASSWORD
 from tests.support.tables import outcome, rows
 
 DOWN = Unavailable("PostgreSQL", "timed out")
@@ -127,7 +128,7 @@ GOING = replace(OBSERVED_INSTANCE, deleting=True, usable=False)
         "works": (facts(instance=GOING), ("", "Ready", "Ready")),
         "new": (facts(FRESH, instance=GOING), ("Registered", "Pending", "InstanceNotReady")),
         "drifted": (
-            facts(instance=GOING, probe=Refused("PostgreSQL", "refused", code="28P01")),
+            facts(instance=GOING, probe=Refused("PostgreSQL", "refused", code=INVALID_PASSWORD)),
             ("RoleReady", "CredentialCreated", "InstanceNotReady"),
         ),
         "broken-externally": (
@@ -276,7 +277,7 @@ def test_spec_is_validated_against_registry_row(own: Row, wanted: object, expect
 
 def test_fields_stay_immutable_after_status_loss() -> None:
     seen = facts(spec=spec(database="other"), previous=Previous("", has_data=False, ready={}))
-    assert outcome(evaluate(seen))[2] == "ImmutableField"
+    assert outcome(evaluate(seen)).result == "ImmutableField"
 
 
 def test_names_are_mutable_before_provisioning() -> None:
@@ -285,7 +286,7 @@ def test_names_are_mutable_before_provisioning() -> None:
         spec=spec(database="other"),
         server=Snapshot(PLANNED, (), None, None, "database_admin"),
     )
-    assert outcome(evaluate(seen))[2] == RewriteRow(replace(INTENT, database="other"))
+    assert outcome(evaluate(seen)).result == RewriteRow(replace(INTENT, database="other"))
 
 
 def test_unmanaged_row_of_deleted_tenant_is_not_revived() -> None:
@@ -352,7 +353,7 @@ def test_ready_tenant_stays_ready_while_openbao_is_unreadable() -> None:
 def test_unreadable_openbao_is_reported_without_working_credentials(
     changes: dict[str, Any],
 ) -> None:
-    assert outcome(evaluate(facts(credential=KV_DOWN, **changes)))[2] == "DependencyUnavailable"
+    assert outcome(evaluate(facts(credential=KV_DOWN, **changes))).result == "DependencyUnavailable"
 
 
 def test_missing_mount_is_not_treated_as_transient() -> None:
@@ -391,13 +392,13 @@ def test_missing_mount_is_not_treated_as_transient() -> None:
         "password-changed-by-hand": (
             ROW,
             ROLE,
-            Refused("PostgreSQL", "the login was refused", code="28P01"),
+            Refused("PostgreSQL", "the login was refused", code=INVALID_PASSWORD),
             SetPassword("orders"),
         ),
         "kept-out-by-pg-hba-conf": (
             ROW,
             ROLE,
-            Refused("PostgreSQL", "the login was refused", code="28000"),
+            Refused("PostgreSQL", "the login was refused", code=INVALID_AUTHORIZATION),
             "ProvisioningFailed",
         ),
     },
@@ -522,7 +523,7 @@ def test_database_is_recorded_as_opened_when_owner_can_log_in() -> None:
     seen = facts(
         spec=spec(extensions=["pg_trgm"]), server=server(row=CLOSED), available=(BY_ADMIN,)
     )
-    assert outcome(evaluate(seen))[2] == RecordOpened("tenant-1", "orders")
+    assert outcome(evaluate(seen)).result == RecordOpened("tenant-1", "orders")
 
 
 def test_absent_unlisted_extension_is_removed_from_registry() -> None:
@@ -532,9 +533,9 @@ def test_absent_unlisted_extension_is_removed_from_registry() -> None:
 
 
 def test_password_is_set_before_extensions_are_checked() -> None:
-    refused = Refused("PostgreSQL", "the password is wrong", code="28P01")
+    refused = Refused("PostgreSQL", "the password is wrong", code=INVALID_PASSWORD)
     seen = facts(server=server(row=row(extensions=frozenset({"adminpack"}))), probe=refused)
-    assert outcome(evaluate(seen))[2] == SetPassword("orders")
+    assert outcome(evaluate(seen)).result == SetPassword("orders")
 
 
 def test_extension_dropped_by_owner_is_reinstalled() -> None:
@@ -544,7 +545,7 @@ def test_extension_dropped_by_owner_is_reinstalled() -> None:
         probe=inside(),
         available=(PG_TRGM,),
     )
-    assert outcome(evaluate(seen))[2] == CreateExtension("orders", ("pg_trgm",))
+    assert outcome(evaluate(seen)).result == CreateExtension("orders", ("pg_trgm",))
 
 
 @rows(
@@ -660,7 +661,7 @@ def test_projection_has_one_minute_grace_period(
     seen = facts(
         external_secret=observed, secret=None, previous=Previous("", has_data=False, ready=before)
     )
-    assert outcome(evaluate(seen))[2] == expected
+    assert outcome(evaluate(seen)).result == expected
 
 
 @rows(

@@ -59,24 +59,25 @@ def test_owner_settings_do_not_affect_extension_install(superuser_env: TenantEnv
     steer = [f"ALTER {what} {{me}} SET {one}" for one in SETTINGS for what in ("ROLE", "DATABASE")]
     superuser_env.as_owner("; ".join(steer))
     superuser_env.edit(extensions=["earthdistance", "pg_trgm"])
-    assert superuser_env.settled_status()[0] == "Ready"
+    superuser_env.settle()
+    assert superuser_env.status().reason == "Ready"
     assert superuser_env.extensions() == {"cube", "earthdistance", "pg_trgm"}
 
 
 def test_setting_that_locks_out_owner_is_reported(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.as_owner("ALTER DATABASE {me} SET local_preload_libraries = 'nonesuch'")
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "database 'NAME': PostgreSQL: cannot log in: a library that every session preloads"
-            ' cannot be loaded: as the admin role, run ALTER DATABASE "NAME" RESET'
-            ' local_preload_libraries; ALTER ROLE "NAME" RESET local_preload_libraries; ALTER ROLE'
-            ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries (58P01)'
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "database 'NAME': PostgreSQL: cannot log in: a library that every session preloads"
+        ' cannot be loaded: as the admin role, run ALTER DATABASE "NAME" RESET'
+        ' local_preload_libraries; ALTER ROLE "NAME" RESET local_preload_libraries; ALTER ROLE'
+        ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries (58P01)'
     )
     env.as_superuser("ALTER DATABASE {me} RESET ALL")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 # Code that the owner defines
@@ -134,7 +135,8 @@ def test_admin_never_runs_owner_code(superuser_env: TenantEnvironment) -> None:
     }  # the traps do work
     superuser_env.as_superuser("DELETE FROM public.caught", database=superuser_env.name)
     superuser_env.edit(extensions=["hstore", "pg_trgm", *by_admin])
-    assert superuser_env.settled_status()[0] == "Ready"
+    superuser_env.settle()
+    assert superuser_env.status().reason == "Ready"
     assert superuser_env.extensions() == {"hstore", "pg_trgm", "cube", *by_admin}
     assert superuser_env.query_column(caught, database=superuser_env.name) == []
 
@@ -143,35 +145,35 @@ def test_object_conflicting_with_extension_is_reported(env: TenantEnvironment) -
     env.create_ready_tenant()
     env.as_owner("CREATE TYPE public.gtrgm AS ENUM ('x')")
     env.edit(extensions=["pg_trgm"])
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
-            " its objects already exists in the database: rename or drop the object that the"
-            " server's log names; or, to use another schema, as role 'NAME', run CREATE SCHEMA IF"
-            ' NOT EXISTS extensions; CREATE EXTENSION "pg_trgm" SCHEMA extensions CASCADE in'
-            " 'NAME' (42710)"
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
+        " its objects already exists in the database: rename or drop the object that the"
+        " server's log names; or, to use another schema, as role 'NAME', run CREATE SCHEMA IF"
+        ' NOT EXISTS extensions; CREATE EXTENSION "pg_trgm" SCHEMA extensions CASCADE in'
+        " 'NAME' (42710)"
     )
     env.as_owner("DROP TYPE public.gtrgm")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_untrusted_extension_waits_for_superuser_install(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     env.edit(extensions=["dblink"])
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "extension dblink needs a superuser, and the controller does not act as one in a"
-            " database that its owner can log in to: remove it from spec.extensions, or if you"
-            f" accept that {EXTENSION_RISK}, then in database 'NAME' {POINTER}, have a superuser"
-            ' run CREATE EXTENSION "dblink" SCHEMA public CASCADE, with another schema if public'
-            " was dropped"
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "extension dblink needs a superuser, and the controller does not act as one in a"
+        " database that its owner can log in to: remove it from spec.extensions, or if you"
+        f" accept that {EXTENSION_RISK}, then in database 'NAME' {POINTER}, have a superuser"
+        ' run CREATE EXTENSION "dblink" SCHEMA public CASCADE, with another schema if public'
+        " was dropped"
     )
     env.as_superuser("CREATE EXTENSION dblink", database=env.name)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 # Locks that the owner holds
@@ -182,27 +184,26 @@ LOCK = "SELECT pg_advisory_lock(hashtextextended(%s, 0))"
 @pytest.mark.exhaustive
 def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         session.execute("BEGIN")
         session.execute("CREATE EXTENSION hstore")
         env.edit(extensions=["hstore"])
         env.sync()
-        assert env.current_status() == (
-            "ProvisioningFailed",
-            (
-                "installing extension hstore: PostgreSQL: cannot install extension hstore: another"
-                " session holds a lock: if this persists, find its transaction in pg_locks or"
-                " pg_prepared_xacts, and end it (55P03)"
-            ),
+        assert env.status().reason == "ProvisioningFailed"
+        assert env.status().message == (
+            "installing extension hstore: PostgreSQL: cannot install extension hstore: another"
+            " session holds a lock: if this persists, find its transaction in pg_locks or"
+            " pg_prepared_xacts, and end it (55P03)"
         )
         session.execute("ROLLBACK")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_owner_session_holding_controller_lock_is_terminated(env: TenantEnvironment) -> None:
     uid = manifests.uid(env.create_ready_tenant())
     for change in (lambda: env.edit(extensions=["hstore"]), env.delete):
-        with env.session(env.login(), "postgres") as session:
+        with env.session(env.owner_credentials(), "postgres") as session:
             session.execute(LOCK, [uid])
             change()
             env.settle()
@@ -225,13 +226,13 @@ def test_password_changed_by_owner_is_reset(
     env: TenantEnvironment, chosen: Callable[[Credentials], str]
 ) -> None:
     env.create_ready_tenant()
-    login = env.login()
+    login = env.owner_credentials()
     env.as_owner(f"ALTER ROLE {{me}} PASSWORD {chosen(login)}")
     with pytest.raises(psycopg.OperationalError), env.session(login):
         pass
     env.sync()
     assert env.reason() == "Ready"
-    assert env.login() == login
+    assert env.owner_credentials() == login
     with env.session(login):
         assert login.password not in env.postgres.log_text()
 
@@ -253,5 +254,6 @@ def test_database_grant_to_public_is_revoked(env: TenantEnvironment) -> None:
     public = "SELECT has_database_privilege('public', %s, 'CONNECT')"
     env.as_owner("GRANT ALL ON DATABASE {me} TO PUBLIC")
     assert env.query_column(public, env.name) == [True]
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.query_column(public, env.name) == [False]

@@ -10,7 +10,8 @@ READY = ("Ready", "the credentials in the Secret can log in to the database")
 def create(env, **options):
     env.make_tenant()
     env.annotate(**options)
-    return env.settled_status()
+    env.settle()
+    return env.status()
 
 
 def database(env):
@@ -34,7 +35,8 @@ def test_locale_is_set_at_creation_and_later_mismatch_is_reported(env, options, 
     [created] = database(env)
     assert created[:3] == expected
     env.annotate(encoding="WIN1252", icu_locale="'")
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "Ready"
     assert database(env) == [created]
     assert f"ENCODING '{expected[0]}' instead of 'WIN1252'" in message
@@ -55,7 +57,8 @@ def test_icu_locale_determines_sort_order(env, tag):
     query = "SELECT unnest(ARRAY['Z', 'ä10', 'ä9']) ORDER BY 1"
     assert env.query_column(query, database=env.name) == ["ä9", "ä10", "Z"]
     env.annotate(icu_locale=None, locale="C")
-    assert "LOCALE_PROVIDER 'icu' instead of 'libc'" in env.settled_status()[1]
+    env.settle()
+    assert "LOCALE_PROVIDER 'icu' instead of 'libc'" in env.status().message
 
 
 @pytest.mark.parametrize(
@@ -79,10 +82,12 @@ def test_locale_rejected_by_server_can_be_corrected(env):
         ({"locale": "C.UTF-8", "encoding": "LATIN1"}, "does not fit the encoding"),
     ):
         env.annotate(**options)
-        assert cause in env.settled_status()[1]
+        env.settle()
+        assert cause in env.status().message
         assert database(env) == []
     env.annotate(locale="C")
-    assert env.settled_status() == READY
+    env.settle()
+    assert env.status() == READY
 
 
 def test_comment_is_set_only_on_new_database(env):
@@ -90,5 +95,6 @@ def test_comment_is_set_only_on_new_database(env):
     query = "SELECT shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = %s"
     assert env.query_column(query, env.name) == ["made by database-hooks"]
     env.as_owner("COMMENT ON DATABASE {me} IS 'ours'", "GRANT CONNECT ON DATABASE {me} TO PUBLIC")
-    assert env.settled_status() == READY
+    env.settle()
+    assert env.status() == READY
     assert env.query_column(query, env.name) == ["ours"]

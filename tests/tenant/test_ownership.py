@@ -87,7 +87,8 @@ def test_concurrently_created_role_or_database_is_untouched(
 
     env.sync(wrap=FaultInjector(before=be_first).services)
     theirs = env.snapshot()[kind]
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     env.delete()
     env.settle()
     assert env.snapshot()[kind] == theirs
@@ -105,7 +106,8 @@ def test_deleting_conflicting_tenant_keeps_owners_database(
     env.delete(second)
     env.settle(second)
     assert env.snapshot() == before
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 # Another server, or another Instance
@@ -145,7 +147,8 @@ def test_endpoint_with_empty_registry_reports_conflict_and_creates_nothing(
     assert env.reason() == "Conflict"
     assert rows == []
     move(env, "shared", "postgres")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.snapshot() == before
     assert env.child() == child
 
@@ -160,11 +163,11 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, e
                 move(env, "shared", empty)
 
     env.create_ready_tenant()
-    env.as_superuser(f"ALTER ROLE {env.login().name} PASSWORD 'another'")
+    env.as_superuser(f"ALTER ROLE {env.owner_credentials().name} PASSWORD 'another'")
     before = env.snapshot()
     with before_each_response(env.api, move_at_the_second_look):
         env.sync()
-    status = env.current_status()
+    status = env.status()
     snapshot = env.snapshot()
     move(env, "shared", "postgres")
     assert status == (
@@ -191,7 +194,8 @@ def test_instance_ref_change_is_rejected_after_status_loss(
         env.sync()
     assert env.reason() == "ImmutableField"
     env.force_spec(instanceRef="shared")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.snapshot() == before
     assert env.child() == child
 
@@ -203,9 +207,10 @@ def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> 
     env.remove_instance()
     env.make_instance()
     env.settle()
-    assert_status_shown("The Instance was recreated", env.current_status())
+    assert_status_shown("The Instance was recreated", env.status())
     for _ in ("sync", "finalize"):
-        assert env.settled_status()[0] == "Conflict"
+        env.settle()
+        assert env.status().reason == "Conflict"
         assert env.snapshot() == before
         assert env.child() == child
         env.delete()
@@ -231,10 +236,12 @@ def test_dropped_database_is_not_recreated(env: TenantEnvironment) -> None:
     env.as_owner("DROP DATABASE {me}", database="postgres")
     env.lose_status()
     for _ in range(2):
-        assert env.settled_status() == ("Conflict", DROPPED)
+        env.settle()
+        assert env.status().reason == "Conflict"
+        assert env.status().message == DROPPED
         env.wait(3600)
     assert env.snapshot()["database"] == []
-    assert_status_shown("The database was dropped or replaced", env.current_status())
+    assert_status_shown("The database was dropped or replaced", env.status())
 
 
 def test_manually_recreated_database_is_conflict_and_not_dropped(
@@ -243,10 +250,13 @@ def test_manually_recreated_database_is_conflict_and_not_dropped(
     env.create_ready_tenant()
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me} OWNER {me}")
     theirs = env.snapshot()["database"]
-    assert env.settled_status() == ("Conflict", NOT_OURS)
-    assert_status_shown("The database was dropped or replaced", env.current_status(), 1)
+    env.settle()
+    assert env.status().reason == "Conflict"
+    assert env.status().message == NOT_OURS
+    assert_status_shown("The database was dropped or replaced", env.status(), 1)
     env.delete()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert env.snapshot()["database"] == theirs
     env.as_superuser("DROP DATABASE {me}")
     env.settle()

@@ -169,7 +169,10 @@ def test_secret_stays_valid_under_random_events_during_rotation(
     for what, how in steps:
         getattr(life, what)(how)
         secret = shared_env.secret()
-        for login in (Credentials(secret["username"], secret["password"]), shared_env.login()):
+        for login in (
+            Credentials(secret["username"], secret["password"]),
+            shared_env.owner_credentials(),
+        ):
             found = shared_env.postgres.sql(
                 "SELECT current_user", database=shared_env.name, login=login
             )

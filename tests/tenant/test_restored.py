@@ -81,8 +81,8 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
         env.settle("reader", kind=LOGINS)
         upgrade(env)
         assert adopted(env, "b", "c") == {"Ready"}
-        reader = env.settle("reader", kind=LOGINS)
-        assert manifests.condition(reader, "Ready")["reason"] == "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready"
         # Roles are restored in name order: a gets the OID of b, and an unmanaged role that of c.
         env.make_tenant("a")
         env.settle("a")

@@ -38,7 +38,8 @@ def declare(env, schemas, **spec):
 
 
 def warning(env):
-    return manifests.condition(env.settle(), "Warning").get("message", "")
+    env.settle()
+    return manifests.condition(env.tenant(), "Warning").get("message", "")
 
 
 def actions(env):
@@ -112,7 +113,8 @@ def test_no_secret_is_published_before_the_schemas_exist(env, fault):
         env.sync(wrap=injector.services)
     assert injector.writes[-1] == "create_schemas"
     assert ("ExternalSecret" in env.resources()) == (fault == "done twice")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert owners(env) == {"keycloak": env.name}
 
 
@@ -125,23 +127,27 @@ def test_first_secret_waits_for_a_free_connection_but_a_ready_tenant_does_not(en
         def use_all_connections(write="create_schemas"):
             if write == "create_schemas":
                 for _ in range(2):
-                    sessions.enter_context(env.session(env.login()))
+                    sessions.enter_context(env.session(env.owner_credentials()))
 
         env.sync(wrap=FaultInjector(before=use_all_connections).services)
-        assert "all connections that the role may have are in use" in env.settled_status()[1]
+        env.settle()
+        assert "all connections that the role may have are in use" in env.status().message
         assert "ExternalSecret" not in env.resources()
         sessions.close()
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         assert owners(env) == {"keycloak": env.name}
         use_all_connections()
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
 
 
 @pytest.mark.parametrize("annotation", [{"schemas": "a b"}, {"schema": "a"}])
 def test_database_is_not_created_while_the_list_is_invalid(env, annotation):
     env.make_tenant()
     env.annotate(**annotation)
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "InvalidSpec"
     assert env.resources() == {"PostgreSQLTenant"}
     assert message.startswith("a new Tenant is not provisioned while an annotation is invalid")
@@ -182,11 +188,13 @@ def test_revoked_create_privilege_is_reported_and_the_secret_is_maintained(env):
     env.as_owner("REVOKE CREATE ON DATABASE {me} FROM {me}")
     env.annotate(schemas="keycloak")
     env.put(username=env.name, password="another password")
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "ProvisioningFailed"
     assert env.secret()["password"] == "another password"
     env.as_owner(message.partition(", run ")[2].removesuffix(" (42501)").replace('"NAME"', "{me}"))
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert owners(env) == {"keycloak": env.name}
 
 
@@ -205,7 +213,8 @@ def test_original_role_owns_the_schemas_and_logins_can_use_them(env):
     assert Account(env, "reader").sql("TABLE keycloak.realm") == [(7,)]
     env.delete_login()
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert env.resources() == set()
     assert owner.roles() == []
 
@@ -215,9 +224,10 @@ def test_schemas_are_created_only_after_an_import(env):
     owner = create_unmanaged(env)
     env.postgres.sql("CREATE SCHEMA existing", database=env.name, login=owner)
     env.annotate(schemas="existing, added")
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert owners(env) == {"existing": env.name}
-    assert adopt(env, *IMPORT)[0] == 0
+    assert adopt(env, *IMPORT).code == 0
     assert len(env.sync().children) == 1
     assert owners(env) == {"existing": env.name, "added": env.name}
 
@@ -228,7 +238,8 @@ def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env
     env.settle()
     env.as_owner("DROP SCHEMA dropped")
     restore()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert owners(env) == {"kept": env.name}
     run_adoption(env, "restored")
     expected = {"kept": env.name, "dropped": env.name}
@@ -245,7 +256,7 @@ def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env
 @pytest.mark.exhaustive
 def test_dump_is_restored_in_one_transaction_before_the_annotation_is_added(env, tmp_path):
     def client(program, *arguments):
-        login = env.login()
+        login = env.owner_credentials()
         where = f"host=127.0.0.1 port={env.postgres.port} user={login.name} dbname={env.name}"
         command = [env.postgres.programs / program, f"--dbname={where}", *arguments]
         password = {"PGPASSWORD": login.password}

@@ -15,7 +15,7 @@ MISSING = "InvalidSpec", f"spec.extensions: nonesuch cannot be installed on this
 def refused(env):
     env.make_tenant(extensions=["nonesuch"])
     env.sync()
-    assert env.current_status() == MISSING
+    assert env.status() == MISSING
     return env
 
 
@@ -27,21 +27,23 @@ def test_refusal_reads_neither_the_secret_nor_the_external_secret(refused):
         assert refused.api.faults == faults
     finally:
         refused.api.faults.clear()
-    assert refused.current_status() == MISSING
+    assert refused.status() == MISSING
     assert refused.resources() == {TENANTS.kind}
 
 
 def test_secret_that_was_created_meanwhile_is_not_taken_over(refused):
     refused.cluster.create(secret(NAMESPACE, refused.target, {"token": b"theirs"}))
     refused.edit(extensions=[])
-    assert refused.settled_status()[0] == "Conflict"
+    refused.settle()
+    assert refused.status().reason == "Conflict"
     assert refused.resources() == {TENANTS.kind, "Secret"}
 
 
 def test_credential_that_was_stored_meanwhile_is_not_taken_over(refused):
     refused.put(username="theirs", password="theirs")
     refused.edit(extensions=[])
-    assert refused.settled_status()[0] == "Conflict"
+    refused.settle()
+    assert refused.status().reason == "Conflict"
     assert refused.resources() == {TENANTS.kind, "credential"}
 
 
@@ -67,10 +69,10 @@ def test_registered_tenant_without_status_or_child_still_gets_a_new_password(env
     env.edit(extensions=["nonesuch"])
     env.lose_status()
     env.annotate(rotate_now="leaked")
-    before = env.login()
+    before = env.owner_credentials()
     env.sync()
-    assert env.current_status() == MISSING
-    assert env.login().password != before.password
+    assert env.status() == MISSING
+    assert env.owner_credentials().password != before.password
 
 
 def test_invalid_annotation_is_reported_before_the_extension(env):

@@ -46,7 +46,8 @@ def repairs(env: TenantEnvironment) -> list[str]:
 def test_tenant_is_provisioned_repaired_and_deleted(env: TenantEnvironment, kind: str) -> None:
     env.make_instance(login=getattr(env.postgres, kind))
     env.make_tenant(extensions=["hstore", "uuid-ossp"], deletionPolicy="Delete")
-    assert readiness(env.settle()) == ("True", "Ready")
+    env.settle()
+    assert readiness(env.tenant()) == ("True", "Ready")
     assert env.extensions() == {"hstore", "uuid-ossp"}
     is_member = "SELECT pg_has_role(%s, %s, 'MEMBER')"
     assert env.query_column(is_member, env.postgres.admin.name, env.name) == [kind == "admin"]

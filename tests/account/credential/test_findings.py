@@ -21,11 +21,12 @@ from tests.support.builders import (
     external_secret,
     facts,
 )
+from tests.support.postgres.sqlstates import INVALID_PASSWORD
 from tests.support.tables import outcome, rows
 
 OLD = replace(CREDENTIAL, created="2026-01-01T00:00:00Z", credentials=Credentials("orders", "old"))
 NEW = replace(CREDENTIAL, version=2, created="2026-02-01T00:00:00Z")
-REJECTED = Refused("PostgreSQL", "wrong password", code="28P01")
+REJECTED = Refused("PostgreSQL", "wrong password", code=INVALID_PASSWORD)
 LEAKED = replace(ACCOUNT.spec, options=replace(ACCOUNT.spec.options, rotate_now="leak"))
 REVOKING = replace(READY.spec, account=LEAKED)
 
@@ -71,7 +72,7 @@ def test_only_a_current_password_is_set_on_the_role(changes, is_set):
 
 def test_outdated_credential_is_a_conflict_and_the_secret_stays_in_use():
     seen = facts(credential=Outdated(OLD))
-    assert outcome(evaluate(seen))[2] == "Conflict"
+    assert outcome(evaluate(seen)).result == "Conflict"
     assert current_credentials(seen.account).password == PASSWORD
 
 

@@ -54,10 +54,11 @@ def test_nothing_is_created_while_openbao_is_unreadable(env: TenantEnvironment) 
     env.openbao.seal()
     env.sync()
     env.openbao.unseal()
-    assert_status_shown("OpenBao is unavailable", env.current_status())
+    assert_status_shown("OpenBao is unavailable", env.status())
     with behind_proxy(env, Fault(hangs=True)) as wrap:
         env.sync(wrap=wrap)
-    assert env.current_status() == ("DependencyUnavailable", "OpenBao: the request timed out")
+    assert env.status().reason == "DependencyUnavailable"
+    assert env.status().message == "OpenBao: the request timed out"
     assert env.snapshot() == NOTHING
     env.settle()
     assert env.reason() == "Ready"
@@ -69,9 +70,9 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
     env.make_tenant()
     with behind_proxy(env, Fault(status=429, headers={"Retry-After": "7"}, method="POST")) as wrap:
         response = env.sync(wrap=wrap)
-    assert env.current_status() == (
-        "DependencyUnavailable",
-        "reserving the credential's path: OpenBao: too many requests (429)",
+    assert env.status().reason == "DependencyUnavailable"
+    assert (
+        env.status().message == "reserving the credential's path: OpenBao: too many requests (429)"
     )
     assert response.recheck == 7.0
     assert response.status["phase"] == "Planned"
@@ -92,17 +93,16 @@ def test_adopt_recreates_lost_credential_on_vault(env: TenantEnvironment) -> Non
     words = frozenset({"credential"})
     with behind_proxy(env, Fault(path="/never", status=500), health=VAULT) as wrap:
         assert adopt(wrap(env.services()), env.config, tenant, words).problems == ()
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_status_names_vault_when_backend_is_vault(env: TenantEnvironment) -> None:
     env.make_tenant()
     with behind_proxy(env, Fault(status=503, path="/data/"), health=VAULT) as wrap:
         env.sync(wrap=wrap)
-    assert env.current_status() == (
-        "DependencyUnavailable",
-        "Vault: the server is unavailable (503)",
-    )
+    assert env.status().reason == "DependencyUnavailable"
+    assert env.status().message == "Vault: the server is unavailable (503)"
 
 
 # A lagging standby
@@ -181,13 +181,13 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
 ) -> None:
     with restorable_environment(postgres, authority, tmp_path) as env:
         env.create_ready_tenant()
-        before = env.login()
+        before = env.owner_credentials()
         backup = VaultBackup(env.openbao)
         env.put(username=env.name, password="a-new-one")
         env.settle()
         assert env.secret()["password"] == "a-new-one"
         backup.restore()
-        assert env.login() == before
+        assert env.owner_credentials() == before
         env.wait(3600)
         env.project()
         assert env.secret()["password"] == "a-new-one"
@@ -196,7 +196,8 @@ def test_openbao_restore_procedure_reverts_tenant_to_backup_password(
         assert env.secret()["password"] == before.password
         dry_run, _ = follow_steps("A restored OpenBao", Manual(env, tmp_path).follow)
         assert f"{env.name}: revert: " in dry_run
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         assert env.secret()["password"] == before.password
         with env.session(before):
             pass

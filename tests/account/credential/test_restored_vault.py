@@ -57,7 +57,7 @@ def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account
     backup.restore()
     assert account.reconcile() == current
     assert env.reason() == "Conflict"
-    assert adopt(env, "--apply=refill")[0] == 0
+    assert adopt(env, "--apply=refill").code == 0
     assert account.reconcile() == current
     assert env.reason() == "Ready"
 
@@ -76,7 +76,7 @@ def test_replaced_external_secret_does_not_approve_a_restored_password(env, acco
     assert env.reason() == "Conflict"
     assert account.works(current)
     assert not account.works(old)
-    assert adopt(env, "--apply=refill")[0] == 0
+    assert adopt(env, "--apply=refill").code == 0
     assert account.reconcile() == current
     assert env.reason() == "Ready"
     assert account.works(current)
@@ -92,10 +92,10 @@ def test_restore_is_recognized_for_a_login(env):
     backup.restore()
     env.orphan_secret("reader-login")
     assert reader.reconcile() == current
-    assert reader.condition("Ready")[0] == "Conflict"
-    assert adopt(env, "--apply=refill")[0] == 0
+    assert reader.condition("Ready").reason == "Conflict"
+    assert adopt(env, "--apply=refill").code == 0
     assert reader.reconcile() == current
-    assert reader.condition("Ready")[0] == "Ready"
+    assert reader.condition("Ready").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -105,7 +105,8 @@ def test_advised_approval_sets_the_restored_password(env, account, lost):
     env.sync()
     env.cluster.delete(lost, NAMESPACE, env.target)
     env.project()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert account.works(current)
     follow_advice(env)
     assert account.reconcile() == old
@@ -149,13 +150,13 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
     assert code == 0
     assert injector.writes == []
     assert output.count("lacks revert)") == 2
-    assert run_cli(env, "adopt", "pginstance/shared", "--apply=refill")[0] == 1
+    assert run_cli(env, "adopt", "pginstance/shared", "--apply=refill").code == 1
     assert [each.works(new) for each, new in zip(accounts, current, strict=True)] == [True] * 2
 
-    assert adopt(env, "--apply=revert")[0] == 0
+    assert adopt(env, "--apply=revert").code == 0
     assert [each.reconcile() for each in accounts] == old
     assert [each.works(was) for each, was in zip(accounts, old, strict=True)] == [True] * 2
-    assert "revert" not in adopt(env)[1]
+    assert "revert" not in adopt(env).output
     env.settle(f"{name}other")
     assert env.reason(f"{name}other") == "Conflict"
 
@@ -167,7 +168,7 @@ def test_revert_does_not_revive_a_revoked_password(env, account):
     backup.restore()
     env.sync()
     lose_secret(env, env.target)
-    assert adopt(env, "--apply=revert")[0] == 0
+    assert adopt(env, "--apply=revert").code == 0
     assert account.works(account.reconcile())
     assert not account.works(leaked)
 
@@ -246,7 +247,8 @@ def test_pin_avoids_a_number_that_another_version_has(version, year, is_pinned_b
 def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account):
     _, current = restore_before_a_change(account)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
-    assert "to keep the Secret's password, check that NOLOGIN" in env.settled_status()[1]
+    env.settle()
+    assert "to keep the Secret's password, check that NOLOGIN" in env.status().message
     code, output = adopt(env, "--apply=revert")
     assert code == 1
     assert "the password in the Secret was not verified" in output

@@ -30,7 +30,7 @@ def test_each_option_holds_a_new_tenant(env):
     for name, value, fix in mistakes(TenantOptions):
         env.annotate(**{name: value})
         env.sync()
-        reason, message = env.current_status()
+        reason, message = env.status()
         assert reason == "InvalidSpec", message
         assert fix in message, message
         assert env.effects == [], message
@@ -54,7 +54,8 @@ def test_each_option_holds_a_new_login(env):
 def test_first_secret_has_the_keys_once_they_are_corrected(env):
     env.make_tenant()
     env.annotate(**MISTAKE)
-    assert env.settled_status()[0] == "InvalidSpec"
+    env.settle()
+    assert env.status().reason == "InvalidSpec"
     env.annotate(secret_keys="URL: $(uri)")
     env.sync()
     env.project()
@@ -64,7 +65,8 @@ def test_first_secret_has_the_keys_once_they_are_corrected(env):
 def test_name_that_resembles_no_option_is_only_a_warning(env):
     env.make_tenant()
     env.annotate(ticket="4711")
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "Ready"
     assert "ticket is unknown" in message
 
@@ -72,7 +74,8 @@ def test_name_that_resembles_no_option_is_only_a_warning(env):
 def test_empty_rotate_now_is_only_a_warning(env):
     env.make_tenant()
     env.annotate(rotate_now="")
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "Ready"
     assert "rotate-now is invalid" in message
 
@@ -80,27 +83,32 @@ def test_empty_rotate_now_is_only_a_warning(env):
 def test_unfinished_tenant_is_held_and_can_be_deleted(env):
     env.make_tenant(deletionPolicy="Delete")
     env.annotate(locale="xx_YY.UTF-8")
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     env.annotate(locale=None, lcoale="C")
     for _ in range(2):
         env.sync()
         assert env.reason() == "InvalidSpec"
         assert "database" not in env.resources()
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert env.snapshot() == NOTHING
 
 
 def test_held_objects_can_be_deleted(env):
     env.make_tenant(deletionPolicy="Delete")
     env.annotate(**MISTAKE)
-    assert env.settled_status()[0] == "InvalidSpec"
+    env.settle()
+    assert env.status().reason == "InvalidSpec"
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     env.create_ready_tenant()
     env.make_login()
     env.annotate("reader", kind=LOGINS, **MISTAKE)
-    assert env.login_status("reader")[0] == "InvalidSpec"
+    env.settle_login()
+    assert env.status_of("reader").reason == "InvalidSpec"
     env.delete_login()
 
 
@@ -139,13 +147,17 @@ def test_recovery_is_not_held(env, losses):
     env.annotate("reader", kind=LOGINS, **MISTAKE)
     for lose in losses:
         lose(env)
-    assert env.settled_status()[0] == "Conflict"
-    assert env.login_status("reader")[0] != "InvalidSpec"
+    env.settle()
+    assert env.status().reason == "Conflict"
+    env.settle_login()
+    assert env.status_of("reader").reason != "InvalidSpec"
     for _ in range(2):  # the logins of a lost database are adopted once it exists again
         steps = ("retained", "instance", "restored", "refill", "credential", "lost")
         assert run_adoption(env, *steps).problems == ()
         env.settle()
-    for reason, message in (env.settled_status(), env.login_status("reader")):
+    env.settle()
+    env.settle_login()
+    for reason, message in (env.status(), env.status_of("reader")):
         assert reason == "Ready", message
         assert "secret-keys is invalid" in message, message
 
@@ -173,16 +185,20 @@ def test_recovery_is_not_held_after_a_failed_sync(env, is_registry_lost):
             env.remove(EXTERNAL_SECRET, env.get(EXTERNAL_SECRET, name, NAMESPACE))
     else:
         rebuild(env)
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     for name, kind in (("", TENANTS), ("reader", LOGINS)):
         assert run_adoption(env, "retained", "instance", "restored", "lost").problems == ()
         assert "InvalidSpec" not in reasons_while_writes_fail(env, name, kind)
-        assert manifests.condition(env.settle(name, kind=kind), "Ready")["reason"] == "Ready"
+        env.settle(name, kind=kind)
+        assert manifests.condition(env.get(kind, name, NAMESPACE), "Ready")["reason"] == "Ready"
 
 
 def test_import_is_not_held(env):
     create_unmanaged(env)
     env.annotate(**MISTAKE)
-    assert env.settled_status()[0] == "Conflict"
-    assert adopt(env, *IMPORT)[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Conflict"
+    assert adopt(env, *IMPORT).code == 0
+    env.settle()
+    assert env.status().reason == "Ready"

@@ -17,7 +17,8 @@ def test_role_with_slot_name_is_reported_and_untouched(env, slot):
     assert f"role '{name}' exists" in message
     assert "drop" not in message
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert account.attribute("rolcanlogin", name) is True
 
 
@@ -31,7 +32,8 @@ def test_new_account_cannot_take_slot_name(env):
     refusal = f"role '{name}' is reserved for the rotation of another credential"
     assert env.reason("other") == "Conflict"
     assert refusal in env.ready("other")["message"]
-    assert refusal in env.login_status("b")[1]
+    env.settle_login("b")
+    assert refusal in env.status_of("b").message
     assert account.next_interval().name == name
 
 
@@ -43,7 +45,7 @@ def test_import_grants_access_to_original_role_not_to_slots(env):
     env.name = imported = f"i{rotating[1:]}"
     create_unmanaged(env)
     with env.session(account.credentials()):
-        assert adopt(env, *IMPORT)[0] == 0
+        assert adopt(env, *IMPORT).code == 0
     (acl,) = env.query_column("SELECT datacl::text FROM pg_database WHERE datname = %s", imported)
     assert f",{rotating}=" in acl
     assert f"{rotating}_" not in acl
@@ -61,7 +63,7 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
     env.cluster.replace(merged(env.child(), {"spec": {"data": [entry]}}))
     if key == "password":
         assert account.next_interval().name == f"{env.name}_a"
-        assert account.condition()[0] == "RotationOverdue"
+        assert account.condition().reason == "RotationOverdue"
         env.cluster.replace(merged(env.child(), {"spec": {"data": None}}))
         assert account.reconcile().name == f"{env.name}_b"
     else:
@@ -77,10 +79,11 @@ def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations)
     assert account.reconcile() == current
     assert account.works(current)
     assert env.reason() == "Ready"
-    lock, _, unlock = account.condition("Warning")[1].partition("; otherwise, run ")
+    lock, _, unlock = account.condition("Warning").message.partition("; otherwise, run ")
     env.postgres.sql(unlock, login=env.postgres.admin)
     assert account.reconcile() == current
-    assert account.condition("Warning") == (None, None)
+    assert account.condition("Warning").reason is None
+    assert account.condition("Warning").message is None
     env.postgres.sql(lock.partition(", run ")[2], login=env.postgres.admin)
     account.reconcile()
     assert not account.works(current)

@@ -9,6 +9,7 @@ from tests.support.accounts.restore import run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import sql_blocks
+from tests.support.postgres.sqlstates import SUCCEEDED
 from tests.support.server.process import until
 
 
@@ -19,7 +20,8 @@ def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
     accounts = Account(env), Account(env, "reader")
     before = [each.start() for each in accounts]
     restore()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     run_adoption(env, "restored")
     for account, credentials in zip(accounts, before, strict=True):
         assert account.works(credentials)
@@ -33,7 +35,8 @@ def test_slot_is_recreated_after_restore_from_before_rotation(env):
     env.query_column("UPDATE tenant_registry.tenant SET rotation = NULL WHERE name = %s", env.name)
     env.sync()
     assert account.works(current)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -66,7 +69,8 @@ def retained(env):
     current = account.next_interval()
     env.edit(deletionPolicy="Retain")
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert account.works(current)
     return account, current
 
@@ -100,7 +104,8 @@ def test_moved_database_rejects_slots_of_previous_tenant(env):
     env.name = f"{env.name}heir"
     env.make_tenant(database=database, loginRole=database)
     run_adoption(env, "moved")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     env.name = database
     assert not account.works(current)
 
@@ -112,7 +117,8 @@ def test_moved_database_keeps_lock_of_administrator(env):
     env.name = f"{account.role}heir"
     env.make_tenant(database=account.role, loginRole=account.role)
     run_adoption(env, "moved")
-    assert "is set to NOLOGIN" in env.settled_status()[1]
+    env.settle()
+    assert "is set to NOLOGIN" in env.status().message
 
 
 @pytest.mark.exhaustive
@@ -127,7 +133,7 @@ def test_documented_sql_removes_retained_database_with_slots(env):
         for drop, _ in env.postgres.sql(query.replace("OLD_UID", uid), login=env.postgres.admin):
             manual.run_sql(drop)
         manual.run_sql(sql_blocks("Retained data without a Tenant")[-1])
-        assert try_sql(session, "SELECT 1") != "yes"
+        assert try_sql(session, "SELECT 1") != SUCCEEDED
     assert account.roles() == []
     assert env.resources() == {"credential"}
 
@@ -135,4 +141,4 @@ def test_documented_sql_removes_retained_database_with_slots(env):
 def test_runbook_terminates_sessions_of_slots(env):
     with env.session(Account(env).start()) as session:
         Manual(env, env.directory).run_sql(sql_blocks("The server is full")[-1])
-        until(lambda: try_sql(session, "SELECT 1") != "yes")
+        until(lambda: try_sql(session, "SELECT 1") != SUCCEEDED)

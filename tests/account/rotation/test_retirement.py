@@ -8,6 +8,7 @@ import pytest
 from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.accounts.rotation import Account
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.server.process import until
 
 
@@ -15,11 +16,12 @@ from tests.support.server.process import until
 def test_slot_cannot_revive_retired_role(env):
     account = Account(env)
     with env.session(account.rotate_twice()) as session:
-        assert try_sql(session, "ALTER ROLE CURRENT_USER PASSWORD 'chosen'") == "yes"
-        assert try_sql(session, "ALTER ROLE CURRENT_USER VALID UNTIL 'infinity'") == "42501"
+        assert try_sql(session, "ALTER ROLE CURRENT_USER PASSWORD 'chosen'") == SUCCEEDED
+        assert try_sql(session, "ALTER ROLE CURRENT_USER VALID UNTIL 'infinity'") == DENIED
     assert not account.works(Credentials(env.name, "chosen"))
     assert account.sql("SELECT count(*) FROM pg_user WHERE usename = current_user") == [(1,)]
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive

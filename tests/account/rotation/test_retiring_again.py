@@ -37,7 +37,7 @@ def test_expiry_by_an_administrator_stays_on_a_retired_role(env):
     env.effects.clear()
     env.sync()
     assert env.effects == []
-    assert "has expired" in env.current_status()[1]
+    assert "has expired" in env.status().message
 
 
 @pytest.mark.exhaustive

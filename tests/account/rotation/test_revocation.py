@@ -5,6 +5,7 @@ import pytest
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 
 def test_unscheduled_revocation_keeps_role_and_handles_token_once(env):
@@ -14,16 +15,16 @@ def test_unscheduled_revocation_keeps_role_and_handles_token_once(env):
         session.execute("ALTER ROLE CURRENT_USER PASSWORD 'changed'")
         session.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'pending'")  # locks the role
         first = account.annotate(rotate_now="one")
-        assert try_sql(session, "COMMIT") != "yes"
+        assert try_sql(session, "COMMIT") != SUCCEEDED
     assert not account.works(leaked)
     assert account.works(first)
     assert account.roles() == [env.name]
-    assert account.condition()[0] == "Revoked"
+    assert account.condition().reason == "Revoked"
     second = account.annotate(rotate_now="two")
     env.lose_status()
     assert account.annotate(rotate_now="one") == second != first
     assert account.handled_token() is None
-    assert "handled before" in account.condition()[1]
+    assert "handled before" in account.condition().message
 
 
 @pytest.mark.exhaustive
@@ -38,7 +39,7 @@ def test_interrupted_revocation_is_completed(env, write):
         with pytest.raises(Killed):
             env.sync(wrap=FaultInjector("killed after", write).services)
         current = account.reconcile()
-        assert "yes" not in (try_sql(old, "SELECT 1"), try_sql(new, "SELECT 1"))
+        assert SUCCEEDED not in (try_sql(old, "SELECT 1"), try_sql(new, "SELECT 1"))
     assert [account.works(each) for each in (previous, leaked, current)] == [False, False, True]
     assert env.credential().version == version + 1
 
@@ -58,7 +59,7 @@ def test_revocation_keeps_disabled_role_disabled(env):
     leaked = account.credentials()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     account.annotate(rotate_now="leak")
-    assert "is set to NOLOGIN" in env.current_status()[1]
+    assert "is set to NOLOGIN" in env.status().message
     env.as_superuser("ALTER ROLE {me} LOGIN")
     assert not account.works(leaked)
     assert account.works(account.reconcile())
@@ -70,11 +71,11 @@ def test_revocation_of_login_keeps_migration_of_tenant(env):
     env.create_ready_login()
     reader = Account(env, "reader")
     leaked = reader.credentials()
-    with env.session(env.login()) as migration:
+    with env.session(env.owner_credentials()) as migration:
         migration.execute(f"BEGIN; CREATE TABLE t (); GRANT INSERT ON t TO {reader.role}")
         reader.annotate(rotate_now="leak")
         assert not reader.works(leaked)
-        assert try_sql(migration, "COMMIT") == "yes"
+        assert try_sql(migration, "COMMIT") == SUCCEEDED
 
 
 @pytest.mark.postgresql(since=16)  # membership options
@@ -83,11 +84,11 @@ def test_revocation_ends_session_that_blocks_it(env):
     reader = Account(env, "reader")
     leaked = reader.credentials()
     env.as_superuser(f"GRANT {reader.role} TO {{me}} WITH INHERIT FALSE")
-    with env.session(env.login()) as blocker:
+    with env.session(env.owner_credentials()) as blocker:
         blocker.execute(f"SET ROLE {reader.role}; BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'")
         reader.annotate(rotate_now="leak")
         assert not reader.works(leaked)
-        assert try_sql(blocker, "COMMIT") != "yes"
+        assert try_sql(blocker, "COMMIT") != SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -100,12 +101,12 @@ def test_unhandled_token_is_not_reported_as_revoked(env, obstacle):
     else:
         env.postgres.kill()
     account.annotate(rotate_now="two")
-    reported = account.condition()[0], account.handled_token()
+    reported = account.condition().reason, account.handled_token()
     env.force_spec(extensions=[])
     env.postgres.restart()
     assert reported == ("RotationOverdue", "one")
     account.reconcile()
-    assert account.condition()[0] == "Revoked"
+    assert account.condition().reason == "Revoked"
     assert account.handled_token() == "two"
     assert not account.works(leaked)
 

@@ -15,6 +15,7 @@ from tests.support.accounts.rotation import (
 )
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 
 @pytest.mark.custom
@@ -44,7 +45,7 @@ def test_username_and_password_are_read_together_before_the_username_changes(env
     source = env.child()["spec"]
     assert "data" not in source
     assert source["dataFrom"][0]["extract"]["key"] == env.path
-    assert env.login().name == env.name
+    assert env.owner_credentials().name == env.name
     assert env.credential().staged.password not in repr(env.secret())
 
 
@@ -80,8 +81,8 @@ def test_delayed_write_of_crashed_sync_publishes_working_password(env):
 
     with suppress(Killed):
         env.sync(wrap=FaultInjector(before=arrive).services)
-    assert env.login().name == f"{env.name}_b"
-    assert account.works(env.login())
+    assert env.owner_credentials().name == f"{env.name}_b"
+    assert account.works(env.owner_credentials())
 
 
 @pytest.mark.exhaustive
@@ -90,8 +91,8 @@ def test_connections_of_the_previous_role_delay_the_rotation(env):
     with env.session(account.credentials()) as session:
         current = account.start()
         assert account.next_interval() == current
-        assert try_sql(session, "SELECT 1") == "yes"
-        assert account.condition()[0] == "RotationOverdue"
+        assert try_sql(session, "SELECT 1") == SUCCEEDED
+        assert account.condition().reason == "RotationOverdue"
         assert env.reason() == "Ready"
         assert env.sync().logged == {"rotation": "RotationOverdue"}
         found = env.tenant()
@@ -144,7 +145,7 @@ def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     current = account.start()
     account.sql("SET ROLE NONE; CREATE TABLE stray ()")
     assert account.next_interval() == current
-    account.sql(account.condition()[1].partition(" run ")[2])
+    account.sql(account.condition().message.partition(" run ")[2])
     assert account.reconcile().name == f"{env.name}_b"
 
 
@@ -221,7 +222,7 @@ def test_retirement_keeps_transaction_of_current_slot(env):
     with env.session(account.start()) as session:
         session.execute("BEGIN; CREATE TEMP TABLE scratch ()")
         assert account.next_interval().name == f"{env.name}_b"
-        assert try_sql(session, "COMMIT") == "yes"
+        assert try_sql(session, "COMMIT") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -232,8 +233,8 @@ def test_retirement_waits_for_transaction_that_alters_role(env):
         session.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'pending'")
         env.wait(INTERVAL)
         env.sync()
-        assert "another session holds a lock" in account.condition()[1]
-        assert try_sql(session, "COMMIT") == "yes"
+        assert "another session holds a lock" in account.condition().message
+        assert try_sql(session, "COMMIT") == SUCCEEDED
     assert account.reconcile().name == f"{env.name}_b"
 
 
@@ -243,7 +244,7 @@ def test_uncopyable_setting_does_not_stop_others(env):
     env.as_superuser("ALTER ROLE {me} SET app.key = 'x'", "ALTER ROLE {me} SET work_mem = '7MB'")
     account.reconcile()
     assert account.sql("SHOW work_mem") == [("7MB",)]
-    assert account.condition()[0] == "RotationBlocked"
+    assert account.condition().reason == "RotationBlocked"
 
 
 @pytest.mark.exhaustive
@@ -253,8 +254,8 @@ def test_other_default_role_blocks_first_rotation(env, target):
     env.as_superuser("CREATE ROLE {aside} ROLE {me}", f"ALTER {target} SET role = {{aside}}")
     before = account.credentials()
     assert account.start() == before
-    assert account.condition()[0] == "RotationOverdue"
-    assert f"start as role 'aside_{env.name}'" in account.condition()[1]
+    assert account.condition().reason == "RotationOverdue"
+    assert f"start as role 'aside_{env.name}'" in account.condition().message
     env.as_superuser(f"ALTER {target} RESET role")
     assert account.reconcile().name == f"{env.name}_a"
 

@@ -7,6 +7,7 @@ from hooks_demo.servers.postgres import HBA
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 
 def test_original_password_is_republished_at_once(env):
@@ -19,7 +20,7 @@ def test_original_password_is_republished_at_once(env):
         assert account.next_interval() == first
         assert not account.works(slot)
         assert account.roles() == [env.name]
-        assert try_sql(session, "SELECT 1") == "yes"
+        assert try_sql(session, "SELECT 1") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -39,12 +40,12 @@ def test_return_waits_for_interval_without_usable_password(env, change, cause):
         slot = account.start()
         change(env)
         assert account.annotate(rotate_every=None) == slot
-        assert account.condition()[1].endswith(f"because its previous password {cause}")
+        assert account.condition().message.endswith(f"because its previous password {cause}")
         current = account.next_interval()
         assert current.name == env.name
         assert account.works(current)
         assert account.works(slot)
-        assert try_sql(session, "SELECT 1") == "yes"
+        assert try_sql(session, "SELECT 1") == SUCCEEDED
 
 
 def test_revoked_password_is_not_republished(env):
@@ -57,7 +58,7 @@ def test_revoked_password_is_not_republished(env):
     forget = "UPDATE tenant_registry.tenant SET rotation = rotation - 'retired' WHERE name = %s"
     env.query_column(forget, env.name)
     assert account.annotate(rotate_every=None).name == f"{env.name}_a"
-    assert account.condition()[1].endswith("because its previous password was revoked")
+    assert account.condition().message.endswith("because its previous password was revoked")
 
 
 @pytest.mark.variants("exhaustive")
@@ -69,9 +70,9 @@ def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     account.annotate(rotate_every=None)
     assert account.next_interval() == current
     assert account.attribute("rolcanlogin") is False
-    assert account.condition()[0] == "RotationOverdue"
+    assert account.condition().reason == "RotationOverdue"
     assert env.reason() == "Ready"
-    env.as_superuser(account.condition()[1].partition(" run ")[2])
+    env.as_superuser(account.condition().message.partition(" run ")[2])
     assert account.works(account.reconcile())
     assert account.credentials().name == env.name
 
@@ -84,7 +85,7 @@ def test_lock_of_previous_slot_is_reported_and_kept(env):
     env.as_superuser(f"ALTER ROLE {slot} NOLOGIN")
     assert account.next_interval() == current
     assert account.attribute("rolcanlogin", slot) is False
-    env.as_superuser(account.condition()[1].partition(" run ")[2])
+    env.as_superuser(account.condition().message.partition(" run ")[2])
     assert account.reconcile().name == slot
 
 
@@ -111,14 +112,15 @@ def test_slot_used_in_another_database_stays_disabled(env):
     assert account.works(account.next_interval())
     assert account.roles() == [env.name, used]
     assert account.attribute("rolcanlogin", used) is False
-    assert account.condition()[0] == "RotationBlocked"
+    assert account.condition().reason == "RotationBlocked"
     injector = FaultInjector()
     env.sync(wrap=injector.services)
     assert injector.writes == []
     env.as_superuser("DROP TABLE {aside}")
     account.reconcile()
     assert account.roles() == [env.name]
-    assert account.condition() == (None, None)
+    assert account.condition().reason is None
+    assert account.condition().message is None
 
 
 @pytest.mark.variants("exhaustive")
@@ -132,12 +134,13 @@ def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     assert account.works(original)
     assert account.next_interval() == original
     assert not account.works(slot)
-    assert account.condition()[0] == "RotationBlocked"
-    assert f"name role {slot.name!r}" in account.condition()[1]
+    assert account.condition().reason == "RotationBlocked"
+    assert f"name role {slot.name!r}" in account.condition().message
     account.sql(f"REVOKE ALL ON public.own FROM {slot.name}")
     account.reconcile()
     assert account.roles() == [env.name]
-    assert account.condition() == (None, None)
+    assert account.condition().reason is None
+    assert account.condition().message is None
 
 
 @pytest.mark.exhaustive
@@ -148,7 +151,7 @@ def test_original_password_returns_once_pg_hba_admits_the_role(env):
     try:
         env.set_hba_rules(f"host all {account.role} 127.0.0.1/32 reject", *HBA)
         account.annotate(rotate_every=None)
-        assert "pg_hba.conf" in account.condition()[1]
+        assert "pg_hba.conf" in account.condition().message
     finally:
         env.set_hba_rules(*HBA)
     assert account.reconcile() == original

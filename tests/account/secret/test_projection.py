@@ -188,14 +188,13 @@ def test_connection_strings_work_with_manually_set_password(
 
 def test_unprintable_password_is_reported_and_not_applied(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
-    before = env.login()
+    before = env.owner_credentials()
     env.put(username=env.name, password="a-password\n")
-    assert env.settled_status() == (
-        "ProvisioningFailed",
-        (
-            "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters:"
-            " store one without others, such as a trailing newline"
-        ),
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
+    assert env.status().message == (
+        "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters:"
+        " store one without others, such as a trailing newline"
     )
     with env.session(before):
         assert env.secret()["password"] == before.password
@@ -248,9 +247,10 @@ def test_edited_secret_is_reported_after_one_minute_and_repaired(
     assert env.reason() == "Reconciling"
     env.wait(61)
     env.sync()
-    assert env.current_status() == (
-        "CredentialProjectionFailed",
-        "Secret shared-NAME-postgresql does not hold the current credential: waiting for a refresh",
+    assert env.status().reason == "CredentialProjectionFailed"
+    assert (
+        env.status().message
+        == "Secret shared-NAME-postgresql does not hold the current credential: waiting for a refresh"
     )
     env.project()
     env.settle()
@@ -262,7 +262,7 @@ def test_password_written_to_openbao_updates_role_and_secret(
     env: TenantEnvironment,
 ) -> None:
     env.create_ready_tenant()
-    old = env.login()
+    old = env.owner_credentials()
     new = Credentials(env.name, "written-by-hand")
     env.put(username=new.name, password=new.password)
     env.sync()

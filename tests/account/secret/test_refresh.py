@@ -73,7 +73,8 @@ def test_no_refresh_is_requested_while_the_password_is_not_verified(env):
     before = env.child()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.wait(OVER_AN_HOUR)
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     assert env.child() == before
 
 
@@ -94,8 +95,10 @@ def test_broken_store_is_noticed_and_recovers(env):
         env.settle()
         env.settle()
         env.wait(61)
-        assert env.settled_status()[0] == "CredentialProjectionFailed"
-    assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "CredentialProjectionFailed"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_refresh_that_failed_once_recovers_with_the_next_periodic_one(env):
@@ -107,9 +110,11 @@ def test_refresh_that_failed_once_recovers_with_the_next_periodic_one(env):
         env.change_secret(host=host)
     env.settle()
     env.wait(61)
-    assert env.settled_status()[0] == "CredentialProjectionFailed"
+    env.settle()
+    assert env.status().reason == "CredentialProjectionFailed"
     env.wait(OVER_AN_HOUR)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def test_periodic_external_secret_is_converted_without_changing_its_secret(env):

@@ -64,7 +64,8 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
     env.create_ready_tenant()
     before = env.secret()
     UNUSABLE[case](env)
-    assert env.settled_status()[0] in {"Conflict", "ProvisioningFailed"}
+    env.settle()
+    assert env.status().reason in {"Conflict", "ProvisioningFailed"}
     assert projection(env) == ("False", "VersionPinned")
     refresh(env)
     assert env.secret() == before
@@ -75,7 +76,8 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
     assert env.secret() == before
 
     env.put(username=env.name, password="a-valid-one")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.secret()["password"] == "a-valid-one"
     assert projection(env) == (None, None)
 
@@ -92,7 +94,8 @@ def test_unusable_version_does_not_reach_the_secret_of_a_rotating_login(env):
     assert before.name == f"{account.role}_a"
     values = {"username": before.name, "password": "another\n"}
     env.kv.create_or_update_secret(f"{env.path}/reader", values, mount_point=MOUNT)
-    assert env.login_status("reader")[0] == "ProvisioningFailed"
+    env.settle_login()
+    assert env.status_of("reader").reason == "ProvisioningFailed"
     refresh(env)
     assert account.credentials() == before
     assert account.works(before)
@@ -102,7 +105,8 @@ def test_deleted_external_secret_is_not_restored_with_an_unusable_version(env):
     env.create_ready_tenant()
     env.put(username=env.name, password="another\n")
     delete_child(env)
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     assert projection(env) == ("Unknown", "NotVerified")
     assert env.resources().isdisjoint({"ExternalSecret", "Secret"})
 
@@ -128,12 +132,14 @@ def test_new_password_is_held_back_until_it_can_be_set(env, endpoint, obstacle):
     }[obstacle]
     block()
     env.put(username=env.name, password="a-valid-one")
-    assert env.settled_status()[0] != "Ready"
+    env.settle()
+    assert env.status().reason != "Ready"
     refresh(env)
     assert env.secret() == before
     assert projection(env) == ("False", "VersionPinned")
     unblock()
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert env.secret()["password"] == "a-valid-one"
 
 
@@ -162,16 +168,19 @@ def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, proble
     before = env.secret()
     (cause, reason) = UNRELATED[problem]
     cause(env)
-    assert env.settled_status()[0] == reason
+    env.settle()
+    assert env.status().reason == reason
     delete_child(env)
     env.sync()
     assert projection(env) == ("Unknown", "Reconciling")
-    assert env.settled_status()[0] == reason
+    env.settle()
+    assert env.status().reason == reason
     assert env.secret() == before
     assert projection(env) == ("True", "Ready")
 
     set_endpoint(env, host=f"new.{endpoint['host']}", sslMode="verify-ca")
-    assert env.settled_status()[0] == reason
+    env.settle()
+    assert env.status().reason == reason
     assert env.secret()["host"] == "new.localhost"
     assert projection(env) == ("True", "Ready")
     env.effects.clear()
@@ -185,9 +194,11 @@ def test_secret_of_a_login_is_maintained_despite_an_unrelated_problem(env):
     env.create_ready_login()
     before = env.secret_of("reader")
     env.as_superuser(f"ALTER ROLE {before['username']} CREATEDB")
-    assert env.login_status("reader")[0] == "ProvisioningFailed"
+    env.settle_login()
+    assert env.status_of("reader").reason == "ProvisioningFailed"
     delete_child(env, "reader-login")
-    assert env.login_status("reader")[0] == "ProvisioningFailed"
+    env.settle_login()
+    assert env.status_of("reader").reason == "ProvisioningFailed"
     assert env.secret_of("reader") == before
 
 
@@ -198,7 +209,8 @@ def test_secret_is_not_restored_without_ownership(env):
         "ALTER DATABASE {me} OWNER TO postgres", "GRANT CONNECT ON DATABASE {me} TO {me}"
     )
     delete_child(env)
-    assert env.settled_status()[0] == "InvalidSpec"
+    env.settle()
+    assert env.status().reason == "InvalidSpec"
     assert projection(env) == ("Unknown", "NotVerified")
     assert "ExternalSecret" not in env.resources()
 
@@ -207,7 +219,8 @@ def test_tenant_that_was_never_ready_gets_no_secret(env):
     env.make_tenant()
     env.call(env.tenant())
     env.edit(extensions=["dblink"])
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     assert env.resources() >= {"login", "database"}
     assert "ExternalSecret" not in env.resources()
     assert projection(env) == (None, None)
@@ -224,7 +237,8 @@ def test_resolved_conflict_is_not_repeated(env, fix):
     else:
         env.as_superuser("CREATE DATABASE {me}")
         env.make_tenant()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     {
         "another name": lambda: env.edit(database=f"{env.name}_2"),
         "dropped": lambda: env.as_superuser("DROP DATABASE {me}"),
@@ -232,14 +246,17 @@ def test_resolved_conflict_is_not_repeated(env, fix):
     }[fix]()
     env.sync()
     assert env.ready()["status"] == "Unknown"
-    assert env.current_status() == ("Reconciling", "creating ExternalSecret shared-NAME-postgresql")
+    assert env.status().reason == "Reconciling"
+    assert env.status().message == "creating ExternalSecret shared-NAME-postgresql"
 
 
 @pytest.mark.exhaustive
 def test_earlier_failure_is_not_repeated_when_a_deletion_begins(env):
     env.create_ready_tenant()
     env.as_superuser("ALTER ROLE {me} CREATEDB")
-    assert env.settled_status()[0] == "ProvisioningFailed"
+    env.settle()
+    assert env.status().reason == "ProvisioningFailed"
     env.delete()
     env.sync()
-    assert env.current_status() == ("Reconciling", "deleting: the policy is Delete")
+    assert env.status().reason == "Reconciling"
+    assert env.status().message == "deleting: the policy is Delete"

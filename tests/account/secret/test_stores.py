@@ -92,8 +92,9 @@ def test_forbidden_secret_store_lookup_is_reported(env: TenantEnvironment) -> No
     env.api.faults.append(Fault(path="/secretstores/", times=99, status=403))
     env.make_tenant()
     env.settle()
-    reason, message = env.current_status()
+    reason, message = env.status()
     assert reason == "DependencyUnavailable", message
     assert "no RBAC permission to get secretstores.external-secrets.io" in message
     env.api.faults.clear()
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"

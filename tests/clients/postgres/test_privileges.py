@@ -34,10 +34,10 @@ from tests.support.postgres.client import (
     provision,
     race,
 )
+from tests.support.postgres.sqlstates import ADMIN_SHUTDOWN, DENIED, LOCK_NOT_AVAILABLE, SUCCEEDED
 
 pytestmark = pytest.mark.matrix(admin="createrole")
 
-DENIED = "42501"
 READ_ONLY = Access.everywhere("ReadOnly")
 
 
@@ -116,7 +116,7 @@ def test_read_only_reads_existing_and_future_tables_but_cannot_write(
     _, reader = team.reader()
     team.app.execute("CREATE SCHEMA later; CREATE TABLE later.three (id serial, a int)")
     relations = ("one", "app.two", "app.v", '"Od""d one"."T able"', "app.two_id_seq", "later.three")
-    assert [try_sql(reader, f"TABLE {each}") for each in relations] == ["yes"] * 6
+    assert [try_sql(reader, f"TABLE {each}") for each in relations] == [SUCCEEDED] * 6
     changes = (
         "INSERT INTO one VALUES (1)",
         "DELETE FROM later.three",
@@ -141,7 +141,7 @@ def test_read_write_allows_dml_but_not_ddl(team: Team) -> None:
         "SELECT setval('app.two_id_seq', 50)",
         "CREATE TEMP TABLE mine (a int)",
     )
-    assert try_sql(writer, *rows) == "yes"
+    assert try_sql(writer, *rows) == SUCCEEDED
     for each in ("ALTER TABLE one ADD b int", "TRUNCATE one", "CREATE TABLE app.mine (a int)"):
         assert try_sql(writer, each) == DENIED, each
 
@@ -149,12 +149,12 @@ def test_read_write_allows_dml_but_not_ddl(team: Team) -> None:
 def test_access_change_applies_to_open_session(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
     login, session = team.reader("ReadWrite")
-    assert try_sql(session, "INSERT INTO one VALUES (1)") == "yes"
+    assert try_sql(session, "INSERT INTO one VALUES (1)") == SUCCEEDED
     team.grant(login, "ReadOnly")
     team.app.execute("CREATE TABLE later (a int)")
     assert try_sql(session, "INSERT INTO one VALUES (1)") == DENIED
     assert try_sql(session, "INSERT INTO later VALUES (1)") == DENIED
-    assert try_sql(session, "SELECT FROM one", "SELECT FROM later") == "yes"
+    assert try_sql(session, "SELECT FROM one", "SELECT FROM later") == SUCCEEDED
 
 
 def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
@@ -173,7 +173,7 @@ def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
         migration.execute("COMMIT")
         giving.join()
     team.logins.roles.open(login.uid, login.role)
-    assert try_sql(team.session(credentials_of(login)), "SELECT FROM early") == "yes"
+    assert try_sql(team.session(credentials_of(login)), "SELECT FROM early") == SUCCEEDED
 
 
 def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
@@ -183,7 +183,7 @@ def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
     login = team.login()
     error = not_none(error_of(lambda: team.grant(login, "ReadOnly")))
     assert "a transaction that creates tables is open in database" in str(error)
-    assert try_sql(migration, "COMMIT", "SELECT FROM early") == "yes"
+    assert try_sql(migration, "COMMIT", "SELECT FROM early") == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -212,7 +212,7 @@ def test_grant_and_revoke_do_not_break_concurrent_alter_table(team: Team) -> Non
     finally:
         stop.set()
         thread.join()
-    assert set(altered) == {"yes"}
+    assert set(altered) == {SUCCEEDED}
 
 
 def test_tables_of_other_owners_are_not_granted(team: Team) -> None:
@@ -221,7 +221,7 @@ def test_tables_of_other_owners_are_not_granted(team: Team) -> None:
     team.env.sql("CREATE TABLE public.foreigner (a int)", database=database)
     _, reader = team.reader()
     assert try_sql(reader, "SELECT FROM foreigner") == DENIED
-    assert try_sql(reader, "SELECT FROM one") == "yes"
+    assert try_sql(reader, "SELECT FROM one") == SUCCEEDED
 
 
 def test_login_deletion_ends_sessions_and_keeps_database(team: Team) -> None:
@@ -231,12 +231,12 @@ def test_login_deletion_ends_sessions_and_keeps_database(team: Team) -> None:
     oid = not_none(team.logins.roles.role(login.role)).oid
     assert team.logins.roles.dependent_databases(oid) == {team.row.database_oid}
     team.logins.roles.forbid_login(login.role)
-    assert try_sql(session, "SELECT 1") in ("57P01", "lost")
+    assert try_sql(session, "SELECT 1") in (ADMIN_SHUTDOWN, "lost")
     team.revoke(login)
     assert team.logins.roles.dependent_databases(oid) == frozenset()
     team.logins.roles.drop_role(login.role, oid=oid)
     assert team.logins.roles.role(login.role) is None
-    assert try_sql(team.app, "SELECT FROM one", "SELECT FROM app.two") == "yes"
+    assert try_sql(team.app, "SELECT FROM one", "SELECT FROM app.two") == SUCCEEDED
 
 
 def test_objects_owned_by_login_are_never_dropped(team: Team) -> None:
@@ -284,17 +284,17 @@ def test_writer_cannot_block_downgrade_by_holding_locks(team: Team) -> None:
     assert None in outcomes  # a terminated session may take a moment to exit
     after = team.session(credentials_of(login))
     assert try_sql(after, "INSERT INTO app.two (a) VALUES (1)") == DENIED
-    assert try_sql(after, "SELECT FROM app.two") == "yes"
+    assert try_sql(after, "SELECT FROM app.two") == SUCCEEDED
 
 
 def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     team.app.execute(CREATE_OBJECTS)
     login, idle = team.reader("ReadWrite")
     team.app.execute("BEGIN; ALTER TABLE app.two ADD b int")
-    assert not_none(error_of(lambda: team.grant(login, "ReadOnly"))).code == "55P03"
-    assert try_sql(idle, "TABLE one") == "yes"
+    assert not_none(error_of(lambda: team.grant(login, "ReadOnly"))).code == LOCK_NOT_AVAILABLE
+    assert try_sql(idle, "TABLE one") == SUCCEEDED
     assert try_sql(idle, "DELETE FROM one") == DENIED
-    assert try_sql(team.app, "COMMIT") == "yes"
+    assert try_sql(team.app, "COMMIT") == SUCCEEDED
 
 
 @pytest.mark.variants("exhaustive")
@@ -306,8 +306,8 @@ def test_only_the_session_that_blocks_a_change_is_terminated(team, blocking):
     holder = team.session(credentials_of(login))
     holder.execute(f"BEGIN; {blocking}")
     team.grant(login, "ReadOnly")
-    assert try_sql(holder, "SELECT 1") in ("57P01", "lost")
-    assert try_sql(reading, "COMMIT") == "yes"
+    assert try_sql(holder, "SELECT 1") in (ADMIN_SHUTDOWN, "lost")
+    assert try_sql(reading, "COMMIT") == SUCCEEDED
     assert try_sql(reading, "DELETE FROM one") == DENIED
 
 
@@ -375,7 +375,7 @@ def test_object_names_and_owner_settings_do_not_affect_statements(team):
         team.env.sql(f"ALTER DATABASE {{}} SET {setting}", team.row.database)
     login, reader = team.reader()
     team.app.execute(f"GRANT UPDATE ({name}) ON {name} TO {login.role}")
-    assert try_sql(reader, f"TABLE {name}") == "yes"
+    assert try_sql(reader, f"TABLE {name}") == SUCCEEDED
     team.revoke(login)
     assert try_sql(reader, f"UPDATE {name} SET {name} = 1") == DENIED
 

@@ -28,6 +28,12 @@ from tests.support.postgres.lifecycle import (
     untrusted,
 )
 from tests.support.postgres.replication import start_time
+from tests.support.postgres.sqlstates import (
+    DENIED,
+    FEATURE_NOT_SUPPORTED,
+    OBJECT_IN_USE,
+    UNDEFINED_FILE,
+)
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
@@ -37,7 +43,7 @@ V16 = 16
 MAY_NOT_DROP = Denied(
     "PostgreSQL",
     "cannot drop the database: the admin role lacks the privileges of its owner",
-    code="42501",
+    code=DENIED,
 )
 
 
@@ -132,7 +138,7 @@ def test_new_admin_can_take_over_roles_only_before_16(
         "PostgreSQL",
         "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
         f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
-        code="42501",
+        code=DENIED,
     )
     assert refused == (None if env.version < V16 else expected)
 
@@ -154,7 +160,7 @@ def test_other_role_session_blocks_drop_without_pg_signal_backend(
                 f"cannot drop the database: role '{exporter.username}' has a session there that the"
                 " admin role may not end: have a superuser run"
                 f' DROP DATABASE "{row.database}" WITH (FORCE)',
-                code="55006",
+                code=OBJECT_IN_USE,
             )
             env.sql("GRANT pg_signal_backend TO {}", login.username)
             admin.databases.drop_database(row.database, oid=oid)
@@ -183,7 +189,7 @@ def test_unavailable_extension_reports_version_specific_sqlstate(
         "PostgreSQL",
         "cannot install extension nonesuch: it is not available on the server: have its package"
         " installed there, or remove it from spec.extensions",
-        code="0A000" if env.version >= V15 else "58P01",
+        code=FEATURE_NOT_SUPPORTED if env.version >= V15 else UNDEFINED_FILE,
     )
 
 

@@ -18,11 +18,14 @@ from tests.support.accounts.drill import as_velero_restores
 from tests.support.cluster import control_plane as control_planes
 from tests.support.docs.pages import commands
 from tests.support.initsql.pgo import FINALIZER, MEMORY
+from tests.support.postgres.sqlstates import UNDEFINED_TABLE
 from tests.support.server.process import run_why, until
 
 SQL = "CREATE TABLE t ();\n"
 APPLIED = Outcome("applied", "the SQL was applied")
-FAILED = Outcome("failed", "the statement that ends on line 2 failed: undefined_table", "42P01")
+FAILED = Outcome(
+    "failed", "the statement that ends on line 2 failed: undefined_table", UNDEFINED_TABLE
+)
 KINDS = "jobs,serviceaccounts,roles,rolebindings"
 NO_MORE_PODS = {
     "apiVersion": "v1",

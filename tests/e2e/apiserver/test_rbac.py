@@ -167,7 +167,7 @@ def exercise_all(operation: Operation) -> None:
     """Exercise every operation of the controller."""
     ingest(operation)
     found = create_ready_tenant(operation, deletionPolicy="Delete")
-    assert run_adopt(operation, found)[0] == 0
+    assert run_adopt(operation, found).code == 0
     reader = login(found)
     operation.administrator.apply(reader)
     operation.await_ready("pglogin", manifests.name(reader), "team-a")

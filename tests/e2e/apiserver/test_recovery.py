@@ -273,7 +273,8 @@ def test_restored_vault_is_refilled_from_the_secrets(clusters, is_refresh_pendin
 def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
     blue = clusters.blue
     with clusters.drill.undisturbed():
-        reason, message = blue.settled_status()
+        blue.settle()
+        reason, message = blue.status()
         assert reason == "Conflict"
         assert message.partition(" --apply ")[2] == "retained,instance"
         assert "is now registered for another Tenant of this name" in message

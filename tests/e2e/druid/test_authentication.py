@@ -23,7 +23,7 @@ def test_wrong_password_blocks_submission_until_corrected(
     auth = env.log_in(replace(login, password="not-this-one"))
     env.make(specs.batch(datasource), auth=auth)
     status = env.until("Unauthorized")
-    assert env.condition()[0] == "False"
+    assert env.condition().status == "False"
     assert status["taskId"] == ""
     assert server.tasks(datasource) == {}
     assert "not-this-one" not in str(env.parents)

@@ -88,7 +88,7 @@ def test_unreachable_broker_reports_supervisor_unhealthy(
 
     def is_unhealthy() -> bool:
         env.sync()
-        ready.add(env.condition()[0])
+        ready.add(env.condition().status)
         return env.status().get("supervisor", {}).get("healthy") is False
 
     until(is_unhealthy)

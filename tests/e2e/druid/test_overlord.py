@@ -34,7 +34,7 @@ def test_batch_runs_once_after_graceful_overlord_restart(
 ) -> None:
     server.stop_overlord()
     intended.sync()
-    assert intended.condition()[1] in AWAY
+    assert intended.condition().reason in AWAY
     server.start_overlord()
     task_id = intended.until("TaskSucceeded")["taskId"]
     assert server.tasks(datasource) == {task_id: "SUCCESS"}
@@ -45,7 +45,7 @@ def test_batch_runs_once_after_overlord_crash(
 ) -> None:
     server.stop_overlord(how=signal.SIGKILL)
     intended.sync()
-    assert intended.condition()[1] in AWAY
+    assert intended.condition().reason in AWAY
     server.start_overlord()
     task_id = intended.until("TaskSucceeded")["taskId"]
     assert server.tasks(datasource) == {task_id: "SUCCESS"}
@@ -80,7 +80,7 @@ def test_running_batch_is_tracked_across_overlord_restart(
     running = env.until("TaskRunning")
     server.stop_overlord(how=signal.SIGKILL)
     env.sync()
-    assert env.condition()[1] in AWAY
+    assert env.condition().reason in AWAY
     server.start_overlord()
     env.sync()
     assert env.condition() == ("Unknown", "TaskRunning")
@@ -114,7 +114,7 @@ def test_deletion_waits_for_overlord(
     server.stop_overlord(how=signal.SIGKILL)
     env.delete()
     env.sync()
-    assert env.condition()[1] in AWAY
+    assert env.condition().reason in AWAY
     server.start_overlord()
     env.until_gone()
     assert datasource not in server.call("GET", SUPERVISORS)

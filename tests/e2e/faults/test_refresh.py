@@ -143,7 +143,7 @@ def test_restored_openbao_leaves_secrets_working_and_is_refilled(cluster):
 
         for tenant in accounts[::2]:
             tenant.sync_until("Conflict")
-            assert run_adopt(operation, tenant.found, "--apply=refill")[0] == 0
+            assert run_adopt(operation, tenant.found, "--apply=refill").code == 0
         for account in accounts:
             account.sync_until("Ready")
             assert log_in(operation, account.found)[0] == account.found["status"]["loginRole"]

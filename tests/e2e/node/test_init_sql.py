@@ -14,6 +14,7 @@ from tests.e2e.node import postgres_cluster
 from tests.e2e.node.deployment import Deployed
 from tests.e2e.node.postgres_cluster import NAMESPACE, query, request_init_sql, start
 from tests.support.cluster.administrator import Administrator
+from tests.support.postgres.sqlstates import UNDEFINED_TABLE
 from tests.support.server.process import until
 
 _UID = "database.ddupan.top/init-sql-uid"
@@ -49,7 +50,9 @@ def test_failure_reports_line_and_sqlstate_until_sql_is_fixed(admin: Administrat
     until(lambda: _state(admin, "lion").startswith("SQLFailed"), seconds=60)
     message = "the statement that ends on line 2 failed: undefined_table (SQLSTATE 42P01)"
     assert _state(admin, "lion").startswith(f"SQLFailed: {message}: a likely cause is ")
-    until(lambda: _termination_message(admin, "lion") == ("failed", "42P01"))  # it is retried
+    until(
+        lambda: _termination_message(admin, "lion") == ("failed", UNDEFINED_TABLE)
+    )  # it is retried
     assert "a secret" not in _everything(admin, "lion")
     request_init_sql(admin, "lion", _RUN)
     _becomes_applied(admin, "lion")

@@ -75,7 +75,7 @@ both_modes = pytest.mark.parametrize(
 @both_modes
 def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, pooler):
     direct = env.secret()
-    assert point_to(env, pooler.address) == (pooler.port, "Ready"), env.current_status()
+    assert point_to(env, pooler.address) == (pooler.port, "Ready"), env.status()
     assert all(pooler.address in env.secret()[key] for key in ("uri", "jdbc-uri", "pgpass"))
     env.annotate(
         secret_keys="DIRECT: $(direct-uri) $(direct-jdbc-uri) $(direct-host):$(direct-port)"
@@ -92,7 +92,7 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
     ca = str(env.postgres.ca_file)
     with (
         closing(psycopg.connect(uri, sslrootcert=ca)) as reader,
-        closing(pooler.connect(env.login(), env.name)) as owner,
+        closing(pooler.connect(env.owner_credentials(), env.name)) as owner,
     ):
         assert current_user(reader) == f"{env.name}_reader"
         assert reader.info.port == pooler.port
@@ -101,7 +101,8 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
         assert env.secret() == direct
         env.delete_login()
         env.delete()
-        assert env.settle() == {}
+        env.settle()
+        assert env.is_deleted()
     assert env.query_column("SELECT oid FROM pg_database WHERE datname = %s", env.name) == []
 
 
@@ -116,7 +117,7 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
 )
 def test_misconfigured_pooler_does_not_replace_secret(env, pooler, cause):
     assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
-    assert cause in env.current_status()[1]
+    assert cause in env.status().message
 
 
 @pytest.mark.parametrize("pooler", [{"auth_query": "SELECT * FROM missing($1)"}], indirect=True)
@@ -130,7 +131,7 @@ def test_troubleshooting_shows_a_rejected_login(env, pooler):
 def test_untrusted_pooler_does_not_replace_secret(env, tmp_path):
     with Pooler(env.postgres, Authority(tmp_path / "other")) as pooler:
         assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
-    assert "not signed by the configured CA" in env.current_status()[1]
+    assert "not signed by the configured CA" in env.status().message
 
 
 def test_bad_endpoint_keeps_address_and_allows_password_changes(env, pooler):
@@ -138,13 +139,13 @@ def test_bad_endpoint_keeps_address_and_allows_password_changes(env, pooler):
         mistakes = {dead: "does not respond", ":": "is invalid"}
         for address, cause in mistakes.items():
             assert point_to(env, address) == (env.postgres.port, "Ready")
-            assert cause in env.current_status()[1]
+            assert cause in env.status().message
         point_to(env, pooler.address)
         for address, cause in mistakes.items():
             env.put(username=env.name, password=cause)
             assert point_to(env, address) == (pooler.port, "DependencyUnavailable")
             assert env.secret()["password"] == cause
-            assert works(pooler, env, env.login())
+            assert works(pooler, env, env.owner_credentials())
 
 
 def test_ready_follows_an_outage_of_the_pooler(env, pooler):
@@ -153,16 +154,19 @@ def test_ready_follows_an_outage_of_the_pooler(env, pooler):
     assert point_to(env, pooler.address) == (pooler.port, "DependencyUnavailable")
     assert env.ready()["status"] == "False"
     env.make_login("new")
-    assert env.login_status("new")[0] == "DependencyUnavailable"
+    env.settle_login("new")
+    assert env.status_of("new").reason == "DependencyUnavailable"
     pooler.console(f"ENABLE {env.name}")
-    assert env.settled_status()[0] == "Ready"
-    assert env.login_status("new")[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login("new")
+    assert env.status_of("new").reason == "Ready"
 
 
 @pytest.mark.parametrize("pooler", [{"default_pool_size": 1}], indirect=True)
 def test_tenant_stays_ready_when_pool_is_full(env, pooler):
     point_to(env, pooler.address)
-    with pooler.connect(env.login(), env.name) as busy, busy.transaction():
+    with pooler.connect(env.owner_credentials(), env.name) as busy, busy.transaction():
         env.sync()
     assert env.reason() == "Ready"
 
@@ -173,7 +177,7 @@ def test_rotation_waits_for_idle_connections_and_reuses_slots(env, pooler):
     account = Account(env)
     history = [account.credentials(), account.start()]
     assert account.next_interval() == history[-1]
-    assert "still has connections" in account.condition()[1]
+    assert "still has connections" in account.condition().message
     for command in (f"RECONNECT {env.name}", "SET server_idle_timeout = 1"):
         pooler.console(command)
         until(lambda: account.next_interval() != history[-1])
@@ -190,7 +194,7 @@ def test_credential_rejected_by_pooler_is_not_published(env, authority):
         assert point_to(env, pooler.address) == (pooler.port, "Ready")
         account = Account(env)
         assert account.credentials() == account.start()
-    assert "the pooler rejected the login" in account.condition()[1]
+    assert "the pooler rejected the login" in account.condition().message
     assert env.reason() == "Ready"
 
 
@@ -200,7 +204,8 @@ def revoke(env):
 
 def recreate_tenant(env):
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     env.create_ready_tenant()
 
 
@@ -211,8 +216,9 @@ def move_tenant(env):
     env.settle()
     env.name = f"{database}-next"
     env.make_tenant(database=database, loginRole=database)
-    assert f"KILL {database};" in adopt(env, "--apply=moved")[1]
-    assert env.settled_status()[0] == "Ready"
+    assert f"KILL {database};" in adopt(env, "--apply=moved").output
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 def recreate_login(env):
@@ -248,11 +254,19 @@ def test_idle_pooler_client_outlives_its_password_until_it_is_killed(env, pooler
 
 @pytest.mark.parametrize("pooler", [{"client_idle_timeout": 1}], indirect=True)
 def test_idle_timeout_disconnects_a_forgotten_client(env, pooler):
-    with closing(pooler.connect(env.login(), env.name)) as client:
+    with closing(pooler.connect(env.owner_credentials(), env.name)) as client:
         current_user(client)
         until(lambda: select.select([client.fileno()], [], [], 0)[0])
         with pytest.raises(psycopg.OperationalError):
             current_user(client)
+
+
+def settle_until_ready(env):
+    def attempt():
+        env.settle()
+        return env.reason() == "Ready"
+
+    until(attempt)
 
 
 def conditions(env):
@@ -284,10 +298,10 @@ def test_postponed_login_keeps_ready_and_secret_and_becomes_a_warning(env, poole
 def test_scheduled_rotation_waits_for_a_postponed_login(env, pooler):
     point_to(env, pooler.address)
     account = Account(env)
-    published = env.login()
+    published = env.owner_credentials()
     with busy(env):
         assert account.start() == published
-        assert "waits for the client endpoint" in account.condition()[1]
+        assert "waits for the client endpoint" in account.condition().message
     until(lambda: account.reconcile() != published)
 
 
@@ -310,8 +324,9 @@ def test_new_account_gets_its_secret_at_once_and_is_ready_after_its_login(env, p
     point_to(env, pooler.address)
     if is_adopted:
         rebuild(env)
-        assert env.settled_status()[0] == "Conflict"
-        assert adopt(env, "--apply=retained,instance")[0] == 0
+        env.settle()
+        assert env.status().reason == "Conflict"
+        assert adopt(env, "--apply=retained,instance").code == 0
     else:
         env.reset()
         env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
@@ -320,8 +335,8 @@ def test_new_account_gets_its_secret_at_once_and_is_ready_after_its_login(env, p
         env.settle()
         assert int(env.secret()["port"]) == pooler.port
         assert conditions(env) == {"Ready": "Reconciling", "ClientEndpointVerified": "NotVerified"}
-        assert "postponed" in env.current_status()[1]
-    until(lambda: env.settled_status()[0] == "Ready")
+        assert "postponed" in env.status().message
+    settle_until_ready(env)
     assert conditions(env) == {"Ready": "Ready"}
 
 
@@ -413,7 +428,7 @@ def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, auth
                 stack.enter_context(replica.bind(Deadline(120)).administer(endpoint, verified))
         env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
         env.make_tenant()
-        until(lambda: env.settled_status()[0] == "Ready")
+        settle_until_ready(env)
         assert int(env.secret()["port"]) == pooler.port
         for replica in replicas:  # each replaces the sessions that were closed
             with replica.bind(Deadline(120)).administer(endpoint, verified) as session:
@@ -424,7 +439,7 @@ def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, auth
 def test_tenant_stays_ready_at_role_connection_limit(env, pooler):
     point_to(env, pooler.address)
     pooler.console(f"KILL {env.name}", f"RESUME {env.name}")
-    with env.session(env.login()):
+    with env.session(env.owner_credentials()):
         env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 1")
         env.sync()  # PgBouncer remembers the server's refusal, and rejects the next client
         env.sync()

@@ -18,6 +18,7 @@ from tests.support.postgres.extensions import (
     postgis_programs,
     superuser_environment,
 )
+from tests.support.postgres.sqlstates import DENIED
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
@@ -85,8 +86,10 @@ def test_each_extension_equals_an_installation_by_hand(env):
 def test_postgis_is_added_later_by_following_the_messages(env):
     env.create_ready_tenant()
     env.edit(extensions=["postgis_topology"])
-    follow(env.postgres, env.settled_status()[1].replace("NAME", env.name))
-    message = env.settled_status()[1]
+    env.settle()
+    follow(env.postgres, env.status().message.replace("NAME", env.name))
+    env.settle()
+    message = env.status().message
     run_with_ordinary_path(env, re.search("CREATE EXTENSION .* CASCADE", message)[0])
     env.edit(extensions=POSTGIS)
     env.settle()
@@ -106,8 +109,8 @@ def test_owner_creates_a_topology_after_the_documented_grants(env):
         "SELECT AddTopoGeometryColumn('roads', 'public', 'streets', 'shape', 'LINE')",
         "SELECT DropTopology('roads')",
     )
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         before = try_sql(session, *statements)
     psql(env.postgres, grants.replace("orders", env.name), env.name)
     env.as_owner(*statements)
-    assert before == "42501"
+    assert before == DENIED

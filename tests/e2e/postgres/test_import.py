@@ -83,11 +83,13 @@ def test_interrupted_import_causes_no_failed_logins(
             clients = [(each.name, port) for each in (owner, analyst) for port in ports]
             with reconnecting(env.name, clients) as logins:
                 for write in (0, 0, 0, 1):  # a repetition skips the completed writes to OpenBao
-                    assert env.settled_status()[0] == "Conflict"
+                    env.settle()
+                    assert env.status().reason == "Conflict"
                     with pytest.raises(Killed):
                         adopt(env, *IMPORT, injector=FaultInjector("killed after", at=write))
-                assert adopt(env, *IMPORT)[0] == 0
-                assert env.settled_status()[0] == "Ready"
+                assert adopt(env, *IMPORT).code == 0
+                env.settle()
+                assert env.status().reason == "Ready"
         assert all(logins[client] > 1 for client in clients)
         assert verifier(env) == stored
         assert env.secret()["password"] == PASSWORD

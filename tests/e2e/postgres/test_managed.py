@@ -69,7 +69,8 @@ def test_tenants_become_ready_after_dns_failover(
     env.sync_instance()
     seen = []
     for env.name in tenants:
-        seen.append(env.settled_status()[0])
+        env.settle()
+        seen.append(env.status().reason)
         use(env, names)
     assert down["reason"] == "DependencyUnavailable"
     assert seen == ["Ready"] * TENANTS

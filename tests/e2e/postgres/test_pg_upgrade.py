@@ -10,8 +10,14 @@ import subprocess
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
 from tests.support.accounts.environment import TenantEnvironment
-from tests.support.accounts.privileges import attempt, follow, sync
+from tests.support.accounts.privileges import (
+    IN_SYNC,
+    assert_ready_with,
+    attempt,
+    follow,
+)
 from tests.support.postgres.fixtures import RELEASES
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 
 class UpgradableServer(PostgresServer):
@@ -71,16 +77,20 @@ def test_passwords_and_deletions_work_after_pg_upgrade(openbao, authority, tmp_p
 
         env.sync_instance()
         env.edit_login("reader", access="ReadWrite")
-        assert sync(env)[:2] == ("Ready", "AsSpecified")
-        assert attempt(env, "DELETE FROM t") == "yes"
+        env.settle_login()
+        assert_ready_with(env, IN_SYNC)
+        assert attempt(env, "DELETE FROM t") == SUCCEEDED
         env.delete_login()
         for case, env.name in names.items():
             env.put(username=env.name, password="after-the-upgrade")
             if case == "missed":
-                assert "lacks ADMIN OPTION" in env.settled_status()[1]
+                env.settle()
+                assert "lacks ADMIN OPTION" in env.status().message
                 follow(env, env.ready()["message"])
-            assert env.settled_status()[0] == "Ready", (case, env.current_status())
+            env.settle()
+            assert env.status().reason == "Ready", (case, env.status())
             assert env.secret()["password"] == "after-the-upgrade"
             env.delete()
-            assert env.settle() == {}, case
+            env.settle()
+            assert env.is_deleted(), case
             assert env.resources() == set(), case

@@ -12,12 +12,18 @@ from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
 from metalocal.schema.validation import ObjectSchema
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
-from tests.support.accounts.privileges import DENIED, attempt, empty_entry, entry, set_access
+from tests.support.accounts.privileges import (
+    attempt,
+    empty_entry,
+    entry,
+    set_access,
+)
 from tests.support.accounts.releases import hooks_in, hooks_of, login_release
 from tests.support.accounts.role_settings import stored, warning
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.builders import login, merged
 from tests.support.docs.pages import ROOT, sql_blocks
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 
 @pytest.fixture
@@ -128,9 +134,10 @@ def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_wi
     schema.prepare(pruned)
     assert pruned["spec"] == {"tenantRef": env.name, "access": "Custom"}
     env.cluster.load(pruned)
-    assert env.login_status("reader")[0] == "InvalidSpec"
+    env.settle_login()
+    assert env.status_of("reader").reason == "InvalidSpec"
     assert sync_with_0_3_0()[0] == "InvalidSpec"
-    assert abilities(env) == ("yes", DENIED)
+    assert abilities(env) == (SUCCEEDED, DENIED)
 
 
 def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_with_0_3_0):
@@ -144,12 +151,12 @@ def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_wit
     child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
     assert reason == "InvalidSpec"
     assert response["children"][0]["spec"] == child["spec"]
-    assert abilities(env) == ("yes", DENIED)
+    assert abilities(env) == (SUCCEEDED, DENIED)
     assert reader.works(credentials)
     assert env.login_rows() == rows
 
     reader.reconcile()
-    assert abilities(env) == (DENIED, "yes")
+    assert abilities(env) == (DENIED, SUCCEEDED)
     assert not reader.works(credentials)
 
 
@@ -157,8 +164,9 @@ def test_0_3_0_can_change_a_custom_login_to_a_level_and_delete_one(env, sync_wit
     env.create_ready_login(**CUSTOM)
     env.edit_login("reader", access="ReadOnly", grants=None)
     assert sync_with_0_3_0()[0] == "Ready"
-    assert abilities(env) == (DENIED, "yes")
-    assert set_access(env, [entry("public")])[0] == "Ready"
+    assert abilities(env) == (DENIED, SUCCEEDED)
+    set_access(env, [entry("public")])
+    assert env.status_of("reader").reason == "Ready"
     env.request_deletion()
     assert any(sync_with_0_3_0()[1].get("finalized") for _ in range(4))
     assert env.login_resources() == set()
@@ -175,23 +183,26 @@ def test_0_4_0_grants_the_schema_for_an_applied_null_but_not_for_an_empty_list(
     applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
     notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
     env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
-    assert set_access(env, [empty_entry("public", "ReadWrite")])[0] == "Ready"
+    set_access(env, [empty_entry("public", "ReadWrite")])
+    assert env.status_of("reader").reason == "Ready"
     assert sync_with_0_4_0()[0] == "InvalidSpec"
     assert abilities(env) == (DENIED, DENIED)
 
-    assert set_access(env, [omitted])[0] == "Ready"
+    set_access(env, [omitted])
+    assert env.status_of("reader").reason == "Ready"
     assert abilities(env) == (DENIED, DENIED)
     assert sync_with_0_4_0()[0] == "Ready"
-    assert abilities(env) == ("yes", "yes")
+    assert abilities(env) == (SUCCEEDED, SUCCEEDED)
 
 
 def test_0_4_0_maintains_a_whole_schema_once_all_tables_is_removed(env, sync_with_0_4_0):
     env.create_ready_login(access="Custom", grants=[entry("public")])
     assert sync_with_0_4_0()[0] == "InvalidSpec"
-    assert abilities(env) == (DENIED, "yes")
-    assert set_access(env, [{"schema": "public"}])[0] == "Ready"
+    assert abilities(env) == (DENIED, SUCCEEDED)
+    set_access(env, [{"schema": "public"}])
+    assert env.status_of("reader").reason == "Ready"
     assert sync_with_0_4_0()[0] == "Ready"
-    assert abilities(env) == (DENIED, "yes")
+    assert abilities(env) == (DENIED, SUCCEEDED)
 
 
 def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, account, tmp_path):
@@ -203,7 +214,7 @@ def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, a
     response = call("sync", "tenant", env.tenant(), env.child())
     assert manifests.condition(response, "Ready")["status"] != "False"
     assert stored(account) == before[0]
-    assert account.works(env.login())
+    assert account.works(env.owner_credentials())
     assert not account.works(before[1])  # it has written the row
 
     env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '9MB'")
@@ -226,8 +237,10 @@ def test_0_5_0_provisions_on_the_migrated_registry(env, tmp_path):
         assert len(call("sync", resource, parent, None)["children"]) == 1
     assert env.query_column("SELECT schema_version FROM tenant_registry.meta") == [REGISTRY_VERSION]
 
-    assert env.settled_status()[0] == "Ready"
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert stored(Account(env)) == {"search_path=app"}
 
 
@@ -292,4 +305,4 @@ def test_release_leaves_a_custom_login_unchanged(env, commit, tmp_path):
 
     assert reason == "Ready"
     assert env.login_rows() == rows
-    assert abilities(env) == ("yes", DENIED)
+    assert abilities(env) == (SUCCEEDED, DENIED)

@@ -13,12 +13,12 @@ from tests.support.accounts.privileges import (
     CLOSE_FUNCTIONS,
     IN_SYNC,
     allowed,
+    assert_ready_with,
     columns,
     empty_entry,
     entry,
     functions,
     set_access,
-    sync,
 )
 from tests.support.accounts.releases import hooks_in, hooks_of, login_release
 from tests.support.accounts.rotation import Account
@@ -88,7 +88,8 @@ def test_login_stays_ready_and_rotates_now(env, sync_with_0_6_0, tmp_path, crd):
     assert usable(env) == [CALL]
 
     # The record has outlasted the rollback, so a list that was pruned meanwhile is revoked.
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert usable(env) == ([CALL, READ] if crd == "new" else [])
 
 
@@ -108,7 +109,8 @@ def test_upgrade_keeps_the_manual_grants_of_a_login_that_the_release_created(env
     env.make_login(access="Custom", grants=GRANTS)
     assert len(call("sync", "login", env.get(LOGINS, "reader", NAMESPACE), None)["children"]) == 1
     env.as_owner(f"GRANT EXECUTE ON ROUTINE api.g TO {env.name}_reader")
-    assert sync(env)[:2] == IN_SYNC
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
     assert usable(env) == [UNLISTED]
 
 

@@ -92,7 +92,9 @@ class Team:
         assert_shown(TROUBLESHOOTING, title, printed)
 
     def rows(self, query, login=None):
-        return self.env.postgres.sql(query, database=self.env.name, login=login or self.env.login())
+        return self.env.postgres.sql(
+            query, database=self.env.name, login=login or self.env.owner_credentials()
+        )
 
     def contents(self):
         """Return the names of the tables, and the OIDs of the large objects."""

@@ -93,7 +93,7 @@ def test_statement_that_goes_on_under_another_name_is_reported(team, psql, monke
 @pytest.mark.usefixtures("psql")
 def test_dump_is_cancelled_and_other_sessions_stay(team, env):
     team.pods.wrap("pg_dump", WITHOUT_CHECKS)
-    with env.session(env.login()) as other, interrupted(team):
+    with env.session(env.owner_credentials()) as other, interrupted(team):
         other.execute("BEGIN; LOCK t")
         ended = team.dump()
         left = blocked(team)

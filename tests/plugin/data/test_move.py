@@ -8,6 +8,7 @@ from tests.support.accounts.drill import Drill
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
+from tests.support.postgres.sqlstates import DENIED
 
 
 @pytest.fixture
@@ -62,7 +63,8 @@ def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
         manual.follow(*deletion[way == "forgotten login" :], free_path)
     create_on_other(env, name)
     if way == "forgotten login":
-        assert "delete and recreate" in env.login_status(login)[1]
+        env.settle_login(login)
+        assert "delete and recreate" in env.status_of(login).message
         env.delete_login(login)
     env.create_ready_login("moved", tenantRef=name, loginRole=role)
 
@@ -75,6 +77,6 @@ def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     env.postgres, reader = server, env.credentials_of("moved")
     assert drill.failures([(env.name, reader, 1)]) == []
     with env.session(reader) as session:
-        assert try_sql(session, "TABLE salaries") == "42501"
+        assert try_sql(session, "TABLE salaries") == DENIED
     left = old.sql("SELECT DISTINCT rolcanlogin FROM pg_roles WHERE rolname ~ %s", [f"^{role}"])
     assert left == [(False,)] * (way == "forgotten login")

@@ -13,6 +13,7 @@ from hooks.plugin.data.database import Database
 from hooks.plugin.data.entries import Entry, complete, parse_contents, parse_script
 from hooks.plugin.kubectl import Failure
 from tests.support.docs.output import assert_shown
+from tests.support.postgres.sqlstates import CHECK_VIOLATION, DISK_FULL, UNDEFINED_FUNCTION
 from tests.support.tables import rows
 from tests.support.workspace import TROUBLESHOOTING
 
@@ -483,9 +484,9 @@ def test_long_list_of_harmless_omissions_is_summarized():
 @rows(
     ("statement", "state", "has_option"),
     {
-        "rows": ('COPY "s".t (a) FROM stdin', "23514", True),
-        "full disk": ("COPY s.t (a) FROM stdin", "53100", False),
-        "policy": ("CREATE POLICY p ON s.t", "42883", False),
+        "rows": ('COPY "s".t (a) FROM stdin', CHECK_VIOLATION, True),
+        "full disk": ("COPY s.t (a) FROM stdin", DISK_FULL, False),
+        "policy": ("CREATE POLICY p ON s.t", UNDEFINED_FUNCTION, False),
     },
 )
 def test_failed_statement_gets_an_option_only_for_its_object(statement, state, has_option):

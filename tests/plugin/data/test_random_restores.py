@@ -30,7 +30,7 @@ class Side:
         self.name = name
         self._credentials = {each: team.login(each, access="ReadWrite") for each in logins}
         self.access = {each.name: "ReadWrite" for each in self._credentials.values()}
-        self._credentials[owner] = env.login()
+        self._credentials[owner] = env.owner_credentials()
         self.roles = {role: each.name for role, each in self._credentials.items()}
         self.superuser = stack.enter_context(env.session(env.postgres.superuser))
         server = env.tenant()["status"]["server"]

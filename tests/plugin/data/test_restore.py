@@ -6,10 +6,11 @@ from pathlib import Path
 import pytest
 
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import DENIED, entry
+from tests.support.accounts.privileges import entry
 from tests.support.docs.advice import follow
 from tests.support.docs.pages import commands
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.tables import rows
 
 ODD = '"odd\'s ""$(x)"" \\ é\nCOMMIT;\n-- TOC entry 1 TO x"'
@@ -114,7 +115,7 @@ def test_archive_of_a_dba_is_restored_after_the_advised_steps(team, env):
     assert "the setting TimeZone" in refused
     assert "role-settings" not in ended.stderr
     assert team.rows("TABLE notes") == []
-    with env.session(env.login()) as session:
+    with env.session(env.owner_credentials()) as session:
         assert try_sql(session, "SELECT gen_random_bytes(1)") == DENIED
 
 
@@ -177,7 +178,7 @@ def test_role_that_becomes_a_read_write_login_keeps_its_functions(team):
     writer = team.login("writer", access="ReadWrite")
     team.restore(f"--role {team.source}={team.target}_writer")
     with team.env.session(writer) as session:
-        allowed = [each for each in names if try_sql(session, f"SELECT {each}()") == "yes"]
+        allowed = [each for each in names if try_sql(session, f"SELECT {each}()") == SUCCEEDED]
     assert allowed == ["granted", "owned", "of_database"]
 
 

@@ -50,7 +50,7 @@ def test_restore_that_another_has_overtaken_changes_nothing(team):
 
 
 def test_restore_beside_a_running_one_changes_nothing(team, env):
-    with env.session(env.login()) as other:
+    with env.session(env.owner_credentials()) as other:
         other.execute(f"{database.BEGIN} CREATE TABLE public.first ()".encode())
         ended = team.restore()
         other.execute("COMMIT")

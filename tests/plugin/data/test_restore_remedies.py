@@ -90,7 +90,7 @@ def test_superusers_steps_run_no_code_of_the_team_and_make_the_flag_unnecessary(
     )
     env.as_superuser(*EXTENSION_TABLE, database=team.target)
     refused = team.restore().stderr.replace("= VALUE", "= 'eu'")
-    plant_overloads(env.postgres, team.target, env.login())
+    plant_overloads(env.postgres, team.target, env.owner_credentials())
     env.as_owner("ALTER DATABASE {me} SET search_path = public, pg_catalog")
     start = len(env.postgres.log_text())
 

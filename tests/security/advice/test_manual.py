@@ -16,6 +16,7 @@ from tests.support.accounts.environment import major_version, try_sql
 from tests.support.accounts.rotation import Account
 from tests.support.docs.advice import StatementFailed
 from tests.support.docs.pages import fenced, headings, page_with_heading, pages, section
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 PROCEDURES = {}
 FOR_OTHERS = {
@@ -97,7 +98,8 @@ def release_database(db, roll_back, unsubscribe):
     db.server.sql(query, database=db.env.name)  # a reader who has skipped the link
     db.as_superuser(roll_back + unsubscribe)
     db.env.delete()
-    assert db.env.settle() == {}
+    db.env.settle()
+    assert db.env.is_deleted()
 
 
 @follows("Keep the objects of a role")
@@ -184,8 +186,8 @@ def transfer_tables_of_writers(db, transfer):
     db.as_superuser(transfer)
     assert db.owner_of("public.queue") == db.env.name
     with db.env.session(writer) as session:
-        assert try_sql(session, "INSERT INTO public.queue DEFAULT VALUES") == "yes"
-        assert try_sql(session, "DELETE FROM public.invoices") == privileges.DENIED
+        assert try_sql(session, "INSERT INTO public.queue DEFAULT VALUES") == SUCCEEDED
+        assert try_sql(session, "DELETE FROM public.invoices") == DENIED
 
 
 @follows("PUBLIC can create objects")
@@ -196,7 +198,8 @@ def close_public_schema(db, close):
     )
     db.env.create_ready_login()
     for number, access in enumerate(("ReadWrite", [privileges.entry("public")])):
-        assert privileges.set_access(db.env, access)[:2] == privileges.IN_SYNC
+        privileges.set_access(db.env, access)
+        privileges.assert_ready_with(db.env, privileges.IN_SYNC)
         db.as_owner(f"CREATE TABLE public.t{number} ()")
         read = f"TABLE public.t{number}"
         assert privileges.allowed(db.env, read, "CREATE TABLE public.planted ()") == [read]
@@ -207,7 +210,7 @@ def close_public_schema(db, close):
 def forbid_large_objects(db, revoke):
     db.env.create_ready_login()
     db.as_superuser(revoke)
-    assert privileges.attempt(db.env, "SELECT lo_create(0)") == privileges.DENIED
+    assert privileges.attempt(db.env, "SELECT lo_create(0)") == DENIED
 
 
 @follows("Set up change data capture")
@@ -331,7 +334,8 @@ def create_admin_of_provider(db, create):
 @follows("rds_iam locks the admin role out")
 def revoke_iam(db, revoke):
     assert db.as_superuser(f"CREATE ROLE rds_iam ROLE orders; {revoke}") == [(db.env.name,)]
-    assert db.env.settled_status()[0] == "Ready"
+    db.env.settle()
+    assert db.env.status().reason == "Ready"
 
 
 @follows("Set up PgBouncer")

@@ -69,7 +69,8 @@ def test_objects_of_a_deleted_tenant_go_to_a_new_role(env, db):
 
     follow(db.server, message)
 
-    assert env.settle(name) == {}
+    env.settle(name)
+    assert env.is_deleted(name)
     assert db.gains() == set()
     kept = db.owner_of("public.queue")
     assert not IDENTIFIER.match(kept)
@@ -122,7 +123,8 @@ def test_objects_of_a_member_go_to_the_owner_unless_that_is_an_administrator(
 
     follow(db.server, settled_message(env, name))
 
-    assert env.settle(name) == {}
+    env.settle(name)
+    assert env.is_deleted(name)
     assert (db.owner_of("public.summary") == env.name) is goes_to_owner
     assert db.gains() == set()
 
@@ -140,7 +142,8 @@ def test_kept_database_and_objects_in_two_databases_share_one_new_role(env, db):
     for _ in range(2):
         follow(db.server, settled_message(env, name))
 
-    assert env.settle(name) == {}
+    env.settle(name)
+    assert env.is_deleted(name)
     owners = "SELECT tableowner, pg_get_userbyid(datdba) FROM pg_tables, pg_database"
     found = db.as_superuser(f"{owners} WHERE tablename = 't' AND datname = '{archive}'", archive)
     assert found == [(db.owner_of("public.queue"),) * 2]
@@ -152,9 +155,11 @@ def test_objects_of_a_deleted_login_do_not_go_to_the_owner(env, db):
     db.admit(env.credentials_of("reader"))
     env.request_deletion()
 
-    follow(db.server, env.login_status("reader")[1])
+    env.settle_login()
+    follow(db.server, env.status_of("reader").message)
 
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert db.owner_of("public.queue").startswith("kept-")
     assert db.gains() == set()
 
@@ -169,10 +174,12 @@ def test_view_of_a_deleted_login_keeps_its_restrictive_policy(env, db):
     db.admit(env.credentials_of("reader"))
     env.request_deletion()
 
-    assert env.login_status("reader")[1].endswith(f"follow {advice.KEEP_OBJECTS}")
+    env.settle_login()
+    assert env.status_of("reader").message.endswith(f"follow {advice.KEEP_OBJECTS}")
     db.as_superuser("".join(sql_blocks("Keep the objects of a role")[:4]))
 
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert db.rows() == dict.fromkeys(HALF, 1)
     assert db.gains() == set()
 
@@ -186,9 +193,11 @@ def test_privileges_of_a_deleted_login_are_revoked_as_their_grantor(env, db):
     )
     env.request_deletion()
 
-    follow(db.server, env.login_status("reader")[1])
+    env.settle_login()
+    follow(db.server, env.status_of("reader").message)
 
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert db.gains() == set()
 
 
@@ -198,9 +207,11 @@ def test_login_is_deleted_while_the_owner_cannot_log_in(env, db):
     db.as_superuser("ALTER ROLE orders NOLOGIN")
     env.request_deletion()
 
-    follow(db.server, env.login_status("reader")[1])
+    env.settle_login()
+    follow(db.server, env.status_of("reader").message)
 
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     db.as_superuser("ALTER ROLE orders LOGIN")
     assert db.gains() == set()
 
@@ -212,7 +223,7 @@ def test_objects_of_a_slot_go_to_its_original_role(env, db):
     account.sql("SET ROLE NONE; CREATE VIEW public.mine AS SELECT")
     account.next_interval()
 
-    follow(db.server, account.condition()[1])
+    follow(db.server, account.condition().message)
 
     assert account.reconcile() != slot
     assert db.owner_of("public.mine") == env.name
@@ -223,9 +234,11 @@ def test_open_schema_of_an_administrator_is_closed_without_a_transfer(env, db):
     db.as_superuser("GRANT CREATE ON SCHEMA audit TO PUBLIC")
     env.make_login()
 
-    follow(db.server, env.login_status("reader")[1])
+    env.settle_login()
+    follow(db.server, env.status_of("reader").message)
 
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     db.as_owner("CREATE TABLE audit.still_allowed ()")
     assert db.gains() == set()
 
@@ -237,14 +250,15 @@ def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, 
         "REVOKE ALL ON audit.log FROM PUBLIC; GRANT DELETE ON audit.log TO orders_reader"
     )
     privileges.attempt(env, "SELECT lo_create(0)")
-    privileges.sync(env)
+    env.settle_login()
 
     pieces = re.findall(
         r"\((in database .*? run .*?)\)(?:\. |; (?=or |\w+ on |and )|$)", privileges.match_of(env)
     )
     follow(db.server, "\n".join(pieces))
 
-    assert privileges.sync(env)[:2] == privileges.IN_SYNC, privileges.match_of(env)
+    env.settle_login()
+    privileges.assert_ready_with(env, privileges.IN_SYNC)
     assert db.gains() == set()
 
 
@@ -269,7 +283,8 @@ def test_untrusted_extension_is_installed_in_public_after_a_warning(env, db):
     follow(db.server, message)
 
     assert advice.EXTENSION_RISK in message.partition("CREATE EXTENSION")[0]
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     schema = "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'dblink'"
     assert db.as_superuser(schema) == [("public",)]
 
@@ -283,10 +298,11 @@ def test_import_replaces_an_owner_without_taking_its_other_database(env):
     db = MarkedDatabase(env, previous)
     env.make_tenant()
 
-    follow(db.server, adopt(env)[1])
+    follow(db.server, adopt(env).output)
     adopt(env, "--apply=imported,credential")
 
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     owned = "SELECT datname FROM pg_database WHERE datdba = 'orders'::regrole"
     assert db.as_superuser(owned) == [(env.name,)]
     assert db.gains() == set()
@@ -296,10 +312,10 @@ def test_import_replaces_an_owner_without_taking_its_other_database(env):
 def test_import_warns_before_it_hands_over_an_administrators_database(env):
     create_unmanaged(env, extensions=["dblink"])
     env.as_superuser("ALTER DATABASE {me} OWNER TO postgres")
-    output = adopt(env, *IMPORT)[1]
+    output = adopt(env, *IMPORT).output
 
     follow(env.postgres, output)
-    follow(env.postgres, adopt(env, *IMPORT)[1])  # only an owner's session shows the extensions
+    follow(env.postgres, adopt(env, *IMPORT).output)  # only an owner's session shows the extensions
     code, result = adopt(env, *IMPORT)
 
     order = [output.index(each) for each in ("safest", advice.HAND_OVER_RISK, "ALTER DATABASE")]
@@ -322,7 +338,8 @@ def test_new_admin_role_gets_the_registry_its_migration_and_the_roles(env, db):
             follow(db.server, message.replace("; the admin role may", "\n"))
 
         assert advised(instance_message(env)) == []
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         assert db.gains() == set()
     finally:
         env.make_instance()

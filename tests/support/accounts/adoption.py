@@ -11,6 +11,7 @@ from hooks.__main__ import main
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.controller import NAMESPACE
 from tests.support.faults import FaultInjector
+from tests.support.results import CommandResult
 
 PASSWORD = " p@ss:w/rd\\ $1 "
 IMPORT = ("--apply", "imported", "--password-stdin")
@@ -29,7 +30,8 @@ def create_unmanaged(env, *, granted=True, **spec):
     if granted:
         env.as_superuser(f"GRANT {{me}} TO {env.postgres.admin.name} WITH ADMIN OPTION")
     env.make_tenant(**spec)
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     return owner
 
 
@@ -44,7 +46,7 @@ def run_cli(env, *arguments, injector=None):
         patch.setattr("hooks.wiring.services", lambda _, **__: lambda _deadline: services)
         patch.setattr("hooks.wiring.tenant_config", lambda _: env.config)
         patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{PASSWORD}\n".encode())))
-        return main(arguments), output.getvalue()
+        return CommandResult(main(arguments), output.getvalue())
 
 
 def adopt(env, *arguments, **options):

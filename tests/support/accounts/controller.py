@@ -269,13 +269,13 @@ class Controller:
         assert is_gone or response.recheck > 0, "Metacontroller's own resync is hours away"
         return response
 
-    def settle(self, name: str = "", *, calls: int = 12, kind: ApiKind = TENANTS) -> Manifest:
-        """Sync and project until the object is Ready, deleted or unchanging; return it."""
+    def settle(self, name: str = "", *, calls: int = 12, kind: ApiKind = TENANTS) -> None:
+        """Sync and project until the object is Ready, deleted or unchanging."""
         before: object = None
         unchanged = 0
         for _ in range(calls):
-            if self.cluster.get(kind, NAMESPACE, name or self.name) is None:
-                return {}
+            if self.is_deleted(name, kind=kind):
+                return
             self.sync(name, kind=kind)
             self.project()
             current = self.cluster.get(kind, NAMESPACE, name or self.name)
@@ -285,9 +285,12 @@ class Controller:
             if current is not None and (
                 _ready(current) == "True" or unchanged >= _max_unchanged_syncs(current)
             ):
-                return current
+                return
             before = state
-        return self.cluster.get(kind, NAMESPACE, name or self.name) or {}
+
+    def is_deleted(self, name: str = "", *, kind: ApiKind = TENANTS) -> bool:
+        """Return whether an object, by default the test's Tenant, does not exist."""
+        return self.cluster.get(kind, NAMESPACE, name or self.name) is None
 
     def delete(self, name: str = "") -> None:
         """Request the deletion of a Tenant."""

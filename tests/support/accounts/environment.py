@@ -34,6 +34,8 @@ from tests.support.accounts.controller import (
 from tests.support.accounts.rotation import Account
 from tests.support.builders import merged
 from tests.support.docs.pages import POSTGRESQL, blocks
+from tests.support.postgres.sqlstates import CONNECTION_FAILURE, SUCCEEDED
+from tests.support.results import Status
 
 NOTHING: dict[str, Any] = {"row": [], "role": [], "database": [], "credential": None}
 """The snapshot of a Tenant for which nothing has been created."""
@@ -88,7 +90,7 @@ class TenantEnvironment(Controller):
         """Create a Tenant, by default with policy Delete, and reconcile it until it is Ready."""
         self.make_tenant("", **{"deletionPolicy": "Delete", **spec})
         self.settle()
-        assert self.reason() == "Ready", self.current_status()
+        assert self.reason() == "Ready", self.status()
         if self.is_custom and major_version(self) < 15:  # such tests run on every version
             self.as_superuser(CLOSE_PUBLIC_SCHEMA, database=self.name)
         return self._rotated(Account(self))
@@ -107,14 +109,9 @@ class TenantEnvironment(Controller):
         assert (ready["status"] == "True") == (ready["reason"] == "Ready")
         return str(ready["reason"])
 
-    def current_status(self) -> tuple[str, str]:
-        """Return the reason and message of Ready, with the Tenant's name replaced by NAME."""
-        return self.reason(), self.ready()["message"].replace(self.name, "NAME")
-
-    def settled_status(self) -> tuple[str, str]:
-        """Reconcile the Tenant until it settles, and return the reason and message of Ready."""
-        self.settle()
-        return self.current_status()
+    def status(self) -> Status:
+        """Return the Tenant's Ready condition, with its name replaced by NAME."""
+        return Status(self.reason(), self.ready()["message"].replace(self.name, "NAME"))
 
     # Kubernetes
 
@@ -122,9 +119,6 @@ class TenantEnvironment(Controller):
     def target(self) -> str:
         """The name of the ExternalSecret and of the Secret."""
         return f"shared-{self.name}-postgresql"
-
-    def is_deleted(self) -> bool:
-        return self.cluster.get(TENANTS, NAMESPACE, self.name) is None
 
     def child(self) -> Manifest:
         return self.get(EXTERNAL_SECRET, self.target, NAMESPACE)
@@ -193,7 +187,7 @@ class TenantEnvironment(Controller):
 
     # PostgreSQL
 
-    def login(self) -> Credentials:
+    def owner_credentials(self) -> Credentials:
         """Return the owner's credentials from OpenBao."""
         credential = self.credential()
         assert credential is not None
@@ -209,7 +203,7 @@ class TenantEnvironment(Controller):
 
     def as_owner(self, *statements: str, database: str = "") -> None:
         """Run statements as the owner, by default in its database; {me} is the Tenant's name."""
-        self._run(self.login(), database or self.name, statements)
+        self._run(self.owner_credentials(), database or self.name, statements)
 
     def as_superuser(self, *statements: str, database: str = "postgres") -> None:
         """Run statements as the superuser; {me} is the Tenant's name, {aside} another one."""
@@ -316,11 +310,12 @@ class TenantEnvironment(Controller):
     def create_ready_login(self, name: str = "reader", **spec: object) -> Manifest:
         """Create a login and bring it to Ready."""
         self.make_login(name, **spec)
-        assert self.login_status(name)[0] == "Ready", self.login_status(name)
+        self.settle_login(name)
+        assert self.status_of(name).reason == "Ready", self.status_of(name)
         return self._rotated(Account(self, name))
 
-    def settle_login(self, name: str = "reader") -> Manifest:
-        return self.settle(name, kind=LOGINS)
+    def settle_login(self, name: str = "reader") -> None:
+        self.settle(name, kind=LOGINS)
 
     def sync_login(self, name: str = "reader") -> Response:
         return self.sync(name, kind=LOGINS)
@@ -335,13 +330,19 @@ class TenantEnvironment(Controller):
     def delete_login(self, name: str = "reader") -> None:
         """Delete a login and finalize it."""
         self.request_deletion(name)
-        left = self.settle_login(name)
-        assert left == {}, manifests.condition(left, "Ready")
+        self.settle_login(name)
+        assert self.is_login_deleted(name), self.status_of(name)
 
-    def login_status(self, name: str) -> tuple[str, str]:
-        """Reconcile a login, and return the reason and message of Ready."""
-        ready = manifests.condition(self.settle_login(name), "Ready")
-        return ready["reason"], ready["message"]
+    def is_login_deleted(self, name: str = "reader") -> bool:
+        return self.is_deleted(name, kind=LOGINS)
+
+    def login_manifest(self, name: str = "reader") -> Manifest:
+        return self.get(LOGINS, name, NAMESPACE)
+
+    def status_of(self, name: str) -> Status:
+        """Return a login's Ready condition."""
+        ready = manifests.condition(self.login_manifest(name), "Ready")
+        return Status(ready["reason"], ready["message"])
 
     def secret_of(self, name: str) -> dict[str, str]:
         data = self.get(SECRET, f"{name}-login", NAMESPACE)["data"]
@@ -371,13 +372,13 @@ class TenantEnvironment(Controller):
 
 
 def try_sql(session: psycopg.Connection, *statements: str) -> str:
-    """Return 'yes', or the SQLSTATE of the first statement that fails."""
+    """Return SUCCEEDED, or the SQLSTATE of the first statement that fails."""
     try:
         for statement in statements:
             session.execute(statement.encode())
     except psycopg.Error as error:
-        return error.sqlstate or "lost"
-    return "yes"
+        return error.sqlstate or CONNECTION_FAILURE
+    return SUCCEEDED
 
 
 def set_policy(env, **options):

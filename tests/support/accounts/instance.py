@@ -26,6 +26,7 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import INSTANCE_FINALIZER, instance, merged
 from tests.support.hook_calls import sync_or_finalize
+from tests.support.results import Status
 
 CONTROLLER = "database-hooks"
 SECRET_NAME = "shared-login"
@@ -146,7 +147,7 @@ class InstanceEnvironment:
             self.cluster.replace_status(self.get() | {"status": response.status})
         return response
 
-    def synced_status(self, *, seconds: float = 20) -> tuple[str, str]:
-        """Sync once, and return the reason and message of Ready."""
-        ready = manifests.condition({"status": self.call(seconds=seconds).status}, "Ready")
-        return ready["reason"], ready["message"]
+    def status(self) -> Status:
+        """Return the Instance's Ready condition."""
+        ready = manifests.condition(self.get(), "Ready")
+        return Status(ready["reason"], ready["message"])

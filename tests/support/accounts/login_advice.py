@@ -21,7 +21,8 @@ def open_schema(env: TenantEnvironment) -> None:
 
 
 def close_schema(env: TenantEnvironment) -> None:
-    _, message = env.login_status("reader")
+    env.settle_login()
+    _, message = env.status_of("reader")
     follow(env.postgres, message)
 
 
@@ -66,8 +67,9 @@ def recreate_without_finalizing(env: TenantEnvironment) -> None:
 
 
 def adopt_role(env: TenantEnvironment) -> None:
-    steps = env.login_status("reader")[1].partition(" --apply ")[2]
-    assert adopt(env, "--apply", steps)[0] == 0
+    env.settle_login()
+    steps = env.status_of("reader").message.partition(" --apply ")[2]
+    assert adopt(env, "--apply", steps).code == 0
 
 
 Step = Callable[[TenantEnvironment], None]

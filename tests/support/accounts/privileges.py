@@ -11,19 +11,24 @@ from hooks.shared import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, try_sql
 from tests.support.builders import merged
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
-DENIED = "42501"
-IN_SYNC = ("Ready", "AsSpecified")
-MISSING = ("Ready", "MissingPrivileges")
-EXCESS = ("Ready", "ExcessPrivileges")
+IN_SYNC = "AsSpecified"
+MISSING = "MissingPrivileges"
+EXCESS = "ExcessPrivileges"
 CLOSE_FUNCTIONS = "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC"
 
 
-def sync(env):
-    """Reconcile the login; return the reasons of Ready and PrivilegesMatch, and Ready's message."""
-    found = env.settle_login()
-    ready, match = (manifests.condition(found, name) for name in ("Ready", "PrivilegesMatch"))
-    return ready["reason"], match.get("reason"), ready["message"]
+def match_reason(env):
+    """Return the reason of PrivilegesMatch; None if the login has no such condition."""
+    return manifests.condition(env.login_manifest(), "PrivilegesMatch").get("reason")
+
+
+def assert_ready_with(env, reason, case=""):
+    """Assert that the login is Ready, and that PrivilegesMatch has this reason."""
+    status = env.status_of("reader")
+    assert status.reason == "Ready", f"{case} {status.message}"
+    assert match_reason(env) == reason, f"{case} {status.message}"
 
 
 def entry(schema, *tables, access="ReadOnly"):
@@ -64,11 +69,11 @@ def set_access(env, access, **lists):
         {"access": access, "grants": None} if is_level else {"access": "Custom", "grants": access}
     )
     env.edit_login("reader", **spec | {"functionGrants": None, "columnGrants": None} | lists)
-    return sync(env)
+    env.settle_login()
 
 
 def attempt(env, *statements):
-    """Run statements as the login; return 'yes' or the first SQLSTATE."""
+    """Run statements as the login; return SUCCEEDED or the first SQLSTATE."""
     with env.session(env.credentials_of("reader")) as session:
         return try_sql(session, *statements)
 
@@ -77,8 +82,8 @@ def allowed(env, *statements):
     """Return the statements that the login may run."""
     with env.session(env.credentials_of("reader")) as session:
         outcomes = {each: try_sql(session, each) for each in statements}
-    assert set(outcomes.values()) <= {"yes", DENIED}, outcomes
-    return [each for each in statements if outcomes[each] == "yes"]
+    assert set(outcomes.values()) <= {SUCCEEDED, DENIED}, outcomes
+    return [each for each in statements if outcomes[each] == SUCCEEDED]
 
 
 def reapply(env, message):
@@ -96,7 +101,7 @@ def follow(env, message, database=""):
         "a superuser": server.superuser,
         "role 'postgres'": server.superuser,
         "the admin role": server.admin,
-        f"role '{env.name}'": env.login(),
+        f"role '{env.name}'": env.owner_credentials(),
     }
     end = r"(?: there| in '|, with another schema| \(\w{5}\)|\)(?:[;.]|$)|$)"
     advice = re.findall(rf"(?:have|as) ({'|'.join(roles)}),? run (.*?){end}", message)
@@ -118,7 +123,7 @@ def can_dump(env, table):
 
 
 def owner_can_dump(env):
-    done = _run(env, "pg_dump", login=env.login())
+    done = _run(env, "pg_dump", login=env.owner_credentials())
     assert done.returncode == 0 or b"permission denied" in done.stderr, done.stderr
     return done.returncode == 0
 

@@ -23,8 +23,8 @@ def stored(account, role=""):
 
 def warning(account):
     """Return the warning of an account that must be Ready."""
-    assert account.condition("Ready")[0] == "Ready", account.condition("Ready")
-    return account.condition("Warning")[1]
+    assert account.condition("Ready").reason == "Ready", account.condition("Ready")
+    return account.condition("Warning").message
 
 
 def other_warnings(account):

@@ -8,6 +8,7 @@ from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
+from tests.support.results import Status
 
 INTERVAL = 30 * 86400
 
@@ -23,7 +24,7 @@ class Account:
 
     def condition(self, type_="CredentialRotated"):
         found = manifests.condition(self.manifest(), type_)
-        return found.get("reason"), found.get("message")
+        return Status(found.get("reason"), found.get("message"))
 
     def credentials(self):
         """Return the username and password in the Secret."""
@@ -93,7 +94,8 @@ def assert_lifecycle(account):
         history.append(account.next_interval())
         assert [account.works(each) for each in history[-3:]] == [False, True, True]
     assert [each.name for each in history] == [role, f"{role}_a", f"{role}_b", f"{role}_a"]
-    assert account.condition() == ("OnSchedule", "the credential is rotated every 30d")
+    assert account.condition().reason == "OnSchedule"
+    assert account.condition().message == "the credential is rotated every 30d"
 
     revoked = account.annotate(rotate_now="leak")
     assert [account.works(each) for each in (*history, revoked)] == [False] * 4 + [True]
@@ -104,9 +106,10 @@ def assert_lifecycle(account):
     assert account.works(revoked)
     assert account.next_interval() == last
     assert account.roles() == [role]
-    assert account.condition() == (None, None)
+    assert account.condition().reason is None
+    assert account.condition().message is None
     assert account.start().name == f"{role}_a"
-    assert account.condition("Ready")[0] == "Ready"
+    assert account.condition("Ready").reason == "Ready"
 
 
 def assert_lifecycle_of_both_kinds(env):
@@ -124,7 +127,8 @@ def assert_lifecycle_of_both_kinds(env):
     assert owner.sql(owners) == [(env.name,)]
     env.delete_login()
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert owner.roles() == []
     assert reader.roles() == []
 
@@ -134,6 +138,6 @@ def blocked(account):
     before = account.credentials()
     assert account.start() == before
     assert account.works(before)
-    assert account.condition()[0] == "RotationOverdue"
+    assert account.condition().reason == "RotationOverdue"
     assert account.env.reason() == "Ready"
-    return account.condition()[1]
+    return account.condition().message

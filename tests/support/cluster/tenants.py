@@ -12,6 +12,7 @@ from hooks.shared.manifests import Manifest
 from tests.support.cluster.operation import Operation
 from tests.support.cluster.third_party import BASE_PATH
 from tests.support.docs.pages import ROOT
+from tests.support.results import CommandResult
 from tests.support.secret_login import log_in_with_secret
 
 API = "database.ddupan.top/v1alpha1"
@@ -78,7 +79,7 @@ def cluster_objects(operation: Operation, found: Manifest) -> set[str]:
     return {line.partition(".")[0].partition("/")[0] for line in printed.split()}
 
 
-def run_adopt(operation: Operation, found: Manifest, *args: str) -> tuple[int, str]:
+def run_adopt(operation: Operation, found: Manifest, *args: str) -> CommandResult:
     """Run `hooks adopt` with the controller's settings; return its exit code and stderr."""
     target = f"{manifests.namespace(found)}/{manifests.name(found)}"
     result = subprocess.run(
@@ -89,7 +90,7 @@ def run_adopt(operation: Operation, found: Manifest, *args: str) -> tuple[int, s
         text=True,
         check=False,
     )
-    return result.returncode, result.stderr
+    return CommandResult(result.returncode, result.stderr)
 
 
 KEYS = {

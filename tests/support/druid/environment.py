@@ -35,6 +35,7 @@ from metalocal.metacontroller.labels import matches
 from tests.support.events import RecordedEvents
 from tests.support.hook_calls import sync_or_finalize
 from tests.support.kubernetes import SimulatedApi, secret
+from tests.support.results import ConditionState
 
 NAMESPACE = "team-a"
 CONTROLLER = "druidingestions.druid.apache.org"
@@ -351,10 +352,10 @@ class IngestionEnvironment:
         """Return the stored status."""
         return self.parents[name]["status"]
 
-    def condition(self, type_: str = "Ready", name: str = "load") -> tuple[str, str]:
+    def condition(self, type_: str = "Ready", name: str = "load") -> ConditionState:
         """Return status and reason of a condition."""
         found = manifests.condition(self.parents[name], type_)
-        return found["status"], found["reason"]
+        return ConditionState(found["status"], found["reason"])
 
     def message(self, type_: str = "Ready", name: str = "load") -> str:
         """Return the message of a condition."""

@@ -32,6 +32,7 @@ from metalocal.metacontroller.runner import Runner
 from metalocal.metacontroller.webhook import HookConnection
 from metalocal.tests.helpers import NOW
 from tests.support.events import RecordedEvents
+from tests.support.results import Status
 from tests.support.server import stubs
 
 if TYPE_CHECKING:
@@ -163,10 +164,10 @@ class InitSqlEnvironment:
         found: str | None = (self.hippo().get("status") or {}).get("databaseInitSQL")
         return found
 
-    def state(self) -> tuple[str, str]:
+    def state(self) -> Status:
         """Return the reason and message of the state annotation."""
         reason, _, message = manifests.annotations(self.hippo()).get(STATE, "").partition(": ")
-        return reason, message
+        return Status(reason, message)
 
     def names_of(self, kind: ApiKind) -> list[str]:
         return [manifests.name(obj) for obj in self.cluster.list(kind, TEAM)]

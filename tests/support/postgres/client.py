@@ -23,6 +23,7 @@ from hooks.clients.postgres import PostgresServers
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Refused
 from hooks_demo.servers.postgres import PostgresServer
+from tests.support.postgres.sqlstates import INVALID_PASSWORD
 
 # A role whose name starts with one of these groups joins it, and so gets its pg_hba.conf method.
 AUTH_METHODS = {"trusted": "trust", "clear": "password", "rejected": "reject", "hashed": "md5"}
@@ -148,7 +149,7 @@ PASSWORD = "correct horse"
 WRONG_PASSWORD = Refused(
     "PostgreSQL",
     "cannot log in: the username or password is wrong, or the password has expired",
-    code="28P01",
+    code=INVALID_PASSWORD,
 )
 
 

@@ -21,14 +21,15 @@ from tests.support.postgres.client import (
     not_none,
     planned,
 )
+from tests.support.postgres.sqlstates import DENIED, INVALID_AUTHORIZATION
 
 LOGIN_REJECTED = Refused(
     "PostgreSQL",
     "cannot log in: the server rejects this role: see pg_hba.conf, or it has NOLOGIN",
-    code="28000",
+    code=INVALID_AUTHORIZATION,
 )
 NO_CONNECT = Denied(
-    "PostgreSQL", "cannot log in: the role may not connect to the database", code="42501"
+    "PostgreSQL", "cannot log in: the role may not connect to the database", code=DENIED
 )
 
 
@@ -133,7 +134,7 @@ def untrusted(row: Row) -> Denied:
         f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
         f" {POINTER}, have a superuser run"
         ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
-        code="42501",
+        code=DENIED,
     )
 
 

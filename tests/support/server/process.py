@@ -23,6 +23,7 @@ import structlog
 import yaml
 
 from metalocal.processes import free_port
+from tests.support.results import CommandResult
 from tests.support.server.stubs import TOKEN, bearer, call
 
 ROOT = Path(__file__).parents[3]
@@ -51,7 +52,7 @@ def workers(pid: int) -> list[int]:
     return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
-def run_why(kind: str, target: str, environment: Mapping[str, str]) -> tuple[int, str]:
+def run_why(kind: str, target: str, environment: Mapping[str, str]) -> CommandResult:
     """Run `hooks why` in a subprocess; return its exit code and output."""
     result = subprocess.run(
         [sys.executable, "-m", "hooks", "why", kind, target],
@@ -60,7 +61,7 @@ def run_why(kind: str, target: str, environment: Mapping[str, str]) -> tuple[int
         text=True,
         check=False,
     )
-    return result.returncode, result.stdout + result.stderr
+    return CommandResult(result.returncode, result.stdout + result.stderr)
 
 
 @dataclass(frozen=True)

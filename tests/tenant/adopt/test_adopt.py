@@ -210,20 +210,22 @@ CASES: dict[str, tuple[StepName, Callable[[TenantEnvironment], None]]] = {
 @pytest.mark.parametrize("case", CASES)
 def test_conflict_names_adopt_command_that_resolves_it(ready: TenantEnvironment, case: str) -> None:
     step_name, cause = CASES[case]
-    password = ready.login()
+    password = ready.owner_credentials()
     cause(ready)
     ready.annotate(rotate_every="30d" if ready.is_rotated else None)
-    reason, message = ready.settled_status()
+    ready.settle()
+    reason, message = ready.status()
     assert reason == "Conflict"
     assert f"kubectl hooks adopt pgtenant/NAME -n team-a --apply {step_name}" in message
     before = ready.snapshot()
     assert [step.name for step in run_adoption(ready).steps] == [step_name]
     assert ready.snapshot() == before  # without approval, nothing is written
     assert run_adoption(ready, step_name).problems == ()
-    assert ready.settled_status()[0] == "Ready"
+    ready.settle()
+    assert ready.status().reason == "Ready"
     # `lost` drops the slots too, and the new role cannot reuse a slot's credential.
     is_replaced = step_name == "credential" or (step_name == "lost" and ready.is_rotated)
-    assert (ready.login() != password) == is_replaced
+    assert (ready.owner_credentials() != password) == is_replaced
     assert run_adoption(ready).steps == ()
 
 
@@ -262,4 +264,5 @@ def test_interrupted_adoption_can_be_rerun(ready: TenantEnvironment, case: str) 
         with suppress(Killed):
             run_adoption(ready, *STEP_NAMES, injector=FaultInjector("killed after"))
     run_adoption(ready, *STEP_NAMES)
-    assert ready.settled_status()[0] == "Ready"
+    ready.settle()
+    assert ready.status().reason == "Ready"

@@ -135,7 +135,8 @@ def test_following_the_status_ends_ready_with_the_data(retained, spec, new_secre
 
     for _ in range(2):  # at most an edit, and then the adoption
         follow_status(env)
-    login = env.settle_login()
+    env.settle_login()
+    login = env.login_manifest()
     assert env.reason() == "Ready", env.ready()
     assert manifests.condition(login, "Ready")["status"] == "True"
     for secret in (new_secret or env.target, "reader-login"):

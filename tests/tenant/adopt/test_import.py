@@ -18,6 +18,7 @@ from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION
 from tests.support.tables import rows
 
 COMMENT = "SELECT shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = %s"
@@ -72,20 +73,21 @@ def application(env, login, database):
 def assert_adopted(env, *arguments):
     code, output = adopt(env, *arguments)
     assert code == 0, output
-    assert env.settled_status()[0] == "Ready", env.current_status()
+    env.settle()
+    assert env.status().reason == "Ready", env.status()
     return output
 
 
 def test_import_keeps_verifier_comment_and_access_of_other_roles(env):
     env.create_ready_tenant()
-    neighbour = env.login()
+    neighbour = env.owner_credentials()
     env.reset()
     owner = create_unmanaged(env)
     analyst = create_role(env, "An analyst %s")
     env.as_superuser(
         f'CREATE ROLE bi ROLE "{analyst.name}"; ALTER ROLE "{analyst.name}" SET role = bi'
     )
-    assert "docs/operate/import.md" in env.current_status()[1]
+    assert "docs/operate/import.md" in env.status().message
     before = env.snapshot()
     stored = verifier(env)
     code, output = adopt(env, "--password-stdin")
@@ -120,7 +122,8 @@ def test_interrupted_import_can_be_rerun(env, write):
     injector = FaultInjector("killed after", at=write)
     with pytest.raises(Killed):
         adopt(env, *IMPORT, injector=injector)
-    assert env.settled_status()[0] == ("Ready" if write == 3 else "Conflict")
+    env.settle()
+    assert env.status().reason == ("Ready" if write == 3 else "Conflict")
     assert has_access(env, owner)
     assert_adopted(env, *IMPORT)
     assert verifier(env) == stored
@@ -233,7 +236,7 @@ MD5 = f"SET password_encryption = md5; {SET_PASSWORD}"
         "md5-verifier": (MD5, "stored as md5"),
         "iterations": (f"SET scram_iterations = 5000; {SET_PASSWORD}", "5000 iterations"),
         "trust": ("GRANT trusted TO {me}", "scram-sha-256 in pg_hba.conf"),
-        "reject": ("GRANT rejected TO {me}", "28000"),
+        "reject": ("GRANT rejected TO {me}", INVALID_AUTHORIZATION),
         "other-owner": ("ALTER ROLE {me} RENAME TO {aside}", "spec.loginRole: aside_"),
         "other-owners-attribute": (
             "ALTER ROLE {me} CREATEDB; ALTER ROLE {me} RENAME TO {aside}",
@@ -267,7 +270,7 @@ def test_locked_owner_is_advised_to_keep_its_password(env):
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     follow_advice(env, refused(env, *IMPORT))
     assert_adopted(env, *IMPORT)
-    assert env.login() == owner
+    assert env.owner_credentials() == owner
 
 
 def test_import_checks_instance_policy_and_extensions(env):

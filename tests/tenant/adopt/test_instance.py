@@ -33,7 +33,7 @@ def adopt(env, *arguments, **options):
     ],
 )
 def test_invalid_arguments_are_rejected(shared_env, arguments):
-    assert run_cli(shared_env, "adopt", *arguments)[0] == 2
+    assert run_cli(shared_env, "adopt", *arguments).code == 2
 
 
 def test_missing_tenant_in_a_namespace_named_pginstance_is_not_an_instance(env):
@@ -98,8 +98,9 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     words = output.splitlines()[-1].split()
     assert code == 0
     assert "--password-stdin" in words
-    assert run_cli(env, *words[words.index("adopt") :])[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    assert run_cli(env, *words[words.index("adopt") :]).code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -113,7 +114,7 @@ def test_tenant_that_the_previous_cluster_is_syncing_is_adopted_afterwards(env, 
     rebuild(env)
     with env.session(env.postgres.admin, "postgres") as sync:
         sync.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [previous])
-        output = run_cli(env, "adopt", f"team-a/{name}", *APPLY)[1]
+        output = run_cli(env, "adopt", f"team-a/{name}", *APPLY).output
         assert re.search("try again\n.* reader: waits for its Tenant\n", output)
         unlock = FaultInjector(before=lambda _: sync.execute("SELECT pg_advisory_unlock_all()"))
         code, results, _ = adopt(env, *APPLY, injector=unlock)

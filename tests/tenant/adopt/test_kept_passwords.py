@@ -33,7 +33,7 @@ def assert_refilled(account, before):
     env = account.env
     assert run_adoption(env, "refill").required == {"refill"}
     assert account.reconcile() == before
-    assert account.condition("Ready")[0] == "Ready"
+    assert account.condition("Ready").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -46,7 +46,7 @@ def test_locked_role_is_unlocked_instead_of_losing_its_password(env, login, lock
     env.as_superuser(f"ALTER ROLE {account.role} {lock}")
     account.reconcile()
     advice = "to keep the password if possible" if login else "if a dry run finds none to keep"
-    assert advice in account.condition("Ready")[1]
+    assert advice in account.condition("Ready").message
     code, output = adopt(env)
     assert code == 1, output
     assert "new password" not in output, output
@@ -78,7 +78,7 @@ def test_locked_role_gets_a_new_password_on_request(env, login):
     before = account.credentials()
     lose_credential(env, login)
     env.as_superuser(f"ALTER ROLE {account.role} NOLOGIN")
-    assert adopt(env, "--apply", "credential")[0] == 0
+    assert adopt(env, "--apply", "credential").code == 0
     env.as_superuser(f"ALTER ROLE {account.role} LOGIN")
     assert account.works(account.reconcile())
     assert not account.works(before)
@@ -88,21 +88,22 @@ def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
     reader = Account(env, "reader")
     before = reader.credentials()
     env.as_superuser(f"DROP OWNED BY {reader.role}", f"DROP ROLE {reader.role}", database=env.name)
-    Manual(env, env.directory).follow(env.login_status("reader")[1].partition(", run ")[2])
+    env.settle_login()
+    Manual(env, env.directory).follow(env.status_of("reader").message.partition(", run ")[2])
     assert reader.reconcile() == before
     assert reader.works(before)
 
 
 @pytest.mark.exhaustive
 def test_plan_refers_to_a_deleted_version_that_can_be_restored(env):
-    before = env.login()
+    before = env.owner_credentials()
     env.kv.delete_latest_version_of_secret(env.path, mount_point=MOUNT)
     env.change_secret(password="another")
-    assert "credentials.md#restore-a-credential" in adopt(env)[1]
+    assert "credentials.md#restore-a-credential" in adopt(env).output
     (env.directory / ".vault-token").write_text(env.openbao.root_token)
     Manual(env, env.directory).follow(commands("Restore a credential")[1])
     assert run_adoption(env).required == set()
-    assert env.login() == before
+    assert env.owner_credentials() == before
 
 
 @pytest.fixture
@@ -135,10 +136,11 @@ def refused_for_base_path(env, steps):
 
 @pytest.mark.exhaustive
 def test_second_cluster_is_told_which_base_path_it_needs(env, use_base_path):
-    before = env.login(), env.credentials_of("reader")
+    before = env.owner_credentials(), env.credentials_of("reader")
     rebuild(env)
     use_base_path("clusters/green")
-    reason, message = env.settled_status()
+    env.settle()
+    reason, message = env.status()
     assert reason == "Conflict"
     assert "OPENBAO_BASE_PATH" in message
     assert "--apply" not in message
@@ -158,5 +160,6 @@ def test_move_from_a_base_path_that_is_out_of_reach_is_refused(env, use_base_pat
     env.make_tenant(database=database, loginRole=database)
     use_base_path("clusters/green")
     use_base_path(refused_for_base_path(env, "moved"))
-    assert adopt(env, "--apply", "moved")[0] == 0
-    assert env.settled_status()[0] == "Ready"
+    assert adopt(env, "--apply", "moved").code == 0
+    env.settle()
+    assert env.status().reason == "Ready"

@@ -13,6 +13,7 @@ from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.restore import run_adoption
 from tests.support.faults import FaultInjector, Killed
+from tests.support.postgres.sqlstates import SUCCEEDED
 
 pytestmark = pytest.mark.custom(since=18)
 
@@ -45,11 +46,13 @@ def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     run_adoption(env, "retained", "instance")
     env.settle()
     env.make_login()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert role_of(env) == before
     assert follow_advice(env, message) == "retained"
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert role_of(env) == before
     assert env.credentials_of("reader") == credentials
 
@@ -64,7 +67,8 @@ def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
     for steps in ((), ("retained",), ("restored",)):
         run_adoption(env, *steps)
     assert env.login_rows() == before
-    assert follow_advice(env, env.login_status("reader")[1]) == "retained,restored"
+    env.settle_login()
+    assert follow_advice(env, env.status_of("reader").message) == "retained,restored"
 
 
 @pytest.mark.custom(since=13)
@@ -73,7 +77,8 @@ def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     env.request_deletion()
     before = role_of(env)
     run_adoption(env, "retained", "instance")
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert role_of(env) == before
     rebuild(env)
     env.delete()
@@ -92,8 +97,10 @@ def test_interrupted_adoption_of_a_login_can_be_repeated(env):
         env.settle()
         env.settle_login()
         run_adoption(env, "retained", "instance")
-        assert env.settled_status()[0] == "Ready"
-        assert env.login_status("reader")[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready"
         assert role_of(env) == before
 
 
@@ -108,22 +115,23 @@ def test_moved_tenant_does_not_take_over_logins(env):
     for _ in range(2):
         adopt(env.services(), env.config, (NAMESPACE, heir), frozenset({"moved", "retained"}))
         env.settle(heir)
-    assert "of another Tenant" in env.login_status("reader")[1]
+    env.settle_login()
+    assert "of another Tenant" in env.status_of("reader").message
     assert env.login_rows() == before
     env.services().credentials.destroy(f"postgresql/{NAMESPACE}/{heir}")
 
 
 def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
     database = env.name
-    previous = env.login()
+    previous = env.owner_credentials()
     env.delete()
     env.settle()
     with env.session(previous) as session:
         env.name = f"{database}heir"
         env.make_tenant(database=database, loginRole=database)
         run_adoption(env, "moved")
-        assert try_sql(session, "SELECT 1") != "yes"
-    current = env.login()
+        assert try_sql(session, "SELECT 1") != SUCCEEDED
+    current = env.owner_credentials()
     env.name = database
     assert not adoption.has_access(env, previous)
     assert adoption.has_access(env, current)
@@ -134,16 +142,18 @@ def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
 def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     oid = "SELECT oid FROM pg_roles WHERE rolname = %s", f"{env.name}_reader"
     before = env.query_column(*oid)
-    owner = env.login()
+    owner = env.owner_credentials()
     rebuild(env)
     env.services().credentials.destroy(f"{env.path}/reader")
     run_adoption(env, "retained", "instance")
     env.settle()
-    assert "apply the steps listed by" in env.login_status("reader")[1]
+    env.settle_login()
+    assert "apply the steps listed by" in env.status_of("reader").message
     assert run_adoption(env, "retained", "credential").required == {"retained", "credential"}
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert env.query_column(*oid) == before
-    assert env.login() == owner
+    assert env.owner_credentials() == owner
 
 
 @pytest.mark.parametrize("held", ["a wrong password", "another role's credentials"])
@@ -159,16 +169,17 @@ def test_secret_that_does_not_log_in_as_the_role_is_not_stored(env, held):
 def test_refill_does_not_undo_a_password_change(env):
     env.put(username=env.name, password="a-new-one")
     assert run_adoption(env, "refill").required == set()
-    assert env.login().password == "a-new-one"
+    assert env.owner_credentials().password == "a-new-one"
 
 
 @pytest.mark.exhaustive
 def test_credential_step_replaces_a_password_that_could_be_refilled(env):
-    before = env.login()
+    before = env.owner_credentials()
     env.services().credentials.destroy(env.path)
     assert adoption.adopt(env, "--apply", "credential")[0] == 0
-    assert env.settled_status()[0] == "Ready"
-    assert env.login() != before
+    env.settle()
+    assert env.status().reason == "Ready"
+    assert env.owner_credentials() != before
 
 
 def test_login_deletion_drops_nothing_after_its_tenant_was_handed_over(env):
@@ -180,5 +191,6 @@ def test_login_deletion_drops_nothing_after_its_tenant_was_handed_over(env):
     ):
         env.query_column(f"{change} WHERE database_name = %s", env.name)
     env.request_deletion()
-    assert "if another cluster has adopted its database" in env.login_status("reader")[1]
+    env.settle_login()
+    assert "if another cluster has adopted its database" in env.status_of("reader").message
     assert role_of(env) == before

@@ -11,6 +11,7 @@ from tests.support.accounts.restore import run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 
 def rewind_clock(env):
@@ -32,7 +33,9 @@ def passwords(env):
 
 
 def reasons(env):
-    return env.settled_status()[0], env.login_status("reader")[0]
+    env.settle()
+    env.settle_login()
+    return env.status().reason, env.status_of("reader").reason
 
 
 @pytest.fixture
@@ -63,7 +66,8 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
     env.as_owner(f"REVOKE ALL ON hidden FROM {env.name}_reader")
     before = passwords(env)
     lose_rows(env, "login")
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert message.partition(" --apply ")[2] == "restored"
     Manual(env, env.directory).follow(message.partition(", run ")[2])
@@ -71,8 +75,8 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
     assert passwords(env) == before
     with env.session(env.credentials_of("reader")) as session:
         assert [try_sql(session, f"TABLE {name}") for name in ("shown", "hidden")] == [
-            "yes",
-            "42501",
+            SUCCEEDED,
+            DENIED,
         ]
 
 
@@ -83,11 +87,13 @@ def test_command_in_the_status_completes_the_deletion_of_a_login(ready):
     reader = Account(ready, "reader")
     lose_rows(env)
     env.request_deletion()
-    reason, message = env.login_status("reader")
+    env.settle_login()
+    reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert env.login_resources() == {"role", "credential"}
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert env.settle_login() == {}
+    env.settle_login()
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
     assert reader.roles() == []
 
@@ -124,7 +130,7 @@ def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(rea
     for placeholders in ({"TENANT_UID": manifests.uid(env.tenant())}, login):
         Manual(env, env.directory, placeholders | instance).follow(*commands("Ownership metadata"))
     assert run_adoption(env).required == {"imported", "restored"}
-    assert adopt(env, "--apply", "imported,restored")[0] == 0
+    assert adopt(env, "--apply", "imported,restored").code == 0
     assert reasons(env) == ("Ready", "Ready")
     assert passwords(env) == before
 
@@ -146,7 +152,8 @@ def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
     lose_rows(env, "login")
     env.services().credentials.destroy(f"{env.path}/reader")
     env.as_superuser(f"ALTER ROLE {role} PASSWORD 'another'")
-    assert adopt(env, "--apply", "restored,credential")[0] == 1
+    assert adopt(env, "--apply", "restored,credential").code == 1
     assert env.login_rows() == []
     env.as_superuser(f"DROP OWNED BY {role}", f"DROP ROLE {role}", database=env.name)
-    assert env.login_status("reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"

@@ -28,11 +28,12 @@ def test_connection_limit_protects_other_tenants_from_leak(env):
     env.create_ready_tenant()
     leaking = env.name
     with ExitStack() as sessions:
-        assert exhaust_connections(env, env.login(), sessions) == 5
-        assert exhaust_connections(env, env.login(), sessions, "postgres") == 0
+        assert exhaust_connections(env, env.owner_credentials(), sessions) == 5
+        assert exhaust_connections(env, env.owner_credentials(), sessions, "postgres") == 0
         env.restart()
         assert instance_message(env).startswith("the server is reachable")
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
         env.name = f"{leaking}other"
         env.create_ready_tenant()
         env.as_owner("SELECT 1")
@@ -43,11 +44,11 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
     env.create_ready_tenant()
     env.restart()
     with ExitStack() as sessions:
-        assert exhaust_connections(env, env.login(), sessions) > 10
+        assert exhaust_connections(env, env.owner_credentials(), sessions) > 10
         response = env.sync_instance()
         assert_status_shown("The server is full", status_of(response))
         env.settle()
-        assert_status_shown("InstanceNotReady", env.current_status())
+        assert_status_shown("InstanceNotReady", env.status())
 
         find, limit, terminate = (
             block.replace("orders", env.name) for block in sql_blocks("The server is full")
@@ -56,10 +57,11 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
         set_policy(env, connection_limit="5")
         env.sync_instance()
         env.postgres.sql(terminate)
-        assert 0 < exhaust_connections(env, env.login(), sessions) <= 5
+        assert 0 < exhaust_connections(env, env.owner_credentials(), sessions) <= 5
         env.postgres.sql(limit)
         assert instance_message(env).startswith("the server is reachable")
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive

@@ -47,8 +47,10 @@ def test_limits_follow_the_annotations_for_logins_and_slots(env):
         ({"connection_limit": "-1"}, -1),
     ):
         set_policy(env, **options)
-        assert env.settled_status()[0] == "Ready"
-        assert env.login_status("reader")[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready"
         assert limits(env) == [expected] * 3
     env.sync_instance()
     env.effects.clear()
@@ -67,7 +69,8 @@ def test_zero_connection_limit_stays_until_remediated(env):
     env.sync_instance()
     assert limits(env) == [0, 0]
     env.postgres.sql(env.ready()["message"].partition(" run ")[2], login=env.postgres.admin)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert limits(env) == [5, 5]
 
 
@@ -77,12 +80,16 @@ def test_unrelated_problem_does_not_delay_connection_limit(env):
     create_with_login(env)
     env.edit(extensions=["missing"])
     set_policy(env, connection_limit="6")
-    assert env.settled_status()[0] == "InvalidSpec"
+    env.settle()
+    assert env.status().reason == "InvalidSpec"
     assert limits(env) == [6, -1]
 
     env.force_spec(extensions=["not a name"])
     set_policy(env, connection_limit="4")
-    with env.session(env.login()) as idle, env.session(env.login()) as blocker:
+    with (
+        env.session(env.owner_credentials()) as idle,
+        env.session(env.owner_credentials()) as blocker,
+    ):
         blocker.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'uncommitted'")
         env.sync_instance()
         assert limits(env) == [4, 4]
@@ -97,7 +104,8 @@ def test_replaced_role_is_not_limited(env):
     env.postgres.sql(f"CREATE ROLE {env.name}", login=env.postgres.admin)
     set_policy(env, connection_limit="4")
     env.sync_instance()
-    assert env.settled_status()[0] == "Conflict"
+    env.settle()
+    assert env.status().reason == "Conflict"
     assert limits(env) == [-1]
 
 
@@ -107,10 +115,12 @@ def test_new_role_waits_for_valid_policy(env, option):
     set_policy(env, **{option: "many"})
     assert option.replace("_", "-") in instance_message(env)
     env.make_tenant()
-    assert env.settled_status()[0] == "InstanceNotReady"
+    env.settle()
+    assert env.status().reason == "InstanceNotReady"
     assert limits(env, "rolcanlogin") == []
     set_policy(env, **{option: None})
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -120,9 +130,11 @@ def test_connection_limit_advice_names_annotation_or_original_role(env):
     slot = Account(env).start()
     env.make_login()
     with env.session(slot), env.session(slot):
-        assert f"team-a/{env.name} raised in annotation" in env.login_status("reader")[1]
+        env.settle_login()
+        assert f"team-a/{env.name} raised in annotation" in env.status_of("reader").message
         set_policy(env, connection_limit=None)
-        assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.login_status("reader")[1]
+        env.settle_login()
+        assert f'ALTER ROLE "{env.name}" CONNECTION LIMIT 3' in env.status_of("reader").message
 
 
 def test_max_logins_rejects_only_new_logins(env):
@@ -131,11 +143,14 @@ def test_max_logins_rejects_only_new_logins(env):
     env.make_login("worker")
     for value, reason in (("0", "InvalidSpec"), ("x", "InstanceNotReady"), ("1", "InvalidSpec")):
         set_policy(env, max_logins=value)
-        assert env.login_status("reader")[0] == "Ready"
-        assert env.login_status("worker")[0] == reason
+        env.settle_login()
+        assert env.status_of("reader").reason == "Ready"
+        env.settle_login("worker")
+        assert env.status_of("worker").reason == reason
     assert len(env.login_rows()) == 1
     env.delete_login()
-    assert env.login_status("worker")[0] == "Ready"
+    env.settle_login("worker")
+    assert env.status_of("worker").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -148,7 +163,8 @@ def test_default_timeouts_are_set_once(env):
         with env.session(env.credentials_of("reader")) as session:
             assert session.execute("SHOW statement_timeout").fetchall() == [(expected,)]
         env.as_owner("ALTER DATABASE {me} RESET statement_timeout")
-        assert env.settled_status()[0] == "Ready"
+        env.settle()
+        assert env.status().reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -158,11 +174,14 @@ def test_allowed_attributes_extend_to_slots_but_not_to_logins(env):
     for role in (env.name, slot, f"{env.name}_reader"):
         env.as_superuser(f"ALTER ROLE {role} REPLICATION BYPASSRLS")
     set_policy(env, allowed_role_attributes=f"{env.name}=BYPASSRLS")
-    assert env.settled_status()[1].endswith('ALTER ROLE "NAME" NOREPLICATION')
+    env.settle()
+    assert env.status().message.endswith('ALTER ROLE "NAME" NOREPLICATION')
     for value in (f"{env.name}=REPLICATION+BYPASSRLS", "a mistake"):
         set_policy(env, allowed_role_attributes=value)
-        assert env.settled_status()[0] == "Ready"
-        assert env.login_status("reader")[0] == "ProvisioningFailed"
+        env.settle()
+        assert env.status().reason == "Ready"
+        env.settle_login()
+        assert env.status_of("reader").reason == "ProvisioningFailed"
 
 
 @pytest.mark.matrix
@@ -176,7 +195,8 @@ def test_replication_role_gets_limit_or_superuser_statement(env):
         assert env.ready()["message"].endswith(f"have a superuser run {statement}")
         assert statement in instance_message(env)
         env.as_superuser(statement)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
     assert limits(env) == [7]
 
 
@@ -201,17 +221,18 @@ def test_invalid_allowed_namespaces_blocks_only_new_tenants(env, key, value):
         instance = env.cluster.replace(instance)
         assert "allowed_namespaces" in InstanceOptions.of(instance).invalid
     assert f"annotation {key} is " in instance_message(env)
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"
 
     env.name += "new"
     env.make_tenant()
-    assert env.settled_status() == (
-        "InstanceNotReady",
-        (
-            f"annotation {PREFIX}allowed-namespaces of PostgreSQLInstance shared is invalid or"
-            " misspelt: ask its administrator to correct it"
-        ),
+    env.settle()
+    assert env.status().reason == "InstanceNotReady"
+    assert env.status().message == (
+        f"annotation {PREFIX}allowed-namespaces of PostgreSQLInstance shared is invalid or"
+        " misspelt: ask its administrator to correct it"
     )
     assert env.resources() == {"PostgreSQLTenant"}
     set_policy(env, allowed_namespaces="team-a")
-    assert env.settled_status()[0] == "Ready"
+    env.settle()
+    assert env.status().reason == "Ready"

@@ -139,7 +139,8 @@ def test_value_that_the_server_refuses_holds_a_new_object(env):
     env.make_tenant()
     for text, fix in refused_by(env).items():
         env.annotate(role_settings=text)
-        reason, message = env.settled_status()
+        env.settle()
+        reason, message = env.status()
         assert reason == "InvalidSpec"
         assert fix in message
         assert env.snapshot() == NOTHING
@@ -148,7 +149,8 @@ def test_value_that_the_server_refuses_holds_a_new_object(env):
     close_public_schema(env)
     env.make_login()
     env.annotate("reader", kind=LOGINS, role_settings="timezone: Mars/Olympus")
-    assert env.login_status("reader")[0] == "InvalidSpec"
+    env.settle_login()
+    assert env.status_of("reader").reason == "InvalidSpec"
     assert env.login_resources() == set()
 
 
@@ -305,6 +307,7 @@ def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
 
     env.delete_login()
     env.delete()
-    assert env.settle() == {}
+    env.settle()
+    assert env.is_deleted()
     assert owner.roles() == []
     assert reader.roles() == []

@@ -24,6 +24,16 @@ from tests.support.postgres.client import (
 from tests.support.postgres.lifecycle import LOGIN_REJECTED
 from tests.support.postgres.relay import Relay
 from tests.support.postgres.replication import start_time
+from tests.support.postgres.sqlstates import (
+    ADMIN_SHUTDOWN,
+    CANNOT_CONNECT_NOW,
+    DENIED,
+    INVALID_CATALOG_NAME,
+    INVALID_PASSWORD,
+    NOT_IN_PREREQUISITE_STATE,
+    PROTOCOL_VIOLATION,
+    TOO_MANY_CONNECTIONS,
+)
 from tests.support.server.process import until
 from tests.support.tables import rows
 
@@ -144,7 +154,7 @@ def test_empty_password_is_rejected_before_connecting(env: ServerEnvironment) ->
             LimitReached(
                 "PostgreSQL",
                 "cannot log in: all connections that the role may have are in use",
-                code="53300",
+                code=TOO_MANY_CONNECTIONS,
             ),
         ),
         "trust": ("trusted", "LOGIN", NOT_SCRAM),
@@ -169,7 +179,7 @@ def test_exhausted_connection_limit_raises_limit_reached(
         assert log_in(env, credentials_of(row), database_endpoint(env, row)) == LimitReached(
             "PostgreSQL",
             f"cannot log in: all connections that the {of} may have are in use",
-            code="53300",
+            code=TOO_MANY_CONNECTIONS,
         )
         wrong = replace(credentials_of(row), password="wrong")
         assert log_in(env, wrong, database_endpoint(env, row)) == WRONG_PASSWORD
@@ -199,7 +209,7 @@ def test_password_with_nul_or_surrogate_is_rejected(env: ServerEnvironment, pass
 def test_unknown_database_is_reported(env: ServerEnvironment) -> None:
     endpoint = replace(env.endpoint, database="host=evil dbname=postgres")
     assert log_in(env, env.login, endpoint) == Misconfigured(
-        "PostgreSQL", "cannot log in: the database does not exist", code="3D000"
+        "PostgreSQL", "cannot log in: the database does not exist", code=INVALID_CATALOG_NAME
     )
 
 
@@ -209,11 +219,13 @@ def test_missing_connect_and_disallowed_connections_are_distinguished(
     provision(admin, row)
     plain_role = make_role(env, "plain")
     assert log_in(env, plain_role, database_endpoint(env, row)) == Denied(
-        "PostgreSQL", "cannot log in: the role may not connect to the database", code="42501"
+        "PostgreSQL", "cannot log in: the role may not connect to the database", code=DENIED
     )
     env.sql("ALTER DATABASE {} ALLOW_CONNECTIONS false", row.database)
     assert log_in(env, credentials_of(row), database_endpoint(env, row)) == Blocked(
-        "PostgreSQL", "cannot log in: the database accepts no connections", code="55000"
+        "PostgreSQL",
+        "cannot log in: the database accepts no connections",
+        code=NOT_IN_PREREQUISITE_STATE,
     )
 
 
@@ -259,21 +271,21 @@ def test_connection_pooler_is_detected(env: ServerEnvironment) -> None:
     ("code", "text", "refusal"),
     {
         "pooler": (
-            "08P01",
+            PROTOCOL_VIOLATION,
             "unsupported startup parameter: options",
-            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code="08P01"),
+            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code=PROTOCOL_VIOLATION),
         ),
         "starting": (
-            "57P03",
+            CANNOT_CONNECT_NOW,
             "Das Datenbanksystem startet",
             Unavailable(
                 "PostgreSQL",
                 "cannot log in: the server is starting up or shutting down",
-                code="57P03",
+                code=CANNOT_CONNECT_NOW,
             ),
         ),
         "password": (
-            "28P01",
+            INVALID_PASSWORD,
             "Passwort-Authentifizierung für Benutzer »admin« fehlgeschlagen",
             WRONG_PASSWORD,
         ),
@@ -319,5 +331,5 @@ def test_terminated_session_raises_unavailable(env: ServerEnvironment) -> None:
     assert ended_by_server == Unavailable(
         "PostgreSQL",
         "cannot read the role: the server is starting up, shutting down or ended the session",
-        code="57P01",
+        code=ADMIN_SHUTDOWN,
     )

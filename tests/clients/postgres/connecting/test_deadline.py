@@ -21,6 +21,7 @@ from tests.support.postgres.client import (
     with_role,
 )
 from tests.support.postgres.relay import Relay
+from tests.support.postgres.sqlstates import LOCK_NOT_AVAILABLE, OBJECT_IN_USE
 
 SILENT = Unavailable("PostgreSQL", "timed out while logging in")
 STATEMENT = Unavailable("PostgreSQL", "timed out; the server may still complete the statement")
@@ -120,7 +121,7 @@ def test_blocked_statement_hits_lock_timeout(
         "PostgreSQL",
         "cannot create the role: another session holds a lock: if this persists, find its"
         " transaction in pg_locks or pg_prepared_xacts, and end it",
-        code="55P03",
+        code=LOCK_NOT_AVAILABLE,
     )
     blocker.execute("ROLLBACK")
     assert error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row))) is None
@@ -171,7 +172,7 @@ def test_server_timeouts_do_not_cancel_create_database(
         # PostgreSQL waits five seconds for the template, more than a plain statement may take.
         assert error_of(
             lambda: admin.databases.create_database(row.database, owner=row.role)
-        ) == Blocked("PostgreSQL", "cannot create the database: it is in use", code="55006")
+        ) == Blocked("PostgreSQL", "cannot create the database: it is in use", code=OBJECT_IN_USE)
     finally:
         env.sql("ALTER DATABASE template0 ALLOW_CONNECTIONS false")
 

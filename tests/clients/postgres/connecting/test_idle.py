@@ -21,6 +21,7 @@ from hooks.core.errors import OutOfTime, Unavailable
 from tests.support.builders import Clock
 from tests.support.postgres.client import ServerEnvironment, error_of, make_role, not_none, planned
 from tests.support.postgres.relay import Relay
+from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION, INVALID_PASSWORD
 from tests.support.server.process import until
 
 
@@ -209,7 +210,7 @@ def test_changed_admin_password_forces_new_login(
         with bound.administer(env.endpoint, verified(wrong)):
             pass
 
-    assert not_none(error_of(enter)).code == "28P01"
+    assert not_none(error_of(enter)).code == INVALID_PASSWORD
 
 
 def test_terminated_session_is_replaced(servers: PostgresServers, env: ServerEnvironment) -> None:
@@ -231,7 +232,7 @@ def test_instance_check_always_opens_new_session(
         with bound.administer(env.endpoint, login):
             pass
 
-    assert not_none(error_of(enter)).code == "28000"
+    assert not_none(error_of(enter)).code == INVALID_AUTHORIZATION
 
 
 def test_unresponsive_idle_session_is_replaced(

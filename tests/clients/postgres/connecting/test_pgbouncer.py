@@ -10,6 +10,7 @@ from hooks.core.errors import Misconfigured
 from hooks_demo.servers.certificates import Authority
 from tests.support.postgres.client import ServerEnvironment, error_of
 from tests.support.postgres.pgbouncer import PgBouncer
+from tests.support.postgres.sqlstates import PROTOCOL_VIOLATION
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix(since=17, before=18, admin="createrole")]
 
@@ -22,7 +23,7 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
     [
         pytest.param(
             "extra_float_digits",
-            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code="08P01"),
+            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code=PROTOCOL_VIOLATION),
             id="strict",
         ),
         pytest.param("options", Misconfigured("PostgreSQL", POOLER), id="lenient"),

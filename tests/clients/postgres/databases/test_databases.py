@@ -27,12 +27,19 @@ from tests.support.postgres.client import (
     race,
     with_role,
 )
+from tests.support.postgres.sqlstates import (
+    DENIED,
+    DUPLICATE_DATABASE,
+    FEATURE_NOT_SUPPORTED,
+    INTERNAL_ERROR,
+    OBJECT_IN_USE,
+)
 from tests.support.server.process import until
 
 pytestmark = pytest.mark.matrix
 
 NAME_TAKEN = Taken(
-    "PostgreSQL", "cannot create the database: the name is already in use", code="42P04"
+    "PostgreSQL", "cannot create the database: the name is already in use", code=DUPLICATE_DATABASE
 )
 
 
@@ -211,7 +218,7 @@ def drop_blocker(admin: Admin, row: Row) -> str:
         lambda: admin.databases.drop_database(row.database, oid=not_none(row.database_oid))
     )
     assert isinstance(error, Blocked)
-    assert error.code == "55006"
+    assert error.code == OBJECT_IN_USE
     return error.detail.removeprefix("cannot drop the database: ")
 
 
@@ -366,7 +373,7 @@ def test_untrusted_or_unknown_extension_is_reported(
         f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
         f" {POINTER}, have a superuser run"
         ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
-        code="42501",
+        code=DENIED,
     )
     assert error_of(
         lambda: make(database_endpoint(env, row), credentials_of(row), "nonesuch")
@@ -374,7 +381,7 @@ def test_untrusted_or_unknown_extension_is_reported(
         "PostgreSQL",
         "cannot install extension nonesuch: it is not available on the server: have its package"
         " installed there, or remove it from spec.extensions",
-        code="0A000",
+        code=FEATURE_NOT_SUPPORTED,
     )
 
 
@@ -458,7 +465,7 @@ def test_template_collation_mismatch_reports_remediation(
         "PostgreSQL",
         "cannot create the database: the collation version of template0 is not the one of the"
         " operating system; the database administrator must refresh it",
-        code="XX000",
+        code=INTERNAL_ERROR,
     )
 
 

@@ -24,6 +24,7 @@ from tests.support.postgres.client import (
     planned,
     race,
 )
+from tests.support.postgres.sqlstates import LOCK_NOT_AVAILABLE
 from tests.support.stored import COMMITS, Stored
 
 CURRENT = RegistryInfo(min_code=1, sweep_age=None, writable=True)
@@ -152,7 +153,7 @@ def test_migration_does_not_wait_for_backup_lock(env: ServerEnvironment, admin: 
         "PostgreSQL",
         "cannot change its tables: another session holds a lock: if this persists, find its"
         " transaction in pg_locks or pg_prepared_xacts, and end it",
-        code="55P03",
+        code=LOCK_NOT_AVAILABLE,
     )
     admin.registry.migrate()
     assert admin.registry.info() == CURRENT

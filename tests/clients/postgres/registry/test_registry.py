@@ -12,6 +12,7 @@ import pytest
 from hooks.clients import Admin, Credentials, RegistryInfo, Row, RowState
 from hooks.core.errors import Denied, EffectError, Taken
 from tests.support.postgres.client import ServerEnvironment, error_of, not_none, planned, race
+from tests.support.postgres.sqlstates import DENIED, UNIQUE_VIOLATION
 from tests.support.tables import rows
 
 pytestmark = pytest.mark.matrix
@@ -96,7 +97,7 @@ def test_read_only_registry_is_reported_as_not_writable(
             "PostgreSQL",
             "cannot remove the tenant from the ownership registry: permission denied: see the"
             " server's log for the cause",
-            code="42501",
+            code=DENIED,
         )
 
 
@@ -170,7 +171,7 @@ def test_duplicate_row_raises_taken_in_any_state(
     assert error_of(lambda: admin.tenants.rows.insert_row(changed)) == Taken(
         "PostgreSQL",
         "cannot record the tenant in the ownership registry: the name is already in use",
-        code="23505",
+        code=UNIQUE_VIOLATION,
     )
     assert admin.tenants.rows.row(row.uid) == row
 

@@ -24,10 +24,20 @@ from tests.support.postgres.client import (
     race,
     with_role,
 )
+from tests.support.postgres.sqlstates import (
+    DENIED,
+    DEPENDENT_OBJECTS_STILL_EXIST,
+    DUPLICATE_OBJECT,
+    INTERNAL_ERROR,
+    INVALID_PARAMETER_VALUE,
+    UNDEFINED_OBJECT,
+)
 
 pytestmark = pytest.mark.matrix
 
-NAME_TAKEN = Taken("PostgreSQL", "cannot create the role: the name is already in use", code="42710")
+NAME_TAKEN = Taken(
+    "PostgreSQL", "cannot create the role: the name is already in use", code=DUPLICATE_OBJECT
+)
 
 
 def role_oid(env: ServerEnvironment, name: str) -> int | None:
@@ -205,7 +215,7 @@ def test_unmanaged_role_cannot_be_administered(
         "PostgreSQL",
         "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
         f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
-        code="42501",
+        code=DENIED,
     )
 
 
@@ -253,7 +263,7 @@ def test_set_password_on_missing_role_is_reported(admin: Admin) -> None:
         "PostgreSQL",
         "cannot set the role's password: an object that it needs does not exist: see the server's"
         " log for the cause",
-        code="42704",
+        code=UNDEFINED_OBJECT,
     )
 
 
@@ -294,7 +304,7 @@ def test_role_that_owns_database_is_not_dropped(
         f"cannot drop the role: it owns database '{row.database}': if that is to stay, have a"
         f' superuser run CREATE ROLE {kept} NOLOGIN; ALTER DATABASE "{row.database}" OWNER TO'
         f' {kept}; if not, run DROP DATABASE "{row.database}"',
-        code="2BP01",
+        code=DEPENDENT_OBJECTS_STILL_EXIST,
     )
     assert role_oid(env, row.role) == row.role_oid
 
@@ -317,7 +327,7 @@ def test_password_policy_rejection_is_reported(
         "PostgreSQL",
         "cannot set the role's password: the server's credential policy rejects it: credcheck"
         " accepts hashed passwords only with credcheck.encrypted_password_allowed = on",
-        code="22023",
+        code=INVALID_PARAMETER_VALUE,
     )
 
 
@@ -340,7 +350,7 @@ def test_provider_rejection_of_hashed_password_is_reported_without_retry(
         "PostgreSQL",
         "cannot create the role: the provider rejected the commit, as Neon does for hashed"
         " passwords: use another server",
-        code="XX000",
+        code=INTERNAL_ERROR,
     )
     assert env.sql("SELECT last_value FROM {}.attempts", env.schema) == [1]
     assert admin.tenants.roles.role(row.role) is None

@@ -40,7 +40,7 @@ class RealIngestionEnvironment(IngestionEnvironment):
     def until(self, reason: str, *, name: str = "load") -> Manifest:
         """Sync until the Ready condition has this reason, and return the status."""
         try:
-            until(lambda: self.sync(name) and self.condition(name=name)[1] == reason)
+            until(lambda: self.sync(name) and self.condition(name=name).reason == reason)
         except TimeoutError as error:
             raise TimeoutError(f"no {reason}: {json.dumps(self.status(name), indent=1)}") from error
         return self.status(name)
