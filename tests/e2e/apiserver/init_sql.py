@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from pathlib import Path
+from typing import NamedTuple
 
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.spec import FIELD, FROM, RECORD
@@ -35,6 +36,13 @@ from tests.support.initsql import pgo
 from tests.support.server.process import records, until
 
 _heartbeats = count(1)
+
+
+class JobResult(NamedTuple):
+    """How a Job Pod's command ended."""
+
+    code: int
+    outcome: Outcome
 
 
 @dataclass(frozen=True)
@@ -146,7 +154,7 @@ class InitSqlInstallation:
             "postgrescluster", name, status, "--field-manager=postgrescluster-controller"
         )
 
-    def run_command(self, pod: Manifest) -> tuple[int, Outcome]:
+    def run_command(self, pod: Manifest) -> JobResult:
         """Run a Job Pod's command with its ServiceAccount; return the exit code and outcome."""
         (container,) = pod["spec"]["containers"]
         account = pod["spec"]["serviceAccountName"]
@@ -160,7 +168,7 @@ class InitSqlInstallation:
             capture_output=True,
             check=False,
         )
-        return result.returncode, Outcome(**json.loads(log.read_text()))
+        return JobResult(result.returncode, Outcome(**json.loads(log.read_text())))
 
     def _has_synced(self, name: str, times: int) -> bool:
         return self._syncs(name) >= times

@@ -72,7 +72,8 @@ def test_immutable_fields_can_be_set_to_their_defaults(shared: Operation, in_use
         credential={"secretName": f"shared-{name}-postgresql"},
     )
     shared.administrator.apply(written)
-    assert shared.await_ready("pgtenant", name, "team-a")["metadata"]["generation"] == 2
+    updated = shared.await_ready("pgtenant", name, "team-a")
+    assert updated["metadata"]["generation"] == 2
 
 
 def test_overlong_combined_names_are_rejected(shared: Operation) -> None:

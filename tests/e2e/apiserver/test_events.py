@@ -30,7 +30,8 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     role = found["status"]["loginRole"]
     syncs = shared.syncs(name)
     shared.installation.postgres.sql(f"ALTER ROLE {role} NOLOGIN")
-    assert "NOLOGIN" in run_why("pgtenant", f"team-a/{name}", shared.pod.environment).output
+    explained = run_why("pgtenant", f"team-a/{name}", shared.pod.environment)
+    assert "NOLOGIN" in explained.output
     replayed = subprocess.run(
         [sys.executable, "-m", "hooks", "sync", "tenant"],
         input=json.dumps({"parent": found}),
@@ -46,9 +47,11 @@ def test_only_the_server_and_an_applied_adoption_write_events(shared):
     openbao = shared.installation.openbao
     path = found["status"]["credential"]["openBaoURL"].partition("/data/")[2]
     openbao.client(openbao.root_token).secrets.kv.v2.delete_metadata_and_all_versions(path)
-    assert run_adopt(shared, found).code == 0
+    dry_run = run_adopt(shared, found)
+    assert dry_run.code == 0
     assert "Adopted" not in reasons(shared, found)
-    assert run_adopt(shared, found, "--apply", "refill").code == 0
+    adoption = run_adopt(shared, found, "--apply", "refill")
+    assert adoption.code == 0
     recorded = reasons(shared, found)
     if shared.syncs(name) > syncs:  # the controller itself may have seen one of the two faults
         recorded = [reason for reason in recorded if reason != "NotReady"]

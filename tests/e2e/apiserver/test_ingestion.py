@@ -75,14 +75,15 @@ def test_idle_ingestion_causes_no_status_writes(operation: Operation) -> None:
     operation.administrator.apply(wanted)
     operation.await_ready(*named)
 
-    def rest() -> object:
+    def resync() -> object:
         for _ in range(2):
             operation.trigger_sync(*named)
         return operation.get(*named)["status"]
 
-    before = rest()
+    before = resync()
     writes = operation.status_writes()
-    assert rest() == before
+    after = resync()
+    assert after == before
     assert operation.status_writes() == writes
 
 

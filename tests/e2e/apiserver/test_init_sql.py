@@ -186,7 +186,9 @@ def test_job_service_account_is_authorized_for_pod_exec(env: InitSqlInstallation
     """Without a kubelet the request fails, but only after it has been authorized."""
     env.start_cluster("gnu", SQL)
     refused = "Kubernetes: unexpected response to create pods/exec in namespace team-a (400)"
-    assert env.run_command(env.attempt("gnu")) == (75, Outcome("again", refused))
+    result = env.run_command(env.attempt("gnu"))
+    assert result.code == 75
+    assert result.outcome == Outcome("again", refused)
 
 
 def test_idle_sync_writes_nothing(env: InitSqlInstallation) -> None:

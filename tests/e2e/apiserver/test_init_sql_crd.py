@@ -19,6 +19,7 @@ from tests.support.cluster import control_plane as control_planes
 from tests.support.cluster.control_plane import ControlPlane
 from tests.support.cluster.established import await_crds
 from tests.support.docs.pages import ROOT
+from tests.support.results import CommandResult
 from tests.support.tools.programs import program
 
 CRD = "crd/postgresclusters.postgres-operator.crunchydata.com"
@@ -30,8 +31,8 @@ class User:
 
     control_plane: ControlPlane
 
-    def run(self, command: str, *, stdin: str = "") -> tuple[bool, str]:
-        """Run a command; return whether it succeeded, and its output."""
+    def run(self, command: str, *, stdin: str = "") -> CommandResult:
+        """Run a command; return its exit code and output."""
         kubeconfig = self.control_plane.kubeconfig
         environment = {
             "PATH": f"{program('kubectl').parent}:{os.defpath}",
@@ -47,15 +48,15 @@ class User:
             capture_output=True,
             check=False,
         )
-        return ended.returncode == 0, ended.stdout + ended.stderr
+        return CommandResult(ended.returncode, ended.stdout + ended.stderr)
 
     def applies(self, manifest: Manifest) -> None:
-        succeeded, output = self.run("kubectl apply -f -", stdin=yaml.safe_dump(manifest))
-        assert succeeded, output
+        code, output = self.run("kubectl apply -f -", stdin=yaml.safe_dump(manifest))
+        assert code == 0, output
 
     def sees(self, name: str) -> Manifest:
-        succeeded, output = self.run(f"kubectl get {name} -n default -o yaml")
-        assert succeeded, output
+        code, output = self.run(f"kubectl get {name} -n default -o yaml")
+        assert code == 0, output
         found: Manifest = yaml.safe_load(output)
         return found
 
@@ -83,24 +84,27 @@ def operator(user: User) -> Iterator[None]:
 
 def suggested_command(user: User) -> str:
     """Return the command suggested by `kubectl apply -k`, which the first release documented."""
-    succeeded, output = user.run("kubectl apply -k crds/init-sql")
-    assert not succeeded
+    code, output = user.run("kubectl apply -k crds/init-sql")
+    assert code != 0
     (command,) = re.findall(r"kubectl create -f [^\s\"]+", output)
     return str(command)
 
 
 @pytest.mark.usefixtures("operator")
 def test_operator_crd_is_not_replaced_or_deleted(user: User) -> None:
-    before = user.sees(CRD)["spec"], user.sees("postgrescluster/hippo")
-    succeeded, output = user.run(suggested_command(user))
-    assert succeeded is False
+    spec_before = user.sees(CRD)["spec"]
+    cluster_before = user.sees("postgrescluster/hippo")
+    code, output = user.run(suggested_command(user))
+    assert code != 0
     assert "AlreadyExists" in output
-    assert not user.run("kubectl delete -k crds/init-sql")[0]
-    assert (user.sees(CRD)["spec"], user.sees("postgrescluster/hippo")) == before
+    deletion = user.run("kubectl delete -k crds/init-sql")
+    assert deletion.code != 0
+    assert user.sees(CRD)["spec"] == spec_before
+    assert user.sees("postgrescluster/hippo") == cluster_before
 
 
 def test_crd_is_created_when_absent(user: User) -> None:
-    succeeded, output = user.run(suggested_command(user))
-    assert succeeded, output
+    code, output = user.run(suggested_command(user))
+    assert code == 0, output
     await_crds(user.control_plane.kubeconfig)
     assert user.sees(CRD)["status"]["acceptedNames"]["kind"] == "PostgresCluster"

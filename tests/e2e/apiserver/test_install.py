@@ -73,7 +73,8 @@ def test_kubectl_explain_describes_every_documented_field(
     assert fields
     for field in fields:
         output = installation.administrator.kubectl("explain", f"{kind.lower()}.spec.{field}")
-        assert output.partition("DESCRIPTION:")[2].strip(), field
+        _, _, description = output.partition("DESCRIPTION:")
+        assert description.strip(), field
 
 
 @pytest.mark.parametrize("component", ["without-postgresql", "init-sql"])

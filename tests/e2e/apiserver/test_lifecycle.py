@@ -78,7 +78,8 @@ def test_kubectl_describe_shows_failure_reason(shared: Operation) -> None:
     words = admin.kubectl("describe", "pgtenant", name, "-n", "team-a").split()
     shown = " ".join(words)
     assert "Reason: ImmutableField Status: False Type: Ready" in shown
-    assert "pg_trgm" in shown.partition("Conditions:")[2]
+    _, _, conditions = shown.partition("Conditions:")
+    assert "pg_trgm" in conditions
 
 
 def test_idle_tenant_causes_no_status_writes(shared: Operation) -> None:
@@ -95,7 +96,8 @@ def test_idle_tenant_causes_no_status_writes(shared: Operation) -> None:
 
     before = resync()
     writes = shared.status_writes()
-    assert resync() == before
+    after = resync()
+    assert after == before
     assert shared.status_writes() == writes
 
 

@@ -79,15 +79,16 @@ def test_idle_login_causes_no_status_writes(shared: Operation, in_use: Manifest)
     """A status that the API server prunes or defaults would be rewritten on every sync."""
     named = ("pglogin", manifests.name(in_use), "team-a")
 
-    def rest() -> Manifest:
+    def resync() -> Manifest:
         for _ in range(2):
             shared.trigger_sync(*named)
         found: Manifest = shared.get(*named)["status"]
         return found
 
-    before = rest()
+    before = resync()
     writes = shared.status_writes()
-    assert rest() == before
+    after = resync()
+    assert after == before
     assert shared.status_writes() == writes
 
 

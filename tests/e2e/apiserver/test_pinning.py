@@ -51,4 +51,5 @@ def test_refused_password_does_not_reach_the_secret(shared):
 
     store("a-valid-password")
     until(lambda: shared.secret("team-a", target)["password"] == "a-valid-password")
-    assert log_in(shared, shared.await_ready("pgtenant", name, "team-a")) == (name, name)
+    ready = shared.await_ready("pgtenant", name, "team-a")
+    assert log_in(shared, ready) == (name, name)

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from secrets import token_hex
+from typing import NamedTuple
 
 import psycopg
 import pytest
@@ -19,12 +20,14 @@ from hooks.plugin import external_secrets
 from hooks.plugin.kubectl import Kubectl
 from hooks.plugin.objects import Reference
 from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.drill import as_velero_restores
 from tests.support.cluster.installation import NAMESPACE, OVERLAY, set_up_team
 from tests.support.cluster.plugin import POD_ENVIRONMENT
 from tests.support.cluster.tenants import create_ready_tenant, log_in, login, tenant
 from tests.support.docs.pages import ROOT
+from tests.support.results import CommandResult
 from tests.support.server.process import until
 
 EXEC = f"kubectl -n {NAMESPACE} exec deploy/database-hooks -- python -m hooks"
@@ -32,8 +35,15 @@ RELEASE_0_4_0 = "47910ceb"
 LOGIN_CRD = "postgresqllogins.database.ddupan.top"
 
 
+class Accounts(NamedTuple):
+    """A Tenant and its login."""
+
+    owner: Manifest
+    reader: Manifest
+
+
 def outcome(result):
-    return result.returncode, result.stdout
+    return CommandResult(result.returncode, result.stdout)
 
 
 def sql(operation, account, statement):
@@ -68,25 +78,31 @@ def orders(shared):
     grants = [{"schema": "public", "tables": ["orders"]}]
     wanted = login(owner, access="Custom", grants=grants)
     shared.administrator.apply(wanted)
-    return owner, shared.await_ready("pglogin", manifests.name(wanted), "team-a")
+    return Accounts(owner, shared.await_ready("pglogin", manifests.name(wanted), "team-a"))
 
 
 def test_commands_run_in_the_pod_with_their_exit_codes(shared, orders):
     hooks = shared.administrator.hooks
-    name = manifests.name(orders[0])
+    name = manifests.name(orders.owner)
     listed = json.loads(hooks("list", "shared", "-o", "json").stdout)
     assert f"team-a/{name}" in [each["tenant"] for each in listed["databases"]]
     assert "ok LoginWorks" in hooks("-n", "team-a", "why", f"pgtenant/{name}").stdout
     script = hooks("onboard", "namespace/team-a", "--context", "test").stdout
     assert script.startswith('kubectl() { command kubectl --context=test "$@"; }\n')
     assert "kind: SecretStore" in script
-    assert outcome(hooks("why", "pgtenant", "absent")) == (2, "")
-    assert outcome(hooks("adopt", f"team-a/{name}", "--apply=typo")) == (2, "")
-    assert outcome(hooks("list", "--controller-namespace=team-a")) == (1, "")
+    absent = hooks("why", "pgtenant", "absent")
+    assert absent.returncode == 2
+    assert absent.stdout == ""
+    mistyped = hooks("adopt", f"team-a/{name}", "--apply=typo")
+    assert mistyped.returncode == 2
+    assert mistyped.stdout == ""
+    elsewhere = hooks("list", "--controller-namespace=team-a")
+    assert elsewhere.returncode == 1
+    assert elsewhere.stdout == ""
 
 
 def test_why_runs_locally_for_a_team(shared, team, orders):
-    name = manifests.name(orders[0])
+    name = manifests.name(orders.owner)
     for options in (team, (*team, f"--controller-namespace={NAMESPACE}")):
         result = shared.administrator.hooks("why", "pgtenant", name, *options)
         assert result.stdout.startswith(f"PostgreSQLTenant team-a/{name} is Ready"), result.stderr
@@ -123,7 +139,8 @@ def test_sync_returns_when_recreated_table_is_readable(shared, team, orders):
     sql(shared, owner, "DROP TABLE orders")
     code, printed = sync()
     assert code == 1
-    assert printed.split(": ")[1] == "Ready, but MissingPrivileges"
+    _, state, *_ = printed.split(": ")
+    assert state == "Ready, but MissingPrivileges"
     postgres = shared.installation.postgres
     waiting = (
         "SELECT 1 FROM pg_locks WHERE relation = 'tenant_registry.login'::regclass AND NOT granted"
@@ -139,8 +156,11 @@ def test_sync_returns_when_recreated_table_is_readable(shared, team, orders):
                 pool.submit(lambda: (sync(), sql(shared, reader, "TABLE orders"))) for _ in range(3)
             ]
             until(lambda: requested(shared, name) != "1")
-        expected = (0, f"pglogin team-a/{name}: Ready\n"), [(2,)]
-        assert [each.result() for each in callers] == [expected] * 3
+        for caller in callers:
+            synced, rows = caller.result()
+            assert synced.code == 0
+            assert synced.output == f"pglogin team-a/{name}: Ready\n"
+            assert rows == [(2,)]
     found = shared.administrator.get("pglogin", name, "-n", "team-a", "--show-managed-fields")
     entries = found["metadata"]["managedFields"]
     managers = [each["manager"] for each in entries if "sync-requested-at" in str(each)]
@@ -155,9 +175,11 @@ def test_sync_reports_objects_that_are_not_ready_or_missing(shared, orders):
     admin = shared.administrator
     namespace = f"t{token_hex(4)}"
     admin.kubectl("create", "namespace", namespace)
-    assert "has no PostgreSQLTenant" in admin.hooks("sync", "--all", "-n", namespace).stderr
-    assert "there is no pgtenant/a" in admin.hooks("sync", "pgtenant/a", "-n", namespace).stderr
-    wanted = tenant(database=manifests.name(orders[0]))
+    empty = admin.hooks("sync", "--all", "-n", namespace)
+    assert "has no PostgreSQLTenant" in empty.stderr
+    absent = admin.hooks("sync", "pgtenant/a", "-n", namespace)
+    assert "there is no pgtenant/a" in absent.stderr
+    wanted = tenant(database=manifests.name(orders.owner))
     wanted["metadata"]["namespace"] = namespace
     admin.apply(wanted, login(wanted))
     code, printed = outcome(admin.hooks("sync", "--all", "-n", namespace))
@@ -168,13 +190,15 @@ def test_sync_reports_objects_that_are_not_ready_or_missing(shared, orders):
         [f"pglogin {name}-reader", "waits for its Tenant"],
         ["0 of 2 objects are Ready."],
     ]
-    assert outcome(admin.hooks("sync", "pginstance/shared")) == (0, "pginstance shared: Ready\n")
+    synced = admin.hooks("sync", "pginstance/shared")
+    assert synced.returncode == 0
+    assert synced.stdout == "pginstance shared: Ready\n"
     admin.kubectl("delete", "pglogin,pgtenant", "--all", "-n", namespace)
 
 
 def test_sync_names_an_older_crd(shared, team, orders):
     admin = shared.administrator
-    words = ("sync", f"pglogin/{manifests.name(orders[1])}", *team)
+    words = ("sync", f"pglogin/{manifests.name(orders.reader)}", *team)
     status = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties"
     field = f"{status}/lastHandledSyncRequest"
     other = f"{status}/other"
@@ -242,7 +266,9 @@ def test_adopt_hands_over_only_what_needs_no_further_step(shared):
     names = [f"{restored.name}/{manifests.name(each)}" for each in (owner, reader)]
 
     dry_run = admin.hooks("adopt", restored.name)
-    assert outcome(dry_run) == (0, shared.follow(f"{EXEC} adopt {restored.name}"))
+    printed_in_pod = shared.follow(f"{EXEC} adopt {restored.name}")
+    assert dry_run.returncode == 0
+    assert dry_run.stdout == printed_in_pod
     assert restored.uids("externalsecret") == before
 
     code, printed = outcome(admin.hooks("adopt", restored.name, "--apply", "retained"))
@@ -264,7 +290,7 @@ def test_adopt_hands_over_only_what_needs_no_further_step(shared):
     assert code == 0
     assert printed.splitlines()[-1] == "2 of 2 objects are Ready."
     assert restored.uids("secret") == restored.secrets
-    assert log_in(shared, restored.objects("pglogin")[0])[1] == manifests.name(owner)
+    assert log_in(shared, restored.objects("pglogin")[0]).database == manifests.name(owner)
     restored.delete()
 
 
@@ -282,14 +308,14 @@ def scaled_to_zero(operation):
 
 
 def test_external_secret_with_another_uid_is_not_deleted(shared, orders, monkeypatch):
-    name = f"shared-{manifests.name(orders[0])}-postgresql"
+    name = f"shared-{manifests.name(orders.owner)}-postgresql"
     before = manifests.uid(shared.get("externalsecret", name, "team-a"))
     for variable in ("PATH", "HOME", "KUBECONFIG"):
         monkeypatch.setenv(variable, shared.administrator.environment[variable])
     external_secrets.orphan(Kubectl(), Reference("ExternalSecret", "team-a", name, "another"))
     after = shared.get("externalsecret", name, "team-a")
     assert manifests.uid(after) == before
-    assert manifests.deleting(after) is False
+    assert not manifests.deleting(after)
 
 
 def paused_values(admin):
@@ -313,10 +339,11 @@ def sync_during_deletion(operation):
 
 def test_pause_holds_objects_until_resume(shared, team, orders):
     admin = shared.administrator
-    name = manifests.name(orders[0])
+    name = manifests.name(orders.owner)
     with shared.rollouts():
         try:
-            assert 'PAUSED: "true"' in admin.kubectl("hooks", "pause")
+            paused = admin.kubectl("hooks", "pause")
+            assert 'PAUSED: "true"' in paused
             assert paused_values(admin) == ["true", "true"]
             admin.kubectl("apply", "-k", OVERLAY)
             assert paused_values(admin) == ["true", "true"]
@@ -330,7 +357,8 @@ def test_pause_holds_objects_until_resume(shared, team, orders):
             result = admin.hooks("adopt", f"team-a/{name}", "--apply=retained")
             assert result.returncode == 1
             assert "run kubectl hooks resume" in result.stderr
-            assert sync_during_deletion(shared) in ("deleted", "being deleted")
+            state = sync_during_deletion(shared)
+            assert state in ("deleted", "being deleted")
         finally:
             resumed = admin.kubectl("hooks", "resume")
     assert resumed == "The controller is not paused.\n"

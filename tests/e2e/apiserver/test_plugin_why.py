@@ -2,18 +2,26 @@
 
 import json
 from secrets import token_hex
+from typing import NamedTuple
 
 import pytest
 
 from hooks import __version__
 from hooks.shared import manifests
 from tests.support import pod_statuses
-from tests.support.cluster.administrator import administrator
+from tests.support.cluster.administrator import Administrator, administrator
 from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.tenants import create_ready_tenant, login, tenant
 from tests.support.server.process import until
 
 MEMBER = ("--as=alex", "--as-group=developers")
+
+
+class StoppedController(NamedTuple):
+    """A Deployment without a running Pod."""
+
+    admin: Administrator
+    namespace: str
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +56,7 @@ def stopped(shared, tmp_path_factory):
     admin.kubectl("create", "serviceaccount", NAMESPACE, "-n", name)
     deployment = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
     admin.apply(deployment | {"metadata": {"name": NAMESPACE, "namespace": name}, "status": {}})
-    yield admin, name
+    yield StoppedController(admin, name)
     admin.kubectl("delete", "deployment", NAMESPACE, "-n", name)
 
 
@@ -77,10 +85,10 @@ def test_why_gives_the_cause_of_a_stopped_controller(stopped, orders, status, ca
     assert result.returncode == 1, result
     assert cause in first, result
     assert heading.startswith(f"PostgreSQLTenant team-a/{orders} is Ready")
-    assert [line.split(",")[0] for line in result.stderr.splitlines()] == [
-        "hooks: the controller has no running Pod"
-    ]
-    assert admin.hooks("why", *options).stdout.splitlines()[0] == first
+    notes = [line.split(",")[0] for line in result.stderr.splitlines()]
+    assert notes == ["hooks: the controller has no running Pod"]
+    first_of_overview, *_ = admin.hooks("why", *options).stdout.splitlines()
+    assert first_of_overview == first
     if not status:
         document = json.loads(admin.hooks("why", "pgtenant", orders, *options, "-ojson").stdout)
         assert f"Controller: {document['controller']}" == first

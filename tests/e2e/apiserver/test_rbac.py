@@ -167,7 +167,8 @@ def exercise_all(operation: Operation) -> None:
     """Exercise every operation of the controller."""
     ingest(operation)
     found = create_ready_tenant(operation, deletionPolicy="Delete")
-    assert run_adopt(operation, found).code == 0
+    dry_run = run_adopt(operation, found)
+    assert dry_run.code == 0
     reader = login(found)
     operation.administrator.apply(reader)
     operation.await_ready("pglogin", manifests.name(reader), "team-a")

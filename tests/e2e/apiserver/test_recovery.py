@@ -58,7 +58,8 @@ class Clusters:
         errors = [each for each in result.stderr.splitlines() if not re.match(expected, each)]
         if self._is_stopped and "--apply" in block:
             assert result.returncode == 1, result
-            assert ["--replicas=1" in e for e in errors] == [True], result
+            assert len(errors) == 1, result
+            assert "--replicas=1" in errors[0], result
         else:
             assert result.returncode == 0, result
             assert errors == [], result
@@ -77,7 +78,8 @@ class Clusters:
         for each in others:
             each["metadata"]["labels"] = {"drill": self.blue.name}
         self.admin.apply(instance, *others)
-        assert steps_of(adopt_all(self.in_green)) == STEPS
+        printed = adopt_all(self.in_green)
+        assert steps_of(printed) == STEPS
         self.drill.assert_secrets(partial(self.green.secret, NAMESPACE))
 
     @contextmanager
@@ -214,7 +216,8 @@ def test_lost_cluster_is_rebuilt_and_runs_no_batch_again(clusters):
 
         assert listed_steps(printed) == STEPS
         assert skipped(printed) == INVALID
-        assert green.await_ready(*place)["status"]["taskId"] == task
+        recovered = green.await_ready(*place)
+        assert recovered["status"]["taskId"] == task
         assert len(druid.submissions) == 1
         admin.kubectl("delete", "druidin", "--all", "-n", namespace)
 
@@ -242,7 +245,8 @@ def test_restore_with_velero_keeps_the_secrets(clusters, kinds, is_vault_older, 
 
     printed = clusters.recover("Restore with Velero", conditions, {"Restore the objects": restore})
 
-    assert listed_steps(printed) == [each + ",refill" * is_vault_older for each in STEPS]
+    suffix = ",refill" if is_vault_older else ""
+    assert listed_steps(printed) == [each + suffix for each in STEPS]
     assert all(map(manifests.controller_uid, clusters.objects("secret,externalsecret")))
 
 
@@ -256,7 +260,9 @@ def test_restored_vault_is_refilled_from_the_secrets(clusters, is_refresh_pendin
 
     vault = VaultBackup(clusters.green.installation.openbao)
     clusters.change_passwords()
-    conditions = ["Raft snapshot", *["Pending refresh"] * is_refresh_pending]
+    conditions = ["Raft snapshot"]
+    if is_refresh_pending:
+        conditions.append("Pending refresh")
 
     with clusters.invalid_objects() as invalid:
         clusters.admin.apply(*invalid)
@@ -276,7 +282,8 @@ def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
         blue.settle()
         reason, message = blue.status()
         assert reason == "Conflict"
-        assert message.partition(" --apply ")[2] == "retained,instance"
+        _, _, needed = message.partition(" --apply ")
+        assert needed == "retained,instance"
         assert "is now registered for another Tenant of this name" in message
         clusters.in_blue(*commands("Blue/green and back"))
         assert blue.cluster.list(TENANTS) + blue.cluster.list(LOGINS) == []
@@ -286,7 +293,8 @@ def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
 
 def test_old_cluster_takes_the_databases_back(operation, authority, tmp_path):
     with two_clusters(operation, authority, tmp_path) as clusters, clusters.drill.undisturbed():
-        assert steps_of(adopt_all(clusters.in_blue)) == STEPS
+        printed = adopt_all(clusters.in_blue)
+        assert steps_of(printed) == STEPS
         clusters.delete_in_green()
 
 
@@ -349,7 +357,8 @@ def test_deleted_namespace_is_restored(shared):
             actions={"Restore the namespace with": restore},
         )
 
-    assert [line.split(": ")[1] for line in dry_run.splitlines()] == ["lost", "retained", "lost"]
+    needed = [line.split(": ")[1] for line in dry_run.splitlines()]
+    assert needed == ["lost", "retained", "lost"]
     assert [team.sql(each, "TABLE orders") for each in (owner, reader)] == [[(1,)]] * 2
     assert team.sql(dropped, "SELECT current_database()") == [(f"{team.name}dropped",)]
     assert [list(map(bool, history[each])) for each in team.secrets] == [
