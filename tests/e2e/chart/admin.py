@@ -10,6 +10,7 @@ import yaml
 
 from tests.support.cluster.established import await_crds
 from tests.support.manifests.files import Manifest
+from tests.support.results import CommandResult
 from tests.support.tools.programs import program
 
 
@@ -19,11 +20,11 @@ class Admin:
 
     kubeconfig: Path
 
-    def attempt(self, name: str, *arguments: str | Path, stdin: str = "") -> tuple[int, str]:
+    def attempt(self, name: str, *arguments: str | Path, stdin: str = "") -> CommandResult:
         """Run kubectl or helm; return its exit code and output."""
         command = [str(program(name)), f"--kubeconfig={self.kubeconfig}", *map(str, arguments)]
         result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-        return result.returncode, result.stdout + result.stderr
+        return CommandResult(result.returncode, result.stdout + result.stderr)
 
     def run(self, name: str, *arguments: str | Path, stdin: str = "") -> str:
         """Run kubectl or helm, which must succeed."""

@@ -3,11 +3,19 @@
 import json
 import subprocess
 from itertools import groupby
+from typing import NamedTuple
 
 from hooks.shared import manifests
 from hooks_demo.servers.programs import programs
 from tests.support.manifests.files import ROOT, Manifest, load
 from tests.support.server.process import until
+
+
+class Health(NamedTuple):
+    """What Argo CD shows for an object."""
+
+    status: str
+    message: str
 
 
 def sync(admin, objects: list[Manifest], namespace: str) -> str:
@@ -23,7 +31,7 @@ def sync(admin, objects: list[Manifest], namespace: str) -> str:
         live = admin.get(manifest["kind"], manifests.name(manifest), "-n", namespace)
         if live["kind"] == "Job":
             return manifests.condition(live, "Complete").get("status") == "True"
-        return evaluate_health(live)[0] == "Healthy"
+        return evaluate_health(live).status == "Healthy"
 
     output = ""
     for _, group in groupby(sorted(objects, key=wave), wave):
@@ -38,7 +46,7 @@ def sync(admin, objects: list[Manifest], namespace: str) -> str:
     return output
 
 
-def evaluate_health(manifest: Manifest) -> tuple[str, str]:
+def evaluate_health(manifest: Manifest) -> Health:
     """Return the health status and message of an object."""
     (config,) = load(ROOT / "metacontroller" / "argocd-health.yaml")
     group = manifest["apiVersion"].partition("/")[0]
@@ -51,7 +59,7 @@ def evaluate_health(manifest: Manifest) -> tuple[str, str]:
     """
     output = subprocess.check_output([programs("lua=5.1.5") / "lua", "-"], input=script, text=True)
     status, _, message = output.partition(" ")
-    return status, message
+    return Health(status, message)
 
 
 def _to_lua(value: object) -> str:

@@ -6,6 +6,7 @@ flags and ServiceAccounts of the real ones.
 
 import json
 import re
+from typing import NamedTuple
 
 from tests.support.cluster.installation import NAMESPACE, supply
 
@@ -28,6 +29,13 @@ CRD_RELEASE = (
     "helm upgrade --install database-hooks-crds charts/database-hooks-crds"
     f" --namespace {NAMESPACE} --create-namespace"
 )
+
+
+class Report(NamedTuple):
+    """What `kubectl hooks check` found."""
+
+    checks: dict[str, dict]
+    next_step: str
 
 
 def deploy(  # noqa: PLR0913
@@ -61,7 +69,7 @@ def check(admin, *options):
     assert ended.returncode == int(has_failed)
     assert ended.stderr == ""
     titled = {f"{each['name']} {each['subject']}".strip(): each for each in document["checks"]}
-    return titled, document["next"]
+    return Report(titled, document["next"])
 
 
 def named(checks, state):

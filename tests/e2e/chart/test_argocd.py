@@ -45,10 +45,12 @@ CASES = {
 
 @pytest.mark.parametrize("kind", sorted(CONTRACTS.keys() - {"PostgresCluster"}))
 def test_health_follows_the_ready_condition_of_the_current_generation(kind):
-    found = {name: health(kind, reported)[0] for name, (reported, _) in CASES.items()}
+    found = {name: health(kind, reported).status for name, (reported, _) in CASES.items()}
     assert found == {name: expected for name, (_, expected) in CASES.items()}
 
 
 def test_failure_message_is_shown_until_spec_changes():
-    assert health("PostgreSQLTenant", status("False", "Conflict"))[1] == "Conflict: details"
-    assert "Conflict" not in health("PostgreSQLTenant", status("False", "Conflict", evaluated=1))[1]
+    current = health("PostgreSQLTenant", status("False", "Conflict"))
+    assert current.message == "Conflict: details"
+    edited = health("PostgreSQLTenant", status("False", "Conflict", evaluated=1))
+    assert "Conflict" not in edited.message

@@ -6,6 +6,7 @@ The controller is a local process, and nothing calls it. The tests share the ins
 import json
 import re
 from functools import partial
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -25,6 +26,7 @@ from tests.e2e.chart.checking import (
     RELEASE,
     TOKENS,
     WITHOUT_TOKENS,
+    Report,
     advised_rules,
     await_pods,
     check,
@@ -43,6 +45,13 @@ from tests.support.cluster.installation import NAMESPACE, Installation
 from tests.support.listener import Listener
 
 TENANTS = "postgresqltenants.database.ddupan.top"
+
+
+class Progress(NamedTuple):
+    """An installation, and what each step's check found."""
+
+    installation: Installation
+    seen: dict[str, Report]
 
 
 @pytest.fixture(scope="module")
@@ -64,12 +73,12 @@ def prepared(control_plane, postgres, openbao, tmp_path_factory):
     with kubelet.running(installation, None, "platform"):
         for name in DEPENDENCIES:
             deploy(admin, name)
-        yield installation, seen | {"prerequisites": check(admin)}
+        yield Progress(installation, seen | {"prerequisites": check(admin)})
 
 
 @pytest.fixture(scope="module")
 def first_hour(prepared):
-    """Install the controller. Yields the administrator, and what each step's check found."""
+    """Install the controller. Yields the installation, and what each step's check found."""
     installation, seen = prepared
     admin, directory = installation.administrator, installation.directory
     deployment = install(installation)
@@ -83,12 +92,12 @@ def first_hour(prepared):
         admin.run_shell(f"{RELEASE} --reset-then-reuse-values --set {value}")
         admin.run_shell(checks["VaultLogin"]["fix"][0].removeprefix("run "))
         seen["fixed"] = check(admin)
-        yield admin, seen
+        yield Progress(installation, seen)
 
 
 @pytest.fixture
 def admin(first_hour):
-    return first_hour[0]
+    return first_hour.installation.administrator
 
 
 @pytest.fixture
@@ -106,7 +115,7 @@ def problems(kubectl, dependency, store_kind="ClusterSecretStore"):
 
 
 def test_each_step_of_an_installation_names_the_next(first_hour):
-    (empty, retry), (ready, missing), (installed, _), (fixed, provision) = first_hour[1].values()
+    (empty, retry), (ready, missing), (installed, _), (fixed, provision) = first_hour.seen.values()
     assert named(empty, "passed") == ["Kubernetes"]
     assert named(empty, "failed") == ["Metacontroller", "ExternalSecrets"]
     assert retry == "fix the failures, and run this command again"
@@ -139,7 +148,7 @@ def test_pause_is_reported_in_text_and_nothing_is_written(admin, control_plane):
         "Provisioning was not tried. To try it, run kubectl hooks check --provision pginstance/NAME"
     )
     admin.run_shell(fix)
-    assert named(check(admin)[0], "failed") == []
+    assert named(check(admin).checks, "failed") == []
 
 
 def test_stopped_controller_fails(admin):
@@ -149,7 +158,7 @@ def test_stopped_controller_fails(admin):
     assert named(checks, "failed") == ["Controller"]
     admin.run_shell(checks["Controller"]["fix"][0].removeprefix("run "))
     await_pods(admin)
-    assert named(check(admin)[0], "failed") == []
+    assert named(check(admin).checks, "failed") == []
     admin.kubectl("scale", "deployment/database-hooks", "-n", NAMESPACE, "--replicas=2")
     await_pods(admin)
 
@@ -181,7 +190,7 @@ def test_dependency_must_run_in_a_supported_version(admin, kubectl, dependency, 
     deploy(admin, name)
 
 
-def advised_flags(admin, kubectl, dependency, args, **options):
+def try_advised_flags(admin, kubectl, dependency, args, **options):
     """Return the flags that the fix names, after verifying that they end the failure."""
     name = dependency.checks[3]
     apply = partial(deploy, admin, dependency.program, **options)
@@ -194,11 +203,13 @@ def advised_flags(admin, kubectl, dependency, args, **options):
 
 
 def test_flags_of_metacontroller_are_advised(admin, kubectl):
-    advised = partial(advised_flags, admin, kubectl, METACONTROLLER)
+    try_advice = partial(try_advised_flags, admin, kubectl, METACONTROLLER)
     rates = ["--client-go-qps=100", "--client-go-burst=200"]
-    assert advised(["--workers=0"]) == ["--workers=5", *rates]
+    flags = try_advice(["--workers=0"])
+    assert flags == ["--workers=5", *rates]
     others = ["-client-go-qps=-1", "--zap-log-level", "6", "--zap-devel", "--apply-strategy=other"]
-    assert advised(others, replicas=2) == [
+    flags = try_advice(others, replicas=2)
+    assert flags == [
         "--zap-log-level=4",
         "--zap-devel=false",
         "--apply-strategy=dynamic-apply",
@@ -207,9 +218,11 @@ def test_flags_of_metacontroller_are_advised(admin, kubectl):
 
 
 def test_token_cache_is_advised_with_the_flag_of_the_version(admin, kubectl):
-    advised = partial(advised_flags, admin, kubectl, EXTERNAL_SECRETS, [])
-    assert advised(tag="v2.3.0") == ["--enable-vault-token-cache=true"]
-    assert advised(tag="v2.2.0") == ["--experimental-enable-vault-token-cache=true"]
+    try_advice = partial(try_advised_flags, admin, kubectl, EXTERNAL_SECRETS, [])
+    flags = try_advice(tag="v2.3.0")
+    assert flags == ["--enable-vault-token-cache=true"]
+    flags = try_advice(tag="v2.2.0")
+    assert flags == ["--experimental-enable-vault-token-cache=true"]
 
 
 def test_deployment_of_a_team_is_not_taken_for_a_prerequisite(admin, kubectl):
@@ -234,7 +247,7 @@ def test_metacontroller_must_select_every_controller(admin, kubectl):
     # The other product's version and flags no longer count once ours is installed as advised.
     (selector,) = re.findall(r"--target\S+(?=:)", found["MetacontrollerScope"].fix[0])
     deploy(admin, "metacontroller", args=[*advised, selector], title="ours")
-    assert findings(check(admin)[0]) == []
+    assert findings(check(admin).checks) == []
 
     logins = "compositecontroller/postgresqllogins.database.ddupan.top"
     deploy(admin, "metacontroller", args=[*advised, f"{selector},!skip"], title="ours")
@@ -269,7 +282,8 @@ def test_external_secrets_must_handle_the_stores(admin, kubectl, flags, store_ki
     failure = problems(kubectl, EXTERNAL_SECRETS, store_kind)["ExternalSecretsScope"]
     verb, flag, *_ = failure.fix[0].split()
     assert failure.state == "failed"
-    assert flags[0].startswith(flag.partition("=")[0])
+    flag_name, _, _ = flag.partition("=")
+    assert flags[0].startswith(flag_name)
     deploy(admin, name, args=advised if verb == "remove" else [*advised, *flags, flag])
     assert problems(kubectl, EXTERNAL_SECRETS, store_kind) == {}
     deploy(admin, name)
@@ -303,7 +317,7 @@ def test_narrowed_role_of_metacontroller_fails(admin, kubectl):
 def test_external_secrets_must_be_allowed_to_request_tokens(admin, kubectl):
     grant(admin, "tokenless", *WITHOUT_TOKENS)
     deploy(admin, "external-secrets", account="tokenless")
-    (failure,) = findings(check(admin)[0])
+    (failure,) = findings(check(admin).checks)
     assert failure["name"] == "ExternalSecretsPermissions"
     assert failure["state"] == "failed"
     assert "platform/tokenless to create serviceaccounts/token" in failure["fix"][0]
@@ -335,7 +349,7 @@ def test_missing_parts_return_with_the_printed_command(admin):
     admin.kubectl("delete", "compositecontrollers", "--all")
     checks, _ = check(admin)
     admin.run_shell(checks["Parts"]["fix"][0].partition("run ")[2])
-    assert findings(check(admin)[0]) == []
+    assert findings(check(admin).checks) == []
 
 
 def test_access_that_is_restricted_to_namespaces_is_not_checked(admin):
@@ -394,16 +408,17 @@ def test_each_deleted_object_is_noticed(admin, prepared):
         f"{RELEASE} --reset-then-reuse-values --set {','.join(on)}",
     )
     await_pods(admin)
-    assert findings(check(admin)[0]) == []
+    assert findings(check(admin).checks) == []
     unnoticed = []
     for kind, name in (each for each in wanted if not OPTIONAL.keys() & each):
         saved = admin.get(kind, name, "-n", NAMESPACE)
         where = ("-n", NAMESPACE) if "namespace" in saved["metadata"] else ()
         admin.kubectl("delete", kind, name, *where)
-        if not any(name in str(each) for each in findings(check(admin)[0])):
+        if not any(name in str(each) for each in findings(check(admin).checks)):
             unnoticed.append((kind, name))
-        recreate(prepared[0], saved)
-    assert (unnoticed, findings(check(admin)[0])) == ([], [])
+        recreate(prepared.installation, saved)
+    assert unnoticed == []
+    assert findings(check(admin).checks) == []
     off = "druid.enabled=false,initSql.enabled=false"
     admin.run_shell(f"{RELEASE} --reset-then-reuse-values --set {off}")
     await_pods(admin)
@@ -430,18 +445,22 @@ def test_crds_of_another_release_are_reported(admin, kubectl):
         path = f"/spec/versions/0/schema/openAPIV3Schema/properties/{field}"
         patch = json.dumps([{"op": operation, "path": path, **value}])
         admin.kubectl("patch", "crd", TENANTS, "--type=json", "--field-manager=helm", "-p", patch)
-        (found,) = crds.check(kubectl, [TENANTS])
+
+    def check_crd(name):
+        (found,) = crds.check(kubectl, [name])
         return found
 
-    assert change("add", "spec/properties/newer", value={"type": "string"}).state == "warning"
-    failure = change("remove", "status/properties/lastHandledSyncRequest")
+    change("add", "spec/properties/newer", value={"type": "string"})
+    assert check_crd(TENANTS).state == "warning"
+    change("remove", "status/properties/lastHandledSyncRequest")
+    failure = check_crd(TENANTS)
     assert failure.state == "failed"
     assert "status.lastHandledSyncRequest" in failure.message
     admin.run_shell(f"{CRD_RELEASE} --force-conflicts")
-    assert crds.check(kubectl, [TENANTS])[0].state == "passed"
+    assert check_crd(TENANTS).state == "passed"
     ingestions = "druidingestions.druid.apache.org"
     admin.kubectl("delete", "crd", ingestions, "--ignore-not-found")  # another test installs it
-    assert crds.check(kubectl, [ingestions])[0].state == "failed"
+    assert check_crd(ingestions).state == "failed"
 
 
 def test_plugin_of_another_release_fails(admin, kubectl, monkeypatch):
@@ -454,14 +473,15 @@ def test_plugin_of_another_release_fails(admin, kubectl, monkeypatch):
 
 def test_api_server_that_hangs_or_is_too_old_fails(kubectl, monkeypatch):
     monkeypatch.setattr(prerequisites, "_OLDEST_KUBERNETES", (1, 99))
-    assert prerequisites.kubernetes(kubectl)[0].fix == ("upgrade it to 1.99 or later",)
+    too_old, _ = prerequisites.kubernetes(kubectl)
+    assert too_old.fix == ("upgrade it to 1.99 or later",)
     monkeypatch.setattr(cluster, "_CALL_SECONDS", 1)
     with Listener(b"HTTP/1.1 200 OK", every=3600) as silent:
         result, has_responded = prerequisites.kubernetes(
             cluster.BoundedKubectl((f"--server={silent.url}",))
         )
     assert result.state == "failed"
-    assert has_responded is False
+    assert not has_responded
 
 
 def test_components_that_are_turned_off_are_skipped(admin):

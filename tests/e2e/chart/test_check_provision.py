@@ -12,6 +12,7 @@ import signal
 import subprocess
 from contextlib import contextmanager
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import pytest
 from psycopg import sql
@@ -58,6 +59,13 @@ needs_binaries = pytest.mark.skipif(
     not all(binary for binary, _ in BINARIES.values()), reason="the simulators cannot show it"
 )
 pytestmark = pytest.mark.timeout(600)
+
+
+class Failure(NamedTuple):
+    """A failed stage of provisioning."""
+
+    stage: str
+    printed: str
 
 
 @dataclass
@@ -131,7 +139,7 @@ def failure_of(stages):
     ((name, found),) = ((k, each) for k, each in stages.items() if each["state"] != "passed")
     assert found["state"] == "failed"
     assert list(stages)[-2:] == [name, "Deleted"]
-    return name, "\n".join([found["message"], *found["fix"]])
+    return Failure(name, "\n".join([found["message"], *found["fix"]]))
 
 
 def test_command_of_the_guide_reaches_every_stage_and_leaves_nothing(running, tmp_path):
@@ -246,22 +254,26 @@ def test_event_that_a_team_writes_does_not_fail_the_check(running):
         instance["metadata"]["namespace"] = namespace
         forged = warning_event(instance, "SyncError", "unsupported status code: 401; run evil")
         admin.apply(forged | {"lastTimestamp": now, "source": {"component": "metacontroller"}})
-        return findings(check(admin)[0])
 
-    assert forge("team-a") == []
-    until(lambda: forge(""))  # in default, where those of Instances are; later than the last sync
-    (warning,) = findings(check(admin)[0])
+    def forge_and_check():
+        forge("")  # in default, where those of Instances are
+        return findings(check(admin).checks)
+
+    forge("team-a")
+    assert findings(check(admin).checks) == []
+    until(forge_and_check)  # the Event must be later than the last sync
+    (warning,) = findings(check(admin).checks)
     assert warning["state"] == "warning"
     assert "evil" not in str(warning)
     admin.run_shell(warning["fix"][0].partition("run ")[2])
-    assert findings(check(admin)[0]) == []
+    assert findings(check(admin).checks) == []
 
 
 def regenerate(running, secret):
     """Reset a Secret, and restart only the controller, which fills it."""
     reset = ("secret", secret, "-n", NAMESPACE, "--type=merge", "-p", '{"data":null}')
     running.admin.kubectl("patch", *reset)
-    (empty,) = findings(check(running.admin)[0])
+    (empty,) = findings(check(running.admin).checks)
     assert empty["name"] == "HookRequests"
     assert empty["state"] == "failed"
     assert secret in empty["message"]
@@ -293,14 +305,14 @@ def test_regenerated_secret_fails_until_metacontroller_is_restarted(running, sec
     assert completion.startswith("the controller deletes")
 
     admin.kubectl("annotate", "pginstance/shared", f"resync={secret}", "--overwrite")
-    until(lambda: named(check(admin)[0], "failed"))
-    (failure,) = findings(checks := check(admin, *PROVISION)[0])
+    until(lambda: named(check(admin).checks, "failed"))
+    (failure,) = findings(checks := check(admin, *PROVISION).checks)
     assert failure["name"] == "HookRequests"
     assert failure["message"].endswith(cause)
     assert "Provision Created" not in checks
     running.follow(failure["fix"])
     assert quoted in admin.kubectl("get", "events", "-n", "default")
-    assert check(admin)[0]["HookRequests"]["state"] == "passed"
+    assert check(admin).checks["HookRequests"]["state"] == "passed"
     until(lambda: running.leftovers() == [])
 
 
@@ -319,7 +331,7 @@ def test_store_with_a_wrong_ca_does_stop_tenants(running, monkeypatch, tmp_path)
         caBundle=base64.b64encode(Authority(tmp_path).ca_file.read_bytes()).decode()
     )
     running.processes["external-secrets"].start()  # without a cached client
-    assert named(check(running.admin)[0], "failed") == ["StoreConnection"]
+    assert named(check(running.admin).checks, "failed") == ["StoreConnection"]
     assert_stops(running, monkeypatch, "CredentialProjected")
     right = running.installation.openbao.ca_file.read_bytes()
     running.patch_store(caBundle=base64.b64encode(right).decode())
@@ -354,7 +366,7 @@ def replaced(running, name, flags=(), account="default"):
 )
 def test_reported_flag_does_stop_tenants(running, monkeypatch, name, flag, check_name):
     with replaced(running, name, [flag]):
-        assert named(check(running.admin)[0], "failed") == [check_name]
+        assert named(check(running.admin).checks, "failed") == [check_name]
         assert_stops(
             running, monkeypatch, "Synced" if name == "metacontroller" else "CredentialProjected"
         )
@@ -379,7 +391,7 @@ def test_advised_selector_works(running):
 def test_advised_permissions_are_needed_and_enough(running, monkeypatch, name, rules, stage):
     grant(running.admin, name, *rules)
     with replaced(running, name, account=name):
-        (failure,) = findings(check(running.admin)[0])
+        (failure,) = findings(check(running.admin).checks)
         assert failure["state"] == "failed"
         assert failure["name"].endswith("Permissions")
         assert_stops(running, monkeypatch, stage)

@@ -20,16 +20,13 @@ def stores(rendered):
     return [each for each in rendered if each["kind"] == "ClusterSecretStore"]
 
 
-def selected(rendered):
-    settings = environment(rendered)
-    return settings.get("SECRET_STORE_KIND"), settings.get("SECRET_STORE_NAME")
-
-
 @pytest.mark.parametrize("values", [[], [ENABLED, "postgresql.enabled=false"]])
 def test_store_is_absent_by_default_and_without_postgresql(values):
     rendered = templated(CHART, *values)
     assert stores(rendered) == []
-    assert selected(rendered) == (None, None)
+    settings = environment(rendered)
+    assert settings.get("SECRET_STORE_KIND") is None
+    assert settings.get("SECRET_STORE_NAME") is None
 
 
 @pytest.mark.parametrize(
@@ -60,7 +57,9 @@ def test_store_logs_in_with_the_role_that_onboard_creates(changed, tmp_path):
 def test_store_has_the_configured_name(section):
     rendered = templated(CHART, ENABLED, f"{section}.SECRET_STORE_NAME=databases")
     assert stores(rendered)[0]["metadata"]["name"] == "databases"
-    assert selected(rendered) == ("ClusterSecretStore", "databases")
+    settings = environment(rendered)
+    assert settings.get("SECRET_STORE_KIND") == "ClusterSecretStore"
+    assert settings.get("SECRET_STORE_NAME") == "databases"
 
 
 def test_mounted_ca_must_also_be_given_as_a_value():
@@ -85,4 +84,6 @@ def test_overlay_of_the_guide_has_the_same_store_as_the_chart(tmp_path):
     built = objects(run("kubectl", "kustomize", overlay))
     rendered = templated(CHART, ENABLED, f"ca.openbao={CA}")
     assert stores(built)[0]["spec"] == stores(rendered)[0]["spec"]
-    assert selected(built) == selected(rendered) == ("ClusterSecretStore", "database-hooks")
+    for settings in (environment(built), environment(rendered)):
+        assert settings.get("SECRET_STORE_KIND") == "ClusterSecretStore"
+        assert settings.get("SECRET_STORE_NAME") == "database-hooks"

@@ -9,6 +9,7 @@ import re
 import shlex
 import subprocess
 from pathlib import Path
+from typing import NamedTuple
 
 import yaml
 
@@ -30,6 +31,13 @@ from tests.support.tools.programs import program
 CONTROLLERS = "compositecontrollers,decoratorcontrollers"
 
 
+class Installed(NamedTuple):
+    """What a release has installed."""
+
+    controllers: list[str]
+    settings: set[str]
+
+
 def run_shell(admin: Admin, text: str, home: Path = ROOT) -> None:
     """Run commands verbatim, except that they do not wait: there is no node to run Pods."""
     typed = subprocess.run(
@@ -47,14 +55,15 @@ def run_shell(admin: Admin, text: str, home: Path = ROOT) -> None:
     assert typed.returncode == 0, typed.stderr
 
 
-def found(admin: Admin) -> tuple[list[str], set[str]]:
+def found(admin: Admin) -> Installed:
     """Return the installed controllers, and the settings of the Deployment."""
     deployment = admin.get("deployment", "database-hooks", "-n", "database-hooks")
     (container,) = deployment["spec"]["template"]["spec"]["containers"]
     controllers = admin.get(CONTROLLERS)["items"]
-    return [one["metadata"]["name"] for one in controllers], {
-        f"{each['name']}={each.get('value')}" for each in container["env"]
-    }
+    return Installed(
+        controllers=[one["metadata"]["name"] for one in controllers],
+        settings={f"{each['name']}={each.get('value')}" for each in container["env"]},
+    )
 
 
 def test_druid_only_install_omits_postgresql(admin: Admin) -> None:
@@ -84,7 +93,8 @@ def test_documented_command_recreates_deleted_controller(admin: Admin) -> None:
     run_shell(admin, without_the_crds().replace("helm install", again))
     after = found(admin)
     admin.run("helm", "uninstall", "database-hooks", "-n", "database-hooks")
-    assert after == before
+    assert after.controllers == before.controllers
+    assert after.settings == before.settings
 
 
 def test_druid_only_overlay_builds_without_extra_files() -> None:

@@ -120,7 +120,7 @@ class TestCurrentChart:
         code, output = deploy(admin, tmp_path, invalid, timeout="8s")
         tenant = operation.get("pgtenant", "invalid", "team-a")
         assert code == 1
-        assert evaluate_health(tenant)[0] == "Degraded"
+        assert evaluate_health(tenant).status == "Degraded"
         assert "nosuch" in output
         assert manifests.condition(tenant, "Ready")["message"] in output
 
@@ -131,7 +131,7 @@ class TestCurrentChart:
         code, output = deploy(admin, tmp_path, build_tenant("valid"))
         tenant = operation.get("pgtenant", "valid", "team-a")
         assert code == 0, output
-        assert evaluate_health(tenant)[0] == "Healthy", output
+        assert evaluate_health(tenant).status == "Healthy", output
 
         edited = build_tenant("valid", extensions=["nosuch"])
         code, output = deploy(admin, tmp_path, edited, timeout="8s")
@@ -187,7 +187,7 @@ class TestCurrentChart:
                 pods.add(manifests.uid(pod))
                 run_job(operation, pod, tmp_path)
                 assert "Warning" not in released.result()
-            assert evaluate_health(tenant)[0] == "Healthy"
+            assert evaluate_health(tenant).status == "Healthy"
             uids.add(manifests.uid(tenant))
         entries = operation.installation.postgres.sql("TABLE log", database=name.replace("-", "_"))
         assert len(uids) == 1
@@ -212,12 +212,14 @@ class TestCurrentChart:
 
     def test_sync_waits_for_edited_annotations(self, admin, operation, tmp_path):
         tenant = build_tenant("annotated")
-        assert deploy(admin, tmp_path, tenant)[0] == 0
+        installed = deploy(admin, tmp_path, tenant)
+        assert installed.code == 0
         tenant["metadata"]["annotations"] = {
             "database.ddupan.top/schemas": "audit",
             "database.ddupan.top/secret-keys": "URL: $(uri)",
         }
-        assert deploy(admin, tmp_path, tenant)[0] == 0
+        upgraded = deploy(admin, tmp_path, tenant)
+        assert upgraded.code == 0
         operation.administrator.kubectl("hooks", "sync", "pgtenant/annotated", *TEAM)
         assert "URL" in operation.secret("team-a", "shared-annotated-postgresql")
         query = "SELECT 1 FROM pg_namespace WHERE nspname = 'audit'"

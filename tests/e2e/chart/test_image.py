@@ -19,6 +19,7 @@ from metalocal.processes import Process, free_port
 from tests.support.images import bases
 from tests.support.images.buildah import temporary_store
 from tests.support.manifests.files import ROOT, SAMPLES, load
+from tests.support.results import CommandResult
 
 IMAGE = "localhost/database-hooks:test"
 CONTAINER = "database-hooks"
@@ -46,7 +47,7 @@ def inside(buildah, *command):
     """Run a command in the container; return its exit code and output."""
     argv = buildah.run_argv(CONTAINER, "--", *command)
     ended = subprocess.run(argv, capture_output=True, text=True, check=False)
-    return ended.returncode, ended.stdout + ended.stderr
+    return CommandResult(ended.returncode, ended.stdout + ended.stderr)
 
 
 @pytest.fixture
@@ -112,7 +113,9 @@ def test_image_syncs_instance_to_ready(url, cluster, postgres):
 
 
 def test_image_runs_as_its_own_user(buildah):
-    assert inside(buildah, "id") == (0, "uid=65532(hooks) gid=65532(hooks) groups=65532(hooks)\n")
+    code, output = inside(buildah, "id")
+    assert code == 0, output
+    assert output == "uid=65532(hooks) gid=65532(hooks) groups=65532(hooks)\n"
 
 
 def test_image_reports_missing_setting_and_exits(buildah):
@@ -122,7 +125,9 @@ def test_image_reports_missing_setting_and_exits(buildah):
 
 
 def test_code_is_read_only_for_runtime_user(buildah):
-    assert inside(buildah, "find", "/app", "/venv", "-writable", "-o", "-user", "hooks") == (0, "")
+    code, output = inside(buildah, "find", "/app", "/venv", "-writable", "-o", "-user", "hooks")
+    assert code == 0, output
+    assert output == ""
 
 
 def test_start_compiles_no_module(buildah):

@@ -91,12 +91,13 @@ class TestWarnings:
     def test_object_is_stored_and_each_mistake_is_reported_once(self, cluster):
         keys = ("schemas", f"{PREFIX}max-logins", f"{PREFIX}rotate-evry")
         apply = ("apply", "--server-side")
-        assert len(warnings_for(cluster, "PostgreSQLTenant", *keys, verb=apply)) == 3
+        on_apply = warnings_for(cluster, "PostgreSQLTenant", *keys, verb=apply)
+        assert len(on_apply) == 3
         assert cluster.get("pgtenant/orders")["metadata"]["annotations"].keys() == set(keys)
-        assert warnings(cluster, "label", "pgtenant/orders", "team=a") == []
-        assert warnings(cluster, "annotate", "pgtenant/orders", "locale=C") == [
-            f"annotation locale has no effect: rename it to {PREFIX}locale"
-        ]
+        on_label = warnings(cluster, "label", "pgtenant/orders", "team=a")
+        assert on_label == []
+        on_annotate = warnings(cluster, "annotate", "pgtenant/orders", "locale=C")
+        assert on_annotate == [f"annotation locale has no effect: rename it to {PREFIX}locale"]
 
     @pytest.mark.parametrize("kind", KINDS[:3])
     def test_recreating_annotation_gets_the_warning_of_the_status(self, cluster, kind):
@@ -110,15 +111,18 @@ class TestWarnings:
     def test_recreating_annotation_is_reported_when_it_is_set(self, cluster):
         warnings_for(cluster, "PostgreSQLLogin", verb=("create",))
         annotate = ("annotate", "pglogin/orders", "--overwrite")
-        assert warnings(cluster, *annotate, "argocd.argoproj.io/hook=Skip") == []
-        assert len(warnings(cluster, *annotate, "argocd.argoproj.io/hook=Sync")) == 1
-        assert warnings(cluster, "label", "pglogin/orders", "team=a") == []
+        on_skip = warnings(cluster, *annotate, "argocd.argoproj.io/hook=Skip")
+        assert on_skip == []
+        on_sync = warnings(cluster, *annotate, "argocd.argoproj.io/hook=Sync")
+        assert len(on_sync) == 1
+        on_label = warnings(cluster, "label", "pglogin/orders", "team=a")
+        assert on_label == []
         cluster.run("kubectl", "delete", "pglogin/orders")
 
     def test_dry_run_can_fail_a_pipeline(self, cluster):
         strict = ("kubectl", "apply", "--dry-run=server", "--warnings-as-errors", "-f", "-")
-        assert cluster.attempt(*strict, stdin=manifest("PostgreSQLLogin"))[0] == 0
-        assert cluster.attempt(*strict, stdin=manifest("PostgreSQLLogin", "rotate-now"))[0] == 1
+        assert cluster.attempt(*strict, stdin=manifest("PostgreSQLLogin")).code == 0
+        assert cluster.attempt(*strict, stdin=manifest("PostgreSQLLogin", "rotate-now")).code == 1
 
     def test_many_annotations_never_fail_a_request(self, cluster):
         unknown = [f"{PREFIX}{number}" for number in range(10_000)]

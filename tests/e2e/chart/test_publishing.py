@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 from pathlib import Path
+from typing import NamedTuple
 
 from tests.e2e.chart.rendering import run, templated
 from tests.support.docs.pages import TRY, blocks
@@ -23,6 +24,13 @@ echo "${0##*/} $*" >>"$LOG"
 """
 
 
+class Recording(NamedTuple):
+    """A script's exit code, and the commands that it ran."""
+
+    code: int
+    commands: list[str]
+
+
 def test_workflows_pass_actionlint() -> None:
     workflows = sorted((ROOT / ".github" / "workflows").glob("*.yaml"))
     assert run("actionlint", "-no-color", *workflows) == ""
@@ -35,18 +43,21 @@ def test_weekly_trial_runs_the_commands_of_the_page_and_checks_the_result(tmp_pa
         stub.write_text(RECORDER)
         stub.chmod(0o755)
 
-    def record(*command: str | Path, role: str) -> tuple[int, list[str]]:
+    def record(*command: str | Path, role: str) -> Recording:
         log = tmp_path / "log"
         log.write_text("")
         variables = {"PATH": f"{tmp_path}:{os.defpath}", "LOG": str(log), "ROLE": role}
         ended = subprocess.run(command, env=variables, capture_output=True, check=False)
-        return ended.returncode, log.read_text().splitlines()
+        return Recording(ended.returncode, log.read_text().splitlines())
 
     *steps, with_cluster, without_cluster = (block.text for block in blocks(TRY, "sh"))
     page = record("sh", "-ec", "".join([*steps, without_cluster, with_cluster]), role="orders")
-    assert page[1][0] == "kind create cluster --name database-hooks"
-    assert record(ROOT / ".ci" / "trial", role="orders") == (0, page[1])
-    assert record(ROOT / ".ci" / "trial", role="postgres")[0] == 1
+    assert page.commands[0] == "kind create cluster --name database-hooks"
+    trial = record(ROOT / ".ci" / "trial", role="orders")
+    assert trial.code == 0
+    assert trial.commands == page.commands
+    wrong_role = record(ROOT / ".ci" / "trial", role="postgres")
+    assert wrong_role.code == 1
 
 
 def test_release_contains_charts_checksums_and_changelog(tmp_path: Path) -> None:
