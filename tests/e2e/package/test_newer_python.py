@@ -39,13 +39,17 @@ def checkout(python, tmp_path, monkeypatch):
 
 
 def install(checkout):
-    """Return the output of make, and the version of Python that it has installed for."""
-    output = run("make", ".venv/.requirements-dev", cwd=checkout)
-    return output, run(checkout / ".venv/bin/python", "-c", VERSION, cwd=checkout).strip()
+    """Install the dependencies, and return the output of make."""
+    return run("make", ".venv/.requirements-dev", cwd=checkout)
+
+
+def python_version(checkout):
+    return run(checkout / ".venv/bin/python", "-c", VERSION, cwd=checkout).strip()
 
 
 def test_make_gets_the_python_of_the_image_from_conda_forge(checkout):
-    output, version = install(checkout)
+    output = install(checkout)
+    version = python_version(checkout)
     assert f"Getting Python {version} from conda-forge" in output
     assert f"python:{version}-" in (ROOT / "Dockerfile").read_text()
 
@@ -57,7 +61,8 @@ def test_make_replaces_an_unsupported_environment_with_a_python_of_the_machine(c
         shim = checkout / "bin" / f"python{each}"
         shim.write_text(f'#!/bin/sh\nexec {PYTHON if each == running else "false"} "$@"\n')
         shim.chmod(0o755)
-    output, version = install(checkout)
+    output = install(checkout)
+    version = python_version(checkout)
     assert "conda-forge" not in output
     assert version == running
 
@@ -77,4 +82,5 @@ def test_plugin_installs_without_the_demo_extra(python, tmp_path):
     run(tmp_path / "bin/pip", "install", "--quiet", "--no-compile", ROOT, cwd=tmp_path)
     for command in ("kubectl-hooks", "hooks"):
         assert run(tmp_path / "bin" / command, "--version", cwd=tmp_path).startswith("database-")
-    assert "with Python 3.11 to 3.14" in run(tmp_path / "bin/hooks", "demo", cwd=tmp_path, code=2)
+    refusal = run(tmp_path / "bin/hooks", "demo", cwd=tmp_path, code=2)
+    assert "with Python 3.11 to 3.14" in refusal

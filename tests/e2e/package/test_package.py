@@ -71,7 +71,8 @@ def test_wheel_runs_both_commands_with_minimum_dependency_versions(
     venv = VirtualEnv(tmp_path / "venv", isolated=True)
     venv.pip("install", f"{wheel}[demo]", "-c", tmp_path / "lowest.txt")
     assert_both_commands_work(venv)
-    assert "everything is Ready" in venv.run("hooks", "demo", "--once")
+    output = venv.run("hooks", "demo", "--once")
+    assert "everything is Ready" in output
 
 
 def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
@@ -90,7 +91,8 @@ def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
     fix = "run pip install '.[demo]' or pipx install --force '.[demo]'\n"  # it is not on PyPI
     assert venv.run("metalocal", "--help", code=2).endswith(fix)
     for arguments in (["demo"], ["test", CALL], ["sync", "tenant", "--local", CALL]):
-        assert venv.run("hooks", *arguments, code=2).endswith(fix)
+        refusal = venv.run("hooks", *arguments, code=2)
+        assert refusal.endswith(fix)
 
 
 @pytest.mark.variants("release")
