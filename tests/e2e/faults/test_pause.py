@@ -54,11 +54,9 @@ def test_pause_holds_new_work_and_deletions_until_it_ends(operation):
         admin.kubectl("delete", "pgtenant", manifests.name(tenant), "-n", "team-a", "--wait=false")
         for request in (("ingestion", "sync"), ("initsql", "sync"), ("tenant", "finalize")):
             until(lambda: has_deferred(operation, *request))  # noqa: B023  called at once
-        assert (druid.seen, clusters.created("held", "jobs"), clusters.state("held")) == (
-            [],
-            [],
-            "",
-        )
+        assert clusters.created("held", "jobs") == []
+        assert clusters.state("held") == ""
+        assert druid.seen == []
         assert external_resources(operation, tenant) == kept
         assert (
             operation.get("pgtenant", manifests.name(tenant), "team-a")["status"]

@@ -143,10 +143,11 @@ def test_restored_openbao_leaves_secrets_working_and_is_refilled(cluster):
 
         for tenant in accounts[::2]:
             tenant.sync_until("Conflict")
-            assert run_adopt(operation, tenant.found, "--apply=refill").code == 0
+            adoption = run_adopt(operation, tenant.found, "--apply=refill")
+            assert adoption.code == 0
         for account in accounts:
             account.sync_until("Ready")
-            assert log_in(operation, account.found)[0] == account.found["status"]["loginRole"]
+            assert log_in(operation, account.found).user == account.found["status"]["loginRole"]
         assert [each.values() for each in accounts] == current
 
 

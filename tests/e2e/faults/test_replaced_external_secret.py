@@ -83,7 +83,9 @@ def test_restored_password_is_not_set_on_the_role(shared):
     assert child_of(shared, tenant) == {}
     assert log_in(shared, tenant) == (name, name)
 
-    assert run_adopt(shared, tenant, "--apply=refill").code == 0
+    adoption = run_adopt(shared, tenant, "--apply=refill")
+    assert adoption.code == 0
     shared.trigger_sync("pgtenant", name, "team-a")
-    assert log_in(shared, shared.await_ready("pgtenant", name, "team-a")) == (name, name)
+    refilled = shared.await_ready("pgtenant", name, "team-a")
+    assert log_in(shared, refilled) == (name, name)
     assert shared.secret("team-a", target)["password"] == "newer"
