@@ -67,8 +67,7 @@ def test_secrets_are_unchanged_by_switching_back_and_forth(installed):
     admin = installed.administrator
 
     def secret():
-        found = admin.get("secret", SECRET, "-n", "switch")
-        return found["metadata"]["uid"], found["data"]
+        return admin.get("secret", SECRET, "-n", "switch")
 
     (onboard_each,) = commands("Onboard every namespace")
     (withdraw,) = commands("Switch back to SecretStores")
@@ -80,12 +79,16 @@ def test_secrets_are_unchanged_by_switching_back_and_forth(installed):
     admin.kubectl("delete", "clustersecretstore", "database-hooks")
     switch(installed, "SecretStore")
     admin.run_shell(withdraw)
-    assert secret() == before
+    after = secret()
+    assert after["metadata"]["uid"] == before["metadata"]["uid"]
+    assert after["data"] == before["data"]
     assert "all-namespaces" not in admin.run_shell("bao policy list; bao list auth/kubernetes/role")
     with run_installation(installed) as operation:
         operation.follow(onboard_all)
     switch(installed, "ClusterSecretStore")
-    assert secret() == before
+    after = secret()
+    assert after["metadata"]["uid"] == before["metadata"]["uid"]
+    assert after["data"] == before["data"]
     assert f"switch {SECRET} ClusterSecretStore" in " ".join(admin.run_shell(list_stores).split())
 
 

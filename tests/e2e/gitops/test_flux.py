@@ -110,10 +110,12 @@ def test_preview_is_created_and_pruned_three_times_and_leaves_nothing(guide, ope
 def test_protected_tenant_and_namespace_are_not_pruned(guide, operation):
     before = operation.get("pgtenant", "orders", "team-a")
     push(guide, {TEAM: None, "apps/.keep": ""})
-    kept = operation.get("pgtenant", "orders", "team-a"), operation.get("namespace", "team-a")
+    tenant = operation.get("pgtenant", "orders", "team-a")
+    namespace = operation.get("namespace", "team-a")
     push(guide, {TEAM: guide.manifest(TEAM)})
-    assert [each["metadata"].get("deletionTimestamp") for each in kept] == [None, None]
-    assert kept[0]["metadata"]["uid"] == before["metadata"]["uid"]
+    assert tenant["metadata"].get("deletionTimestamp") is None
+    assert namespace["metadata"].get("deletionTimestamp") is None
+    assert tenant["metadata"]["uid"] == before["metadata"]["uid"]
 
 
 def test_annotation_stays_only_with_the_documented_field_manager(operation):
