@@ -6,6 +6,7 @@ It waits for the recipe's server_idle_timeout many times, so CI does not run it.
 import base64
 import time
 from contextlib import contextmanager
+from typing import NamedTuple
 
 import psycopg
 import pytest
@@ -25,6 +26,13 @@ from tests.support.server.process import records, repeating, until
 
 COUNT = 200
 DIRECT = Credentials("direct", "a direct client")
+
+
+class DirectLogins(NamedTuple):
+    """The number of connections that each login saw, and the errors of those that failed."""
+
+    seen: list[int]
+    failures: list[str]
 
 
 @pytest.fixture(scope="session")
@@ -50,7 +58,7 @@ def direct_client(postgres):
             failures.append(str(error))
 
     with repeating(log_in):
-        yield seen, failures
+        yield DirectLogins(seen, failures)
 
 
 def await_resync(operation, *, after=0):
@@ -108,7 +116,7 @@ def test_every_secret_moves_and_no_direct_login_is_refused(installation, postgre
         with run_installation(installation) as restarted:
             await_resync(restarted)
         assert moved() == COUNT
-        assert are_ready() is True
+        assert are_ready()
         assert "False" not in statuses
     print(f"direct logins: {len(seen)}; most connections: {max(seen)}")  # noqa: T201
     assert failures == []
