@@ -7,6 +7,7 @@ tests/support/cluster/third_party.py.
 import base64
 import random
 import time
+from typing import NamedTuple
 
 import psycopg
 import pytest
@@ -26,6 +27,15 @@ from tests.support.tools.programs import path_from_env
 
 ROTATIONS = 20
 RELOAD_SECONDS = 2
+
+
+class System(NamedTuple):
+    """An installation with a pooler and several replicas of the controller."""
+
+    operation: Operation
+    cluster: KubeCluster
+    pooler: Pooler
+    running: list[replicas.Replica]
 
 
 @pytest.fixture(autouse=True, scope="session")
@@ -78,7 +88,7 @@ def system(installation, authority, tmp_path):
         installed.administrator.apply(*installed.sample("postgresqlinstance-minimal"))
         endpoint = f"{PREFIX}client-endpoint={pooler.address}"
         installed.administrator.kubectl("annotate", "pginstance", "shared", endpoint)
-        yield Operation(installed, None), cluster, pooler, running
+        yield System(Operation(installed, None), cluster, pooler, running)
 
 
 def restart_one(running):
