@@ -2,6 +2,7 @@
 
 import threading
 from contextlib import contextmanager
+from typing import NamedTuple
 
 import psycopg
 
@@ -29,6 +30,26 @@ _PRIVILEGES = """
 """
 
 
+class Client(NamedTuple):
+    database: str
+    credentials: Credentials
+    visible_rows: int
+
+
+class ServerState(NamedTuple):
+    roles: list[object]
+    privileges: list[list[object]]  # of each database
+
+
+class AdoptionRow(NamedTuple):
+    kind: str
+    name: str
+    database: str
+    size: str
+    steps: str
+    result: str
+
+
 class Drill:
     """A `Delete` Tenant and a `Retain` Tenant, each with a login. The first pair rotates."""
 
@@ -47,8 +68,9 @@ class Drill:
             self._restrict(f"{database}_reader")
             for account, rows in ((Account(env), 3), (Account(env, login), 1)):
                 if policy == "Delete":
-                    assert account.annotate(rotate_every="30d").name == f"{account.role}_a"
-                self.clients.append((database, account.credentials(), rows))
+                    rotated = account.annotate(rotate_every="30d")
+                    assert rotated.name == f"{account.role}_a"
+                self.clients.append(Client(database, account.credentials(), rows))
         env.name = self.databases[0]
 
     def _restrict(self, role):
@@ -65,7 +87,7 @@ class Drill:
     def state(self):
         """Return the roles with their verifiers and settings, the grants and the policies."""
         inside = [self.env.query_column(_PRIVILEGES, database=each) for each in self.databases]
-        return self.env.query_column(_ROLES, self.databases[0]), inside
+        return ServerState(self.env.query_column(_ROLES, self.databases[0]), inside)
 
     def failures(self, clients=None):
         """Connect once as each client, and return those that fail or see the wrong rows."""
@@ -148,8 +170,9 @@ def adopt_all(follow):
     dry_run, apply = commands("Adopt all Tenants of an Instance")
     lines = follow(dry_run).splitlines()
     follow(apply.replace("retained,instance", lines[-1].partition(" --apply ")[2]))
-    return [line.split() for line in lines if line.startswith(("pgtenant ", "pglogin "))]
+    rows = [line for line in lines if line.startswith(("pgtenant ", "pglogin "))]
+    return [AdoptionRow(*row.split(maxsplit=5)) for row in rows]
 
 
 def steps_of(table):
-    return [row[4] for row in table]
+    return [row.steps for row in table]

@@ -97,7 +97,8 @@ class TenantEnvironment(Controller):
 
     def _rotated(self, account: Account) -> Manifest:
         if self.is_rotated:
-            assert account.rotate_twice().name == f"{account.role}_b"
+            current = account.rotate_twice()
+            assert current.name == f"{account.role}_b"
             self.effects.clear()
         return account.manifest()
 

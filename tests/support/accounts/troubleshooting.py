@@ -4,6 +4,7 @@ import re
 
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import TROUBLESHOOTING
+from tests.support.results import Status
 
 _TENANT_NAME = re.compile(r"\b(NAME|t[0-9a-f]{10})\b")
 _KEPT_ROLE = re.compile(r"kept-\d+-")  # the name contains an OID
@@ -19,4 +20,4 @@ def assert_status_shown(title, status, index=0):
 
 def status_of(response):
     """Return the reason and message of Ready in a hook's response."""
-    return response.ready["reason"], response.ready["message"]
+    return Status(response.ready["reason"], response.ready["message"])
