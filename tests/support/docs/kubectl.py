@@ -91,12 +91,16 @@ class Kubectl:
 
     def _select(self, args: Namespace, kind: ApiKind, *names: str) -> list[Manifest]:
         """Return the objects that a command names or selects."""
-        namespace = (args.n or "default") if kind.namespaced and not args.A else None
+        namespace = None
+        if kind.namespaced and not args.A:
+            namespace = args.n or "default"
+        candidates = self.cluster.list(kind, namespace)
+        if names:
+            candidates = [one for one in candidates if manifests.name(one) in names]
         found = [
             one
-            for one in self.cluster.list(kind, namespace)
-            if (not names or manifests.name(one) in names)
-            and all(_value(one, f".{path}") == value for path, value in _terms(args.field_selector))
+            for one in candidates
+            if all(_value(one, f".{path}") == value for path, value in _terms(args.field_selector))
             and dict(_terms(args.l)).items() <= one["metadata"].get("labels", {}).items()
         ]
         assert len(found) == len(names) or not names, f"there is no {kind.kind} {names}"
@@ -107,7 +111,12 @@ class Kubectl:
         first, *rest = args.words
         kind, slash, name = first.partition("/")
         chosen = args.all or args.l or args.field_selector
-        names = [name] if slash else [] if chosen else [rest.pop(0)]
+        if slash:
+            names = [name]
+        elif chosen:
+            names = []
+        else:
+            names = [rest.pop(0)]
         kinds = (self._kinds[each][0] for each in kind.split(","))
         return [one for each in kinds for one in self._select(args, each, *names)], rest
 

@@ -84,7 +84,8 @@ class Manual:
             for name, value in self.settings().items():
                 process.setenv(name, value)
             code = main(args)
-            assert code == 0 or (code, args[0]) == (1, "why"), output.getvalue()
+            accepted_codes = (0, 1) if args[0] == "why" else (0,)
+            assert code in accepted_codes, output.getvalue()
         self.output = output.getvalue().splitlines()
         return output.getvalue()
 
