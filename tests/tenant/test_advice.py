@@ -478,7 +478,8 @@ def test_remediation_makes_tenant_ready(
 ) -> None:
     env.create_ready_tenant()
     case.cause(env)
-    assert sync_until_reported(env, case.message)
+    is_reported = sync_until_reported(env, case.message)
+    assert is_reported
     if env.reason() == "Conflict":  # `hooks why` leads to this command
         shown = adopt(env.services(), env.config, (NAMESPACE, env.name), frozenset())
         assert shown.steps or shown.problems
@@ -502,7 +503,8 @@ def test_documented_hba_lines_admit_tenant(
     admin, *others = env.documented_hba_rules()[0]
     try:
         env.set_hba_rules(admin, f"host all all 127.0.0.1/32 {method}")
-        assert sync_until_reported(env, expected)
+        is_reported = sync_until_reported(env, expected)
+        assert is_reported
         env.set_hba_rules(admin, *others)
         env.settle()
         assert env.status().reason == "Ready"
@@ -529,12 +531,14 @@ def test_remediation_for_full_server_restores_controller_access(
         env.postgres.restart()
         with ExitStack() as application:
             connect(env, application)
-            assert sync_until_reported(env, TOO_MANY_CONNECTIONS)
+            is_reported = sync_until_reported(env, TOO_MANY_CONNECTIONS)
+            assert is_reported
             env.sync_instance()
             # Another admin Secret would be of no use.
             entry = "docs/reference/reasons.md#dependencyunavailable"
             describe = "kubectl describe pginstance shared"
-            assert administrator.next_commands("pginstance", "shared") == [describe, entry]
+            suggested = administrator.next_commands("pginstance", "shared")
+            assert suggested == [describe, entry]
         env.as_superuser("ALTER SYSTEM SET reserved_connections = 3")
         env.postgres.restart()
         administrator.follow_runbook("Reserve connections for the controller")
@@ -717,7 +721,8 @@ def test_remediation_completes_deletion(
     env.create_ready_tenant()
     left = case.cause(env)
     env.delete()
-    assert sync_until_reported(env, case.message)
+    is_reported = sync_until_reported(env, case.message)
+    assert is_reported
     case.remediation(administrator)
     env.settle()
     assert env.is_deleted()
@@ -731,10 +736,12 @@ def test_reassigned_database_survives_deletion_with_its_tables(
     env.create_ready_tenant()
     give_away(env)
     env.delete()
-    assert sync_until_reported(env, "has another owner, and is not dropped")
+    is_reported = sync_until_reported(env, "has another owner, and is not dropped")
+    assert is_reported
     target = f"{NAMESPACE}/{env.name}"
     show = f"kubectl -n {NAMESPACE} describe pgtenant {env.name}"
-    assert administrator.next_commands("pgtenant", target)[0] == show
+    suggested = administrator.next_commands("pgtenant", target)
+    assert suggested[0] == show
     chooses('ALTER DATABASE "\\w+" RENAME TO', "BEGIN")(administrator)
     tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public'"
     assert env.is_deleted()

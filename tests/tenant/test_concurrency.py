@@ -32,7 +32,7 @@ EXTENSIONS = ["hstore", "pg_trgm"]
 # Concurrent requests
 
 
-def at_once(env: TenantEnvironment) -> set[str]:
+def call_concurrently(env: TenantEnvironment) -> set[str]:
     """Send three concurrent requests for the same parent; return the reasons in the responses."""
     parent = env.tenant()
     start = Barrier(3)
@@ -48,7 +48,8 @@ def at_once(env: TenantEnvironment) -> set[str]:
 
 def test_concurrent_syncs_provision_tenant_once(env: TenantEnvironment) -> None:
     env.make_tenant(extensions=["pg_trgm"])
-    assert at_once(env) == {"Reconciling"}
+    reasons = call_concurrently(env)
+    assert reasons == {"Reconciling"}
     env.settle()
     credential = env.credential()
     assert credential is not None
@@ -56,7 +57,8 @@ def test_concurrent_syncs_provision_tenant_once(env: TenantEnvironment) -> None:
     assert env.resources() == ALL_RESOURCES
     assert credential.version == 1
     env.edit(extensions=EXTENSIONS)
-    assert at_once(env) - {"Reconciling"} == {"Ready"}  # only the lock holder applies the edit
+    reasons = call_concurrently(env)
+    assert reasons - {"Reconciling"} == {"Ready"}  # only the lock holder applies the edit
     assert env.extensions() == set(EXTENSIONS)
 
 
@@ -65,7 +67,8 @@ def test_concurrent_finalize_requests_delete_tenant(env: TenantEnvironment) -> N
     env.delete()
     env.sync()
     for _ in ("the ExternalSecret goes", "all else goes"):
-        assert "Ready" not in at_once(env)
+        reasons = call_concurrently(env)
+        assert "Ready" not in reasons
         env.sync()
         env.project()
     assert env.resources() == set()
@@ -95,7 +98,8 @@ def test_request_returns_previous_state_when_lock_is_held(env: TenantEnvironment
     for _ in ("sync", "finalize"):
         parent = env.tenant()
         with locked(env):
-            assert env.call(parent) == Response(parent["status"], (listed,), 2.0)
+            response = env.call(parent)
+            assert response == Response(parent["status"], (listed,), 2.0)
         assert env.snapshot() == before
         env.delete()
         env.sync()
@@ -105,7 +109,8 @@ def test_sync_without_writes_needs_no_lock(env: TenantEnvironment) -> None:
     env.create_ready_tenant()
     free = env.call(env.tenant())
     with locked(env):
-        assert env.call(env.tenant()) == free
+        response = env.call(env.tenant())
+        assert response == free
 
 
 # Delayed requests
@@ -118,14 +123,16 @@ def test_stale_sync_recreates_nothing_during_deletion(env: TenantEnvironment) ->
 
     def late(_write: str) -> None:
         before = env.resources()
-        assert env.call(parent).finalized is False
+        response = env.call(parent)
+        assert response.finalized is False
         brought.append(env.resources() - before)
 
     for _ in range(3):
         env.sync(wrap=FaultInjector(before=late).services)
         env.project()
     assert brought == [set()] * 6
-    assert env.call(parent).children == ()
+    response = env.call(parent)
+    assert response.children == ()
     assert env.resources() == set()
     assert env.snapshot() == NOTHING
 
@@ -135,7 +142,8 @@ def test_stale_sync_does_not_revive_retained_tenant(env: TenantEnvironment) -> N
     env.delete()
     env.settle()
     before = env.snapshot()
-    assert env.call(parent).children == ()
+    response = env.call(parent)
+    assert response.children == ()
     assert env.snapshot() == before
     assert env.resources() == {"row unmanaged"} | BACKING_RESOURCES
 
@@ -145,7 +153,8 @@ def test_stale_sync_creates_nothing_for_recreated_tenant(env: TenantEnvironment)
     env.delete()
     env.settle()
     env.make_tenant()
-    assert env.call(parent).children == ()
+    response = env.call(parent)
+    assert response.children == ()
     assert env.snapshot() == NOTHING
     env.settle()
     assert env.reason() == "Ready"
@@ -226,7 +235,8 @@ def test_provisioning_resumes_after_kill_during_create_database(env: TenantEnvir
             run.kill()
             run.wait()
         # The statement continues on the server, and its session holds the lock.
-        assert env.sync().recheck == 2.0
+        response = env.sync()
+        assert response.recheck == 2.0
         assert env.reason() == "Reconciling"
         assert env.snapshot()["database"] == []
     env.settle()

@@ -105,7 +105,8 @@ def test_copy_gives_nobody_more_access_and_does_not_name_the_source(env):
     reader = env.credentials_of(f"{target}-reader")
     dump, restore, policies = STEPS
 
-    assert run(env, dump + restore) == ""
+    errors = run(env, dump + restore)
+    assert errors == ""
 
     assert_application_works_and_reader_cannot_write(env, reader)
     assert len(read(env, env.owner_credentials(), "TABLE orders")) == 3

@@ -69,7 +69,8 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
 def test_attribute_is_drift_again_without_the_entry(env):
     env.create_ready_tenant()
     allow(env)
-    assert Account(env).rotate_twice().name == f"{env.name}_b"
+    current = Account(env).rotate_twice()
+    assert current.name == f"{env.name}_b"
     set_policy(env, allowed_role_attributes=f"{env.name}=BYPASSRLS")
     env.settle()
     assert env.status().message.endswith('run ALTER ROLE "NAME" NOCREATEDB')
@@ -114,7 +115,8 @@ def test_login_regains_its_privileges_in_a_recreated_database(env):
     run(env, f"DROP DATABASE {env.name}", f"CREATE DATABASE {env.name}")
     env.as_owner("CREATE TABLE orders AS SELECT 7")
     env.settle()
-    assert adopt(env, "--apply", "restored").code == 0
+    adoption = adopt(env, "--apply", "restored")
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"
     env.settle_login()
@@ -133,7 +135,8 @@ def test_advice_quotes_the_name_that_the_owner_gave_its_database(env):
     env.settle()
     assert env.status().reason == "Conflict"
     assert env.ready()["message"].endswith(f": run {statement}")
-    assert f": run {statement}\n" in adopt(env).output
+    dry_run = adopt(env)
+    assert f": run {statement}\n" in dry_run.output
     run(env, statement)
     env.settle()
     assert env.status().reason == "Ready"
@@ -165,7 +168,8 @@ def test_created_databases_block_an_import_by_name(env):
     assert code == 1
     assert f"also owns '{env.name}_test'" in output
     env.postgres.sql(f"DROP DATABASE {env.name}_test", login=owner)
-    assert adopt(env, *IMPORT).code == 0
+    adoption = adopt(env, *IMPORT)
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"
 
@@ -181,7 +185,8 @@ def test_created_databases_block_starting_over_by_name(env):
     assert f"it owns database '{env.name}_test'" in output
     assert databases(env) == {f"{env.name}_test": env.name}
     run_advised_drops(env, output)
-    assert adopt(env, "--apply", "lost").code == 0
+    adoption = adopt(env, "--apply", "lost")
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"
 

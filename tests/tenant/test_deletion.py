@@ -65,7 +65,8 @@ def test_finalizer_stays_until_deletion_is_confirmed(env: TenantEnvironment) -> 
     assert response.finalized is False
     assert env.resources() == {"PostgreSQLTenant"}
     assert env.reason() != "Ready"
-    assert env.sync().finalized is True
+    response = env.sync()
+    assert response.finalized is True
 
 
 # The policy
@@ -96,7 +97,8 @@ def test_delete_policy_is_final_once_recorded(
 def test_retain_policy_is_final_once_row_is_unmanaged(env: TenantEnvironment) -> None:
     env.create_ready_tenant(deletionPolicy="Retain")
     env.delete()
-    assert env.call(env.tenant()).finalized is True
+    response = env.call(env.tenant())
+    assert response.finalized is True
     before = env.snapshot()
     env.edit(deletionPolicy="Delete")
     env.settle()
@@ -122,7 +124,8 @@ def test_retain_finalizes_despite_held_lock_and_sweep_marks_row(
     env.delete()
     with env.session(env.postgres.superuser, "postgres") as other:
         other.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [uid])
-        assert env.sync().finalized is True
+        response = env.sync()
+        assert response.finalized is True
     env.project()
     assert env.resources() == {"row managed"} | BACKING_RESOURCES
     env.as_superuser(
@@ -156,11 +159,13 @@ def test_deletion_without_instance_waits_until_policy_is_retain(env: TenantEnvir
     before = env.snapshot()
     env.remove_instance()
     env.delete()
-    waiting = env.sync().finalized, env.reason()
+    waiting = env.sync()
+    waiting_reason = env.reason()
     env.edit(deletionPolicy="Retain")
     gone = env.sync().finalized
     env.make_instance()
-    assert waiting == (False, "InstanceNotReady")
+    assert waiting.finalized is False
+    assert waiting_reason == "InstanceNotReady"
     assert gone is True
     assert env.snapshot() == before
 

@@ -27,7 +27,7 @@ from tests.support.builders import (
     external_secret,
     spec,
 )
-from tests.support.tables import outcome, rows
+from tests.support.tables import Outcome, outcome, rows
 
 DOWN = Unavailable("PostgreSQL", "timed out")
 DELETING = replace(ROW, state="deleting")
@@ -58,10 +58,9 @@ def on_server(**changes: Any) -> DeletionFacts:
     return replace(EVERYTHING, server=replace(server, **changes))
 
 
-def removal(seen: DeletionFacts) -> tuple[str, object]:
-    """Return the gate, and the reason or action; "Ready" means that the deletion is complete."""
-    gate, _, decided = outcome(evaluate_removal(seen))
-    return gate, decided
+def removal(seen: DeletionFacts) -> Outcome:
+    """Evaluate a deletion; the result "Ready" means that it is complete."""
+    return outcome(evaluate_removal(seen))
 
 
 def test_deletion_gate_order_matches_contract() -> None:
@@ -99,7 +98,7 @@ NOLOGIN = replace(ROLE, can_login=False)
     },
 )
 def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> None:
-    assert removal(seen)[1] == expected
+    assert removal(seen).result == expected
 
 
 @rows(
@@ -182,7 +181,9 @@ def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> N
     },
 )
 def test_deletion_blocks_on_unverified_state(seen: DeletionFacts, gate: str, expected: str) -> None:
-    assert removal(seen) == (gate, expected)
+    decided = removal(seen)
+    assert decided.gate == gate
+    assert decided.result == expected
 
 
 NEVER_MADE = deleting(phase="Pending", has_data=False, server=UNREAD, credential=ABSENT)
@@ -200,7 +201,9 @@ NEVER_MADE = deleting(phase="Pending", has_data=False, server=UNREAD, credential
     },
 )
 def test_unprovisioned_or_retained_tenant_is_finalized_immediately(seen: DeletionFacts) -> None:
-    assert removal(seen) == ("", "Ready")
+    decided = removal(seen)
+    assert decided.gate == ""
+    assert decided.result == "Ready"
 
 
 @rows(
@@ -227,4 +230,4 @@ def test_unprovisioned_or_retained_tenant_is_finalized_immediately(seen: Deletio
 def test_deletion_drops_only_objects_created_by_controller(
     seen: DeletionFacts, expected: object
 ) -> None:
-    assert removal(seen)[1] == expected
+    assert removal(seen).result == expected

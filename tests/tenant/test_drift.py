@@ -113,7 +113,8 @@ def test_external_secret_is_unchanged_during_failures(
     (listed,) = resting.sync().children
     child = resting.child()
     with trouble(resting):
-        assert json.dumps(resting.sync().children) == json.dumps([listed])
+        response = resting.sync()
+        assert json.dumps(response.children) == json.dumps([listed])
         assert resting.reason() == reason
         assert resting.child() == child
     resting.settle()

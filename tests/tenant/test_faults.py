@@ -79,7 +79,8 @@ def undisturbed(shared_env: TenantEnvironment, preparing: list[str]) -> list[str
 def test_lifecycle_converges_with_fault_at_every_write(
     shared_env: TenantEnvironment, preparing: list[str], undisturbed: list[str], fault: Fault
 ) -> None:
-    assert run_lifecycle(shared_env, preparing, fault) == undisturbed
+    states = run_lifecycle(shared_env, preparing, fault)
+    assert states == undisturbed
 
 
 def test_tenant_deleted_before_role_creation_releases_its_names(env: TenantEnvironment) -> None:

@@ -3,15 +3,15 @@
 import pytest
 
 from tests.support.accounts.environment import NOTHING, major_version
+from tests.support.results import Status
 
-READY = ("Ready", "the credentials in the Secret can log in to the database")
+READY = Status("Ready", "the credentials in the Secret can log in to the database")
 
 
 def create(env, **options):
     env.make_tenant()
     env.annotate(**options)
     env.settle()
-    return env.status()
 
 
 def database(env):
@@ -31,7 +31,8 @@ def database(env):
     ],
 )
 def test_locale_is_set_at_creation_and_later_mismatch_is_reported(env, options, expected):
-    assert create(env, **options) == READY
+    create(env, **options)
+    assert env.status() == READY
     [created] = database(env)
     assert created[:3] == expected
     env.annotate(encoding="WIN1252", icu_locale="'")
@@ -46,14 +47,15 @@ def test_locale_is_set_at_creation_and_later_mismatch_is_reported(env, options, 
 @pytest.mark.matrix
 @pytest.mark.parametrize("tag", ["de_de", "zh-CN"])
 def test_icu_locale_determines_sort_order(env, tag):
-    result = create(env, icu_locale=f"{tag}-u-kn-true")
+    create(env, icu_locale=f"{tag}-u-kn-true")
+    status = env.status()
     if major_version(env) < 15:
-        assert "requires PostgreSQL 15" in result[1]
+        assert "requires PostgreSQL 15" in status.message
         return
     if not env.query_column("SELECT collname FROM pg_collation WHERE collname = 'de-x-icu'"):
-        assert "does not have the ICU locale" in result[1]  # a server built without ICU
+        assert "does not have the ICU locale" in status.message  # a server built without ICU
         return
-    assert result == READY
+    assert status == READY
     query = "SELECT unnest(ARRAY['Z', 'ä10', 'ä9']) ORDER BY 1"
     assert env.query_column(query, database=env.name) == ["ä9", "ä10", "Z"]
     env.annotate(icu_locale=None, locale="C")
@@ -67,7 +69,8 @@ def test_icu_locale_determines_sort_order(env, tag):
     ids=str,
 )
 def test_invalid_or_misspelt_annotation_creates_nothing(env, options):
-    reason, message = create(env, **options)
+    create(env, **options)
+    reason, message = env.status()
     assert reason == "InvalidSpec"
     assert env.snapshot() == NOTHING
     assert f"database.ddupan.top/{min(options)} is" in message

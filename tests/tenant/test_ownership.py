@@ -170,12 +170,9 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, e
     status = env.status()
     snapshot = env.snapshot()
     move(env, "shared", "postgres")
-    assert status == (
-        "InstanceNotReady",
-        (
-            "PostgreSQLInstance shared: PostgreSQL: the Instance's endpoint changed during this"
-            " request"
-        ),
+    assert status.reason == "InstanceNotReady"
+    assert status.message == (
+        "PostgreSQLInstance shared: PostgreSQL: the Instance's endpoint changed during this request"
     )
     assert snapshot == before
 

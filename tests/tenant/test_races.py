@@ -84,7 +84,7 @@ class Lifecycle:
             assert credential.version == 1
         assert len(self.passwords) <= 1
 
-    def ends(self) -> list[str]:
+    def finish(self) -> list[str]:
         """Return the state when Ready, unless its deletion has begun, and the state afterwards."""
         seen = []
         if not self.env.is_deleted() and not manifests.deleting(self.env.tenant()):
@@ -119,7 +119,7 @@ STEPS: list[tuple[str, Any]] = [
 @pytest.fixture(scope="module")
 def undisturbed(shared_env: TenantEnvironment) -> list[str]:
     """Return the states of a lifecycle without faults: when Ready, and after the deletion."""
-    height, gone = Lifecycle(shared_env).ends()
+    height, gone = Lifecycle(shared_env).finish()
     assert "'Ready'" in height
     return [height, gone]
 
@@ -140,7 +140,7 @@ def test_random_event_sequence_converges_to_same_state(
     finally:
         if life.sealed:
             life.seal(None)
-    ends = life.ends()
+    ends = life.finish()
     assert ends == undisturbed[-len(ends) :]
 
 
@@ -178,7 +178,8 @@ def test_secret_stays_valid_under_random_events_during_rotation(
             )
             assert found == [(shared_env.name,)]
     life.delete(None)
-    assert life.ends() == undisturbed[-1:]
+    ends = life.finish()
+    assert ends == undisturbed[-1:]
     assert (
         shared_env.query_column(
             "SELECT rolname FROM pg_roles WHERE starts_with(rolname, %s)", shared_env.name

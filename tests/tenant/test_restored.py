@@ -54,14 +54,13 @@ def upgrade(authority: Authority, tmp_path: Path) -> Iterator[Upgrade]:
         yield move
 
 
-def adopted(env: TenantEnvironment, *names: str) -> set[str]:
-    """Adopt these restored Tenants in turn, and return their reasons."""
+def adopt_restored(env: TenantEnvironment, *names: str) -> None:
+    """Adopt these restored Tenants in turn."""
     for name in names:
         env.settle(name)
         assert env.ready(name)["message"].endswith(f"/{name} -n {NAMESPACE} --apply restored")
         adopt(env.services(), env.config, (NAMESPACE, name), frozenset({"restored"}))
         env.settle(name)
-    return {env.reason(name) for name in names}
 
 
 @pytest.mark.exhaustive
@@ -80,7 +79,8 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
         env.make_login()
         env.settle("reader", kind=LOGINS)
         upgrade(env)
-        assert adopted(env, "b", "c") == {"Ready"}
+        adopt_restored(env, "b", "c")
+        assert {env.reason(name) for name in ("b", "c")} == {"Ready"}
         env.settle_login()
         assert env.status_of("reader").reason == "Ready"
         # Roles are restored in name order: a gets the OID of b, and an unmanaged role that of c.
@@ -90,4 +90,5 @@ def test_tenants_are_adopted_after_each_upgrade_by_dump(
         upgrade(env)
         instance_ready = manifests.condition(env.get(INSTANCES, "shared"), "Ready")
         assert instance_ready["message"] == "the server is reachable and its registry is usable"
-        assert adopted(env, "b", "c", "a") == {"Ready"}
+        adopt_restored(env, "b", "c", "a")
+        assert {env.reason(name) for name in ("b", "c", "a")} == {"Ready"}

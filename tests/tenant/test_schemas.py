@@ -38,11 +38,11 @@ def declare(env, schemas, **spec):
 
 
 def warning(env):
-    env.settle()
     return manifests.condition(env.tenant(), "Warning").get("message", "")
 
 
-def actions(env):
+def sync(env):
+    """Sync, and return the actions by name."""
     env.effects.clear()
     env.sync()
     return [type(effect.action).__name__ for effect in env.effects]
@@ -84,19 +84,24 @@ def test_parsing_keeps_case_and_ignores_order_repetition_and_separators():
 def test_schemas_precede_the_secret_are_recreated_and_never_dropped(env):
     declare(env, "keycloak, Audit-log, user", extensions=["hstore"])
     expected = dict.fromkeys(["keycloak", "Audit-log", "user"], env.name)
-    assert len(env.sync().children) == 1
+    response = env.sync()
+    assert len(response.children) == 1
     assert owners(env) == expected
+    env.settle()
     assert warning(env) == ""
     assert env.reason() == "Ready"
-    assert actions(env) == []
+    actions = sync(env)
+    assert actions == []
 
     env.as_owner("DROP SCHEMA keycloak")
-    assert actions(env) == ["CreateSchemas"]
+    actions = sync(env)
+    assert actions == ["CreateSchemas"]
     assert owners(env) == expected
     assert env.reason() == "Ready"
     for value in ("user", "not valid", "", None):
         env.annotate(schemas=value)
-        assert actions(env) == []
+        actions = sync(env)
+        assert actions == []
         assert owners(env) == expected
         assert env.reason() == "Ready"
 
@@ -160,6 +165,7 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     env.as_superuser("CREATE SCHEMA theirs", "CREATE SCHEMA unlisted", database=env.name)
     env.annotate(schemas="theirs, ours, public")
     statement = f'ALTER SCHEMA "theirs" OWNER TO "{env.name}"'
+    env.settle()
     assert warning(env) == (
         f"another role owns schema 'theirs': remove it from annotation {PREFIX}schemas, and use a"
         f" schema with another name; or, if you accept that {HAND_OVER_RISK}, then in database"
@@ -167,6 +173,7 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     )
     assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
     env.as_superuser(statement, database=env.name)
+    env.settle()
     assert warning(env) == ""
     assert env.reason() == "Ready"
 
@@ -175,8 +182,10 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
 @pytest.mark.matrix
 def test_public_is_recreated_before_its_extensions(env):
     declare(env, "public", extensions=["hstore"])
+    env.settle()
     assert bool(warning(env)) == (major_version(env) < 15)
     env.as_superuser("DROP SCHEMA public CASCADE", database=env.name)
+    env.settle()
     assert warning(env) == ""
     assert env.reason() == "Ready"
     assert env.extensions() == {"hstore"}
@@ -206,6 +215,7 @@ def test_original_role_owns_the_schemas_and_logins_can_use_them(env):
     close_public_schema(env)
     env.create_ready_login()
     env.annotate(schemas="keycloak")
+    env.settle()
     assert warning(env) == ""
     assert owners(env) == {"keycloak": env.name}
     owner = Account(env)
@@ -227,8 +237,10 @@ def test_schemas_are_created_only_after_an_import(env):
     env.settle()
     assert env.status().reason == "Conflict"
     assert owners(env) == {"existing": env.name}
-    assert adopt(env, *IMPORT).code == 0
-    assert len(env.sync().children) == 1
+    adoption = adopt(env, *IMPORT)
+    assert adoption.code == 0
+    response = env.sync()
+    assert len(response.children) == 1
     assert owners(env) == {"existing": env.name, "added": env.name}
 
 
@@ -243,11 +255,13 @@ def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env
     assert owners(env) == {"kept": env.name}
     run_adoption(env, "restored")
     expected = {"kept": env.name, "dropped": env.name}
+    env.settle()
     assert warning(env) == ""
     assert env.reason() == "Ready"
     assert owners(env) == expected
     env.as_superuser("DROP DATABASE {me}")
     run_adoption(env, "lost")
+    env.settle()
     assert warning(env) == ""
     assert env.reason() == "Ready"
     assert owners(env) == expected
@@ -255,7 +269,7 @@ def test_schemas_are_recreated_after_a_server_is_restored_or_a_database_lost(env
 
 @pytest.mark.exhaustive
 def test_dump_is_restored_in_one_transaction_before_the_annotation_is_added(env, tmp_path):
-    def client(program, *arguments):
+    def run_client(program, *arguments):
         login = env.owner_credentials()
         where = f"host=127.0.0.1 port={env.postgres.port} user={login.name} dbname={env.name}"
         command = [env.postgres.programs / program, f"--dbname={where}", *arguments]
@@ -266,15 +280,22 @@ def test_dump_is_restored_in_one_transaction_before_the_annotation_is_added(env,
     declare(env, "keycloak")
     env.settle()
     env.as_owner("CREATE TABLE keycloak.realm AS SELECT 7")
-    assert client("pg_dump", "-Fc", f"--file={dump}") == 0
-    assert client("pg_restore", "--clean", "--single-transaction", dump) == 0
-    assert actions(env) == []
+    code = run_client("pg_dump", "-Fc", f"--file={dump}")
+    assert code == 0
+    code = run_client("pg_restore", "--clean", "--single-transaction", dump)
+    assert code == 0
+    actions = sync(env)
+    assert actions == []
+    env.settle()
     assert warning(env) == ""
 
     env.reset()
     env.create_ready_tenant()
-    assert client("pg_restore", "-O", "-x", "--no-comments", "--single-transaction", dump) == 0
+    code = run_client("pg_restore", "-O", "-x", "--no-comments", "--single-transaction", dump)
+    assert code == 0
     env.annotate(schemas="keycloak")
-    assert actions(env) == []
+    actions = sync(env)
+    assert actions == []
+    env.settle()
     assert warning(env) == ""
     assert owners(env) == {"keycloak": env.name}

@@ -6,9 +6,12 @@ from hooks.shared import manifests
 from metalocal.http_server import Fault
 from tests.support.accounts.controller import NAMESPACE, TENANTS
 from tests.support.kubernetes import secret
+from tests.support.results import Status
 
 FIX = "remove it, or have its package installed there"
-MISSING = "InvalidSpec", f"spec.extensions: nonesuch cannot be installed on this server: {FIX}"
+MISSING = Status(
+    "InvalidSpec", f"spec.extensions: nonesuch cannot be installed on this server: {FIX}"
+)
 
 
 @pytest.fixture

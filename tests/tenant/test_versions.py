@@ -8,6 +8,7 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
+from tests.support.results import ConditionState
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
@@ -30,12 +31,12 @@ def names(env: TenantEnvironment) -> list[object]:
     return [column for [column] in rows]
 
 
-def readiness(manifest: Manifest) -> tuple[str, str]:
+def readiness(manifest: Manifest) -> ConditionState:
     ready = manifests.condition(manifest, "Ready")
-    return ready["status"], ready["reason"]
+    return ConditionState(ready["status"], ready["reason"])
 
 
-def repairs(env: TenantEnvironment) -> list[str]:
+def sync(env: TenantEnvironment) -> list[str]:
     """Sync, and return the writes by name."""
     env.effects.clear()
     env.sync()
@@ -47,15 +48,17 @@ def test_tenant_is_provisioned_repaired_and_deleted(env: TenantEnvironment, kind
     env.make_instance(login=getattr(env.postgres, kind))
     env.make_tenant(extensions=["hstore", "uuid-ossp"], deletionPolicy="Delete")
     env.settle()
-    assert readiness(env.tenant()) == ("True", "Ready")
+    assert readiness(env.tenant()) == ConditionState("True", "Ready")
     assert env.extensions() == {"hstore", "uuid-ossp"}
     is_member = "SELECT pg_has_role(%s, %s, 'MEMBER')"
     assert env.query_column(is_member, env.postgres.admin.name, env.name) == [kind == "admin"]
     env.postgres.sql(f"ALTER ROLE {env.name} PASSWORD 'by hand'")
     env.postgres.sql(f"GRANT CONNECT ON DATABASE {env.name} TO PUBLIC")
-    assert repairs(env) == ["SetPassword", "SecureDatabase"]
-    assert readiness(env.tenant()) == ("True", "Ready")
-    assert repairs(env) == []
+    repairs = sync(env)
+    assert repairs == ["SetPassword", "SecureDatabase"]
+    assert readiness(env.tenant()) == ConditionState("True", "Ready")
+    repairs = sync(env)
+    assert repairs == []
     env.delete()
     env.settle()
     assert names(env) == []
@@ -68,8 +71,9 @@ def test_membership_without_inherit_is_repaired_since_16(env: TenantEnvironment)
     env.postgres.sql(
         f"GRANT {env.name} TO CURRENT_USER WITH INHERIT FALSE", login=env.postgres.admin
     )
-    assert repairs(env) == ["AdministerRole"]
-    assert readiness(env.tenant()) == ("True", "Ready")
+    repairs = sync(env)
+    assert repairs == ["AdministerRole"]
+    assert readiness(env.tenant()) == ConditionState("True", "Ready")
 
 
 def test_noinherit_admin_is_rejected_before_16(env: TenantEnvironment, version: int) -> None:
@@ -80,5 +84,7 @@ def test_noinherit_admin_is_rejected_before_16(env: TenantEnvironment, version: 
         env.postgres.sql(f"ALTER ROLE {env.postgres.admin.name} INHERIT")
     refused = version < 16
     assert readiness(env.get(INSTANCES, "shared")) == (
-        ("False", "InsufficientPrivileges") if refused else ("True", "Ready")
+        ConditionState("False", "InsufficientPrivileges")
+        if refused
+        else ConditionState("True", "Ready")
     )

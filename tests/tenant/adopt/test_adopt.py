@@ -218,15 +218,18 @@ def test_conflict_names_adopt_command_that_resolves_it(ready: TenantEnvironment,
     assert reason == "Conflict"
     assert f"kubectl hooks adopt pgtenant/NAME -n team-a --apply {step_name}" in message
     before = ready.snapshot()
-    assert [step.name for step in run_adoption(ready).steps] == [step_name]
+    dry_run = run_adoption(ready)
+    assert [step.name for step in dry_run.steps] == [step_name]
     assert ready.snapshot() == before  # without approval, nothing is written
-    assert run_adoption(ready, step_name).problems == ()
+    applied = run_adoption(ready, step_name)
+    assert applied.problems == ()
     ready.settle()
     assert ready.status().reason == "Ready"
     # `lost` drops the slots too, and the new role cannot reuse a slot's credential.
     is_replaced = step_name == "credential" or (step_name == "lost" and ready.is_rotated)
     assert (ready.owner_credentials() != password) == is_replaced
-    assert run_adoption(ready).steps == ()
+    dry_run = run_adoption(ready)
+    assert dry_run.steps == ()
 
 
 def test_restored_step_reports_renamed_previous_database(ready: TenantEnvironment) -> None:
@@ -259,7 +262,8 @@ def test_differently_named_tenant_adopts_retained_database(ready: TenantEnvironm
 @pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("case", ["retained", "refill", "credential", "database-dropped"])
 def test_interrupted_adoption_can_be_rerun(ready: TenantEnvironment, case: str) -> None:
-    CASES[case][1](ready)
+    _, cause = CASES[case]
+    cause(ready)
     for _ in range(3):
         with suppress(Killed):
             run_adoption(ready, *STEP_NAMES, injector=FaultInjector("killed after"))

@@ -44,7 +44,7 @@ def shared_env(openbao, authority, tmp_path_factory):
         yield env
 
 
-def refused(env, *arguments, **options):
+def assert_refused(env, *arguments, **options):
     """Assert that the command fails before any write, and return its output."""
     injector = FaultInjector()
     code, output = adopt(env, *arguments, injector=injector, **options)
@@ -106,7 +106,8 @@ def test_keep_connect_selects_the_roles(env):
     create_unmanaged(env)
     kept = create_role(env, "kept")
     other = create_role(env, "other")
-    assert "'kpet' is not a login role" in refused(env, *IMPORT, "--keep-connect=kpet")
+    output = assert_refused(env, *IMPORT, "--keep-connect=kpet")
+    assert "'kpet' is not a login role" in output
     with env.session(other):
         output = assert_adopted(env, *IMPORT, "--keep-connect=kept")
     assert "role 'other' (relies on PUBLIC, is connected) loses access" in output
@@ -145,7 +146,7 @@ def test_printed_sql_unblocks_import(env, statement, problem):
     owner = create_unmanaged(env, granted=False)
     use = application(env, owner, env.name)
     env.as_superuser(statement)
-    output = refused(env, *IMPORT)
+    output = assert_refused(env, *IMPORT)
     assert problem in output
     follow_advice(env, output)
     use()
@@ -160,7 +161,7 @@ def test_one_run_reports_everything_and_both_applications_of_an_owner_keep_worki
     env.as_superuser("ALTER ROLE {me} CREATEDB")
     applications = [application(env, owner, each) for each in (env.name, *others)]
     env.annotate("shared", kind=INSTANCES, allowed_namespaces="team-b")
-    output = refused(env, *IMPORT)
+    output = assert_refused(env, *IMPORT)
     env.annotate("shared", kind=INSTANCES, allowed_namespaces=None)
     assert "does not accept new Tenants" in output
     assert "still share one credential" in output
@@ -181,7 +182,7 @@ def test_previous_owner_keeps_working_after_the_printed_change_of_owner(env, nam
     env.as_superuser(f'CREATE DATABASE {{me}} OWNER "{previous.name}"')
     use = application(env, previous, env.name)
     env.make_tenant()
-    follow_advice(env, refused(env))
+    follow_advice(env, assert_refused(env))
     use()
     assert_adopted(env, "--apply=imported,credential")
     use()
@@ -201,7 +202,8 @@ def test_second_import_reports_the_access_that_the_first_preserved(env):
     assert f"REVOKE ALL ON DATABASE {billing} FROM {wiki.name}" in output
     follow_advice(env, output)
     assert has_access(env, wiki)
-    assert "REVOKE" not in assert_adopted(env)
+    output = assert_adopted(env)
+    assert "REVOKE" not in output
     env.name = billing
     assert not has_access(env, wiki)
 
@@ -247,7 +249,8 @@ MD5 = f"SET password_encryption = md5; {SET_PASSWORD}"
 def test_import_rejects_unsupported_layout(env, statement, problem):
     create_unmanaged(env, granted=False)
     env.as_superuser(statement)
-    assert problem in refused(env, *IMPORT)
+    output = assert_refused(env, *IMPORT)
+    assert problem in output
 
 
 @pytest.mark.exhaustive
@@ -259,16 +262,18 @@ def test_owner_group_gets_password_and_members_keep_access(env):
         f'GRANT "app-group" TO {member.name}; ALTER ROLE {member.name} SET role = "app-group"',
     )
     use = application(env, member, env.name)
-    follow_advice(env, refused(env))
-    assert "is NOLOGIN" in refused(env, *IMPORT)
-    assert f"unmanaged: {member.name!r}" in assert_adopted(env, "--apply=imported,credential")
+    follow_advice(env, assert_refused(env))
+    output = assert_refused(env, *IMPORT)
+    assert "is NOLOGIN" in output
+    output = assert_adopted(env, "--apply=imported,credential")
+    assert f"unmanaged: {member.name!r}" in output
     use()
 
 
 def test_locked_owner_is_advised_to_keep_its_password(env):
     owner = create_unmanaged(env)
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
-    follow_advice(env, refused(env, *IMPORT))
+    follow_advice(env, assert_refused(env, *IMPORT))
     assert_adopted(env, *IMPORT)
     assert env.owner_credentials() == owner
 
@@ -277,11 +282,11 @@ def test_import_checks_instance_policy_and_extensions(env):
     owner = create_unmanaged(env, extensions=["pageinspect"])
     env.as_superuser("ALTER ROLE {me} BYPASSRLS")
     env.annotate("shared", kind=INSTANCES, allowed_namespaces="team-b")
-    first = refused(env, *IMPORT)
+    first = assert_refused(env, *IMPORT)
     policy = {"connection_limit": "2", "allowed_role_attributes": f"{env.name}=BYPASSRLS"}
     env.annotate("shared", kind=INSTANCES, allowed_namespaces=None, **policy)
     with env.session(owner), env.session(owner):
-        second = refused(env, *IMPORT)
+        second = assert_refused(env, *IMPORT)
     env.annotate("shared", kind=INSTANCES, **dict.fromkeys(policy))
     assert "does not accept new Tenants" in first
     assert "would be limited to 2" in second
@@ -292,11 +297,14 @@ def test_import_checks_instance_policy_and_extensions(env):
 @pytest.mark.exhaustive
 def test_apply_fails_when_it_changes_nothing(env):
     create_unmanaged(env)
-    assert "--apply lacks credential" in refused(env, "--apply=imported")
+    output = assert_refused(env, "--apply=imported")
+    assert "--apply lacks credential" in output
     env.reset()
     env.create_ready_tenant()
-    assert "changed nothing" in refused(env, "--apply=credential")
-    assert "the database is registered" in refused(env, *IMPORT)
+    output = assert_refused(env, "--apply=credential")
+    assert "changed nothing" in output
+    output = assert_refused(env, *IMPORT)
+    assert "the database is registered" in output
 
 
 def test_legacy_adoption_steps_still_import(env):
@@ -315,8 +323,9 @@ def test_restored_database_gets_import_preflight(env):
     env.as_superuser("DROP DATABASE {me}", "DROP ROLE {me}; CREATE ROLE {me} LOGIN")
     env.as_superuser("CREATE DATABASE {me} OWNER {me}")
     env.as_superuser("GRANT USAGE ON SCHEMA public TO has_grant", database=env.name)
-    follow_advice(env, refused(env, "--apply=restored"))
-    assert "'unrelated' (relies on PUBLIC) loses" in assert_adopted(env, "--apply=restored")
+    follow_advice(env, assert_refused(env, "--apply=restored"))
+    output = assert_adopted(env, "--apply=restored")
+    assert "'unrelated' (relies on PUBLIC) loses" in output
     assert has_access(env, granted)
     assert not has_access(env, unrelated)
 
@@ -337,9 +346,11 @@ def test_imported_credential_rotates(env):
     owner = create_unmanaged(env)
     assert_adopted(env, *IMPORT)
     account = Account(env)
-    assert account.works(account.start())
+    first = account.start()
+    assert account.works(first)
     assert account.works(owner)
-    assert account.works(account.next_interval())
+    second = account.next_interval()
+    assert account.works(second)
     assert not account.works(owner)
     env.as_superuser("DROP DATABASE {me}")
     env.annotate(rotate_every=None)

@@ -1,6 +1,7 @@
 """`hooks adopt --instance`."""
 
 import re
+from typing import NamedTuple
 
 import pytest
 
@@ -13,11 +14,17 @@ COMMAND = "kubectl hooks adopt"
 APPLY = ("--apply", "retained,instance")
 
 
+class Adoption(NamedTuple):
+    code: int
+    results: dict[str, tuple[str, str]]  # the steps and the result, by name
+    output: str
+
+
 def adopt(env, *arguments, **options):
     code, output = run_cli(env, "adopt", "pginstance/shared", *arguments, **options)
     rows = re.findall(r"^pg\w+ +team-a/(\S+) +\S+ +\S+ +(\S+) +(.+)$", output, re.M)
     results = {name.replace(env.name, "NAME"): (steps, result) for name, steps, result in rows}
-    return code, results, output
+    return Adoption(code, results, output)
 
 
 @pytest.mark.parametrize(
@@ -33,7 +40,8 @@ def adopt(env, *arguments, **options):
     ],
 )
 def test_invalid_arguments_are_rejected(shared_env, arguments):
-    assert run_cli(shared_env, "adopt", *arguments).code == 2
+    adoption = run_cli(shared_env, "adopt", *arguments)
+    assert adoption.code == 2
 
 
 def test_missing_tenant_in_a_namespace_named_pginstance_is_not_an_instance(env):
@@ -58,9 +66,13 @@ def test_dry_run_writes_nothing_and_ends_with_the_command(env):
         "reader": ("retained", "not done"),
     }
     assert output.splitlines()[-1] == f"{COMMAND} pginstance/shared --apply retained,instance"
-    assert adopt(env, "--apply", "retained")[:2] == (1, results)
-    assert adopt(env, *APPLY)[0] == 0
-    assert adopt(env, *APPLY)[0] == 0
+    partial = adopt(env, "--apply", "retained")
+    assert partial.code == 1
+    assert partial.results == results
+    complete = adopt(env, *APPLY)
+    assert complete.code == 0
+    repeated = adopt(env, *APPLY)
+    assert repeated.code == 0
 
 
 def test_failing_objects_do_not_stop_the_others(env):
@@ -98,7 +110,8 @@ def test_import_is_left_to_a_command_that_keeps_the_password(env):
     words = output.splitlines()[-1].split()
     assert code == 0
     assert "--password-stdin" in words
-    assert run_cli(env, *words[words.index("adopt") :]).code == 0
+    adoption = run_cli(env, *words[words.index("adopt") :])
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"
 

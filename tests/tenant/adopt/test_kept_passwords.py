@@ -31,8 +31,10 @@ def lose_credential(env, login):
 
 def assert_refilled(account, before):
     env = account.env
-    assert run_adoption(env, "refill").required == {"refill"}
-    assert account.reconcile() == before
+    plan = run_adoption(env, "refill")
+    assert plan.required == {"refill"}
+    current = account.reconcile()
+    assert current == before
     assert account.condition("Ready").reason == "Ready"
 
 
@@ -78,9 +80,11 @@ def test_locked_role_gets_a_new_password_on_request(env, login):
     before = account.credentials()
     lose_credential(env, login)
     env.as_superuser(f"ALTER ROLE {account.role} NOLOGIN")
-    assert adopt(env, "--apply", "credential").code == 0
+    adoption = adopt(env, "--apply", "credential")
+    assert adoption.code == 0
     env.as_superuser(f"ALTER ROLE {account.role} LOGIN")
-    assert account.works(account.reconcile())
+    current = account.reconcile()
+    assert account.works(current)
     assert not account.works(before)
 
 
@@ -90,7 +94,8 @@ def test_dropped_role_of_a_login_is_recreated_with_its_password(env):
     env.as_superuser(f"DROP OWNED BY {reader.role}", f"DROP ROLE {reader.role}", database=env.name)
     env.settle_login()
     Manual(env, env.directory).follow(env.status_of("reader").message.partition(", run ")[2])
-    assert reader.reconcile() == before
+    current = reader.reconcile()
+    assert current == before
     assert reader.works(before)
 
 
@@ -99,10 +104,12 @@ def test_plan_refers_to_a_deleted_version_that_can_be_restored(env):
     before = env.owner_credentials()
     env.kv.delete_latest_version_of_secret(env.path, mount_point=MOUNT)
     env.change_secret(password="another")
-    assert "credentials.md#restore-a-credential" in adopt(env).output
+    dry_run = adopt(env)
+    assert "credentials.md#restore-a-credential" in dry_run.output
     (env.directory / ".vault-token").write_text(env.openbao.root_token)
     Manual(env, env.directory).follow(commands("Restore a credential")[1])
-    assert run_adoption(env).required == set()
+    plan = run_adoption(env)
+    assert plan.required == set()
     assert env.owner_credentials() == before
 
 
@@ -126,7 +133,9 @@ def refused_for_base_path(env, steps):
     """Assert that an adoption writes nothing, and return the base path that its dry run advises."""
     injector = FaultInjector()
     code, output = adopt(env)
-    assert adopt(env, "--apply", steps, injector=injector) == (code, output)
+    applied = adopt(env, "--apply", steps, injector=injector)
+    assert applied.code == code
+    assert applied.output == output
     assert code == 1, output
     assert injector.writes == [], output
     assert "new password" not in output, output
@@ -136,7 +145,8 @@ def refused_for_base_path(env, steps):
 
 @pytest.mark.exhaustive
 def test_second_cluster_is_told_which_base_path_it_needs(env, use_base_path):
-    before = env.owner_credentials(), env.credentials_of("reader")
+    owner = env.owner_credentials()
+    reader = env.credentials_of("reader")
     rebuild(env)
     use_base_path("clusters/green")
     env.settle()
@@ -147,7 +157,8 @@ def test_second_cluster_is_told_which_base_path_it_needs(env, use_base_path):
     use_base_path(refused_for_base_path(env, "retained,instance,credential"))
     table = adopt_all(Manual(env, env.directory).follow)
     assert steps_of(table) == ["retained,instance", "retained"]
-    assert (Account(env).credentials(), env.credentials_of("reader")) == before
+    assert Account(env).credentials() == owner
+    assert env.credentials_of("reader") == reader
 
 
 @pytest.mark.exhaustive
@@ -160,6 +171,7 @@ def test_move_from_a_base_path_that_is_out_of_reach_is_refused(env, use_base_pat
     env.make_tenant(database=database, loginRole=database)
     use_base_path("clusters/green")
     use_base_path(refused_for_base_path(env, "moved"))
-    assert adopt(env, "--apply", "moved").code == 0
+    adoption = adopt(env, "--apply", "moved")
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"

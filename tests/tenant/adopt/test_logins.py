@@ -50,7 +50,8 @@ def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     reason, message = env.status_of("reader")
     assert reason == "Conflict"
     assert role_of(env) == before
-    assert follow_advice(env, message) == "retained"
+    applied_steps = follow_advice(env, message)
+    assert applied_steps == "retained"
     env.settle_login()
     assert env.status_of("reader").reason == "Ready"
     assert role_of(env) == before
@@ -68,7 +69,8 @@ def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
         run_adoption(env, *steps)
     assert env.login_rows() == before
     env.settle_login()
-    assert follow_advice(env, env.status_of("reader").message) == "retained,restored"
+    applied_steps = follow_advice(env, env.status_of("reader").message)
+    assert applied_steps == "retained,restored"
 
 
 @pytest.mark.custom(since=13)
@@ -82,7 +84,8 @@ def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     assert role_of(env) == before
     rebuild(env)
     env.delete()
-    assert "is being deleted" in run_adoption(env, "retained", "instance").problems[0]
+    plan = run_adoption(env, "retained", "instance")
+    assert "is being deleted" in plan.problems[0]
 
 
 @pytest.mark.exhaustive
@@ -149,7 +152,8 @@ def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     env.settle()
     env.settle_login()
     assert "apply the steps listed by" in env.status_of("reader").message
-    assert run_adoption(env, "retained", "credential").required == {"retained", "credential"}
+    plan = run_adoption(env, "retained", "credential")
+    assert plan.required == {"retained", "credential"}
     env.settle_login()
     assert env.status_of("reader").reason == "Ready"
     assert env.query_column(*oid) == before
@@ -162,13 +166,15 @@ def test_secret_that_does_not_log_in_as_the_role_is_not_stored(env, held):
     values = Credentials(env.name, "wrong") if held == "a wrong password" else other
     env.services().credentials.destroy(env.path)
     env.change_secret(username=values.name, password=values.password)
-    assert run_adoption(env, "refill").required == {"credential"}
+    plan = run_adoption(env, "refill")
+    assert plan.required == {"credential"}
     assert env.credential() is None
 
 
 def test_refill_does_not_undo_a_password_change(env):
     env.put(username=env.name, password="a-new-one")
-    assert run_adoption(env, "refill").required == set()
+    plan = run_adoption(env, "refill")
+    assert plan.required == set()
     assert env.owner_credentials().password == "a-new-one"
 
 
@@ -176,7 +182,8 @@ def test_refill_does_not_undo_a_password_change(env):
 def test_credential_step_replaces_a_password_that_could_be_refilled(env):
     before = env.owner_credentials()
     env.services().credentials.destroy(env.path)
-    assert adoption.adopt(env, "--apply", "credential")[0] == 0
+    result = adoption.adopt(env, "--apply", "credential")
+    assert result.code == 0
     env.settle()
     assert env.status().reason == "Ready"
     assert env.owner_credentials() != before

@@ -1,8 +1,11 @@
 """Roles and databases that are restored without the registry."""
 
+from typing import NamedTuple
+
 import pytest
 
 from hooks.shared import manifests
+from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.adoption import adopt, create_role, verifier
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.drill import Drill, adopt_all, rebuild, steps_of
@@ -14,6 +17,11 @@ from tests.support.docs.pages import commands
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 
+class Passwords(NamedTuple):
+    credentials: list[Credentials]
+    verifiers: list[str]
+
+
 def rewind_clock(env):
     """Without its record, an interval starts at the credential's creation, by OpenBao's clock."""
     env.now = manifests.timestamp(env.credential().created)
@@ -23,19 +31,14 @@ def lose_rows(env, *tables):
     rewind_clock(env)
     for table in tables or ("tenant", "login"):
         statement = f"DELETE FROM tenant_registry.{table} WHERE database_name = %s RETURNING 1"  # noqa: S608
-        assert env.query_column(statement, env.name)
+        deleted = env.query_column(statement, env.name)
+        assert deleted
 
 
 def passwords(env):
     """Return the credentials in the Secrets, and the verifiers of their roles."""
     held = [Account(env).credentials(), env.credentials_of("reader")]
-    return held, [verifier(env, each.name) for each in held]
-
-
-def reasons(env):
-    env.settle()
-    env.settle_login()
-    return env.status().reason, env.status_of("reader").reason
+    return Passwords(held, [verifier(env, each.name) for each in held])
 
 
 @pytest.fixture
@@ -54,9 +57,11 @@ def test_dump_without_the_registry_is_adopted_with_its_logins(env, restore):
     rewind_clock(env)
     env.sync_instance()
     with drill.undisturbed():
-        assert steps_of(adopt_all(Manual(env, env.directory).follow)) == ["restored"] * 4
+        table = adopt_all(Manual(env, env.directory).follow)
+        assert steps_of(table) == ["restored"] * 4
     reader = Account(env, drill.logins[0])
-    assert [reader.next_interval().name for _ in "ba"] == [f"{reader.role}_b", f"{reader.role}_a"]
+    usernames = [reader.next_interval().name for _ in "ba"]
+    assert usernames == [f"{reader.role}_b", f"{reader.role}_a"]
 
 
 @pytest.mark.rotated
@@ -69,15 +74,17 @@ def test_command_in_the_status_keeps_the_login_and_its_revokes(ready):
     env.settle_login()
     reason, message = env.status_of("reader")
     assert reason == "Conflict"
-    assert message.partition(" --apply ")[2] == "restored"
+    _, _, advised_steps = message.partition(" --apply ")
+    assert advised_steps == "restored"
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert reasons(env) == ("Ready", "Ready")
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert passwords(env) == before
     with env.session(env.credentials_of("reader")) as session:
-        assert [try_sql(session, f"TABLE {name}") for name in ("shown", "hidden")] == [
-            SUCCEEDED,
-            DENIED,
-        ]
+        assert try_sql(session, "TABLE shown") == SUCCEEDED
+        assert try_sql(session, "TABLE hidden") == DENIED
 
 
 @pytest.mark.exhaustive
@@ -106,7 +113,8 @@ def test_secrets_refill_a_vault_that_was_lost_with_the_registry(ready):
     lose_rows(env)
     for path in (env.path, f"{env.path}/reader"):
         env.services().credentials.destroy(path)
-    assert steps_of(adopt_all(Manual(env, env.directory).follow)) == ["restored,refill"] * 2
+    table = adopt_all(Manual(env, env.directory).follow)
+    assert steps_of(table) == ["restored,refill"] * 2
     assert passwords(env) == before
 
 
@@ -129,9 +137,14 @@ def test_recreated_objects_keep_their_passwords_once_the_metadata_names_them(rea
     }
     for placeholders in ({"TENANT_UID": manifests.uid(env.tenant())}, login):
         Manual(env, env.directory, placeholders | instance).follow(*commands("Ownership metadata"))
-    assert run_adoption(env).required == {"imported", "restored"}
-    assert adopt(env, "--apply", "imported,restored").code == 0
-    assert reasons(env) == ("Ready", "Ready")
+    plan = run_adoption(env)
+    assert plan.required == {"imported", "restored"}
+    adoption = adopt(env, "--apply", "imported,restored")
+    assert adoption.code == 0
+    env.settle()
+    assert env.status().reason == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"
     assert passwords(env) == before
 
 
@@ -152,7 +165,8 @@ def test_role_without_a_known_password_is_replaced_once_it_is_dropped(ready):
     lose_rows(env, "login")
     env.services().credentials.destroy(f"{env.path}/reader")
     env.as_superuser(f"ALTER ROLE {role} PASSWORD 'another'")
-    assert adopt(env, "--apply", "restored,credential").code == 1
+    adoption = adopt(env, "--apply", "restored,credential")
+    assert adoption.code == 1
     assert env.login_rows() == []
     env.as_superuser(f"DROP OWNED BY {role}", f"DROP ROLE {role}", database=env.name)
     env.settle_login()

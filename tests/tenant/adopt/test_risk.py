@@ -1,6 +1,7 @@
 """An object that cannot be adopted is skipped only if it has nothing to lose."""
 
 import json
+from typing import NamedTuple
 
 import pytest
 
@@ -14,13 +15,20 @@ from tests.support.accounts.drill import as_velero_restores, rebuild
 SKIPPED = "skipped, because it was never provisioned and has nothing to lose"
 
 
+class Adoption(NamedTuple):
+    code: int
+    results: list[tuple[str, bool]]
+    errors: str
+
+
 def adopt(env, *target):
     """Return the exit code, the result and whether it is at risk for each object, and stderr."""
     target = target or ("pginstance/shared",)
     code, output = run_cli(env, "adopt", *target, "--apply=retained,instance,refill", "-o", "json")
     errors, brace, rest = output.partition("{\n")
     entries = (e for each in json.loads(brace + rest)["tenants"] for e in (each, *each["logins"]))
-    return code, [(each["result"], bool(each["passwordAtRisk"])) for each in entries], errors
+    results = [(each["result"], bool(each["passwordAtRisk"])) for each in entries]
+    return Adoption(code, results, errors)
 
 
 @pytest.mark.parametrize("spec", [{"loginRole": "pg_invalid"}, {"extensions": ["nonesuch"]}])
@@ -33,7 +41,8 @@ def test_invalid_new_tenant_is_skipped_unless_it_is_named(env, spec):
         assert results == [("skipped", False)] * 2
         assert errors.count(SKIPPED) == 2
     named = adopt(env, "pgtenant", env.name, "-n", "team-a")
-    assert named[:2] == (1, [("failed", False), ("skipped", False)])
+    assert named.code == 1
+    assert named.results == [("failed", False), ("skipped", False)]
 
 
 def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
@@ -42,13 +51,16 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
     secrets = [as_velero_restores(each) for each in env.cluster.list(SECRET, "team-a")]
     rebuild(env)
     env.edit(loginRole="pg_invalid", credential={"secretName": "another"})
-    safe = (1, [("failed", False), ("waits for its Tenant", False)])
+    safe = [("failed", False), ("waits for its Tenant", False)]
     code, results, errors = adopt(env)
-    assert (code, results) == safe
+    assert code == 1
+    assert results == safe
     assert errors.count("its password is not at risk") == 2
 
     restored = [env.cluster.create(each) for each in secrets]
-    assert adopt(env)[:2] == safe  # OpenBao has the same passwords
+    adoption = adopt(env)
+    assert adoption.code == 1
+    assert adoption.results == safe  # OpenBao has the same passwords
 
     for path in (env.path, f"{env.path}/reader"):
         env.services().credentials.destroy(path)
@@ -59,7 +71,9 @@ def test_provisioned_tenant_fails_as_long_as_any_record_is_left(env):
 
     for each in restored:
         env.remove(SECRET, each)
-    assert adopt(env)[:2] == safe  # only the registry rows are left
+    adoption = adopt(env)
+    assert adoption.code == 1
+    assert adoption.results == safe  # only the registry rows are left
 
 
 def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
@@ -67,7 +81,9 @@ def test_older_password_in_openbao_leaves_an_invalid_tenant_at_risk(env):
     env.lose_status()
     env.edit(loginRole="pg_invalid")
     env.put(username=env.name, password="not-that-of-the-secret")
-    assert adopt(env)[:2] == (1, [("failed", True)])
+    adoption = adopt(env)
+    assert adoption.code == 1
+    assert adoption.results == [("failed", True)]
 
 
 @pytest.mark.parametrize(
@@ -88,7 +104,9 @@ def test_failed_read_prevents_skipping(env, monkeypatch, client, method, is_at_r
     read = getattr(client, method)
     env.make_tenant(loginRole="pg_invalid")
     monkeypatch.setattr(client, method, fail)
-    assert adopt(env)[:2] == (1, [("failed", is_at_risk)])
+    adoption = adopt(env)
+    assert adoption.code == 1
+    assert adoption.results == [("failed", is_at_risk)]
 
 
 @pytest.mark.parametrize(
