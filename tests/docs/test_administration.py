@@ -70,7 +70,8 @@ def test_diagnostic_commands_show_unready_object_and_reason(
     assert summary == "2 of 3 objects are Ready."
     manual.follow(one, *commands("A sync"), *commands("Sync from a pipeline"))
     assert "is Ready" in manual.output[0]
-    assert env.name in manual.follow(*commands("Without the plugin"))
+    output = manual.follow(*commands("Without the plugin"))
+    assert env.name in output
 
 
 def test_hooks_why_shows_blocking_check_for_ingestion(
@@ -89,14 +90,16 @@ def test_hooks_why_shows_blocking_check_for_init_sql(env, manual, monkeypatch, c
     monkeypatch.setenv("KUBECONFIG", str(manual.home / "kubeconfig"))
     with restored_logging():
         assert program == "hooks"
-        assert main(words) == 1
+        code = main(words)
+        assert code == 1
     assert "-> SQLReadable" in capsys.readouterr().out
 
 
 def test_events_command_shows_sync_error(env: TenantEnvironment, manual: Manual) -> None:
     env.cluster.record_event(env.tenant(), "SyncError", "unsupported status code: 401")
     (inspect,) = commands("No status, or an old one")
-    assert "unsupported status code: 401" in manual.follow(inspect)
+    output = manual.follow(inspect)
+    assert "unsupported status code: 401" in output
 
 
 def test_tls_command_shows_certificate_dns_name_and_ip(
@@ -134,7 +137,8 @@ def test_namespace_restriction_applies_to_new_tenants_only(
         env.settle(name)
         reasons.append(env.ready(name)["reason"])
     env.settle()
-    assert (reasons, env.ready()["reason"]) == (["Ready", "InvalidSpec"], "Ready")
+    assert reasons == ["Ready", "InvalidSpec"]
+    assert env.ready()["reason"] == "Ready"
 
 
 def test_deletion_command_lists_instance_dependents(env: TenantEnvironment, manual: Manual) -> None:
@@ -143,7 +147,8 @@ def test_deletion_command_lists_instance_dependents(env: TenantEnvironment, manu
     env.settle("reader", kind=LOGINS)
     inspect, _ = commands("Delete an Instance")
     shown = manual.follow(inspect).splitlines()
-    assert [line.split()[0] for line in shown] == [env.name, "reader"]
+    names = [line.split()[0] for line in shown]
+    assert names == [env.name, "reader"]
 
 
 def test_orphan_deletion_of_tenant_keeps_secret(env: TenantEnvironment, manual: Manual) -> None:

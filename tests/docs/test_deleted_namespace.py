@@ -1,6 +1,7 @@
 """A deleted namespace is restored as the manual describes."""
 
 import re
+from typing import NamedTuple
 
 import pytest
 
@@ -40,9 +41,16 @@ def secret_uids(env):
     return {manifests.uid(each) for each in env.cluster.list(SECRET, NAMESPACE)}
 
 
-def table(env, *arguments):
+class Adoption(NamedTuple):
+    code: int
+    rows: list[tuple[str, str, str]]  # kind, steps and result
+    output: str
+
+
+def adopt_instance(env, *arguments):
     code, output = run_cli(env, "adopt", "--instance", "shared", *arguments)
-    return code, re.findall(r"^(pg\w+) +\S+ +\S+ +\S+ +(\S+) +(.+)$", output, re.M), output
+    rows = re.findall(r"^(pg\w+) +\S+ +\S+ +\S+ +(\S+) +(.+)$", output, re.M)
+    return Adoption(code, rows, output)
 
 
 @pytest.mark.variants("release")
@@ -107,7 +115,7 @@ def retained(env):
 def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     env = retained
     delete_and_restore(env, SECRET)
-    code, rows, output = table(env, "--apply", "retained")
+    code, rows, output = adopt_instance(env, "--apply", "retained")
     assert code == 1
     assert rows == [("pgtenant", "retained", "done"), ("pglogin", "lost", "not done")]
     assert output.endswith(f"adopt pgtenant/{env.name} -n team-a --apply retained,lost\n")
@@ -117,7 +125,8 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
     assert reason == "Conflict"
     assert env.login_resources() == set()
     Manual(env, env.directory).follow(message.partition(", run ")[2])
-    assert table(env)[1][1] == ("pglogin", "-", "nothing to adopt")
+    dry_run = adopt_instance(env)
+    assert dry_run.rows[1] == ("pglogin", "-", "nothing to adopt")
     env.settle_login()
     assert env.status_of("reader").reason == "Ready"
     reader = Account(env, "reader")
@@ -127,7 +136,7 @@ def test_dropped_login_is_listed_and_waits_for_the_advised_approval(retained):
 @pytest.mark.exhaustive
 def test_login_without_a_restored_secret_is_listed_as_new(retained):
     delete_and_restore(retained)
-    code, rows, _ = table(retained, "--apply", "retained")
+    code, rows, _ = adopt_instance(retained, "--apply", "retained")
     assert code == 0
     assert rows == [("pgtenant", "retained", "done"), ("pglogin", "-", "new")]
     retained.settle()
@@ -155,7 +164,8 @@ def test_dropped_database_keeps_the_password_of_a_restored_vault(env):
     delete_and_restore(env, SECRET)
     env.put(username=before.name, password=before.password)
     env.set_ownership(**stored.owner)
-    assert adopt(env, "--apply", "lost").code == 0
+    adoption = adopt(env, "--apply", "lost")
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"
     assert Account(env).credentials() == before

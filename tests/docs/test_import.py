@@ -58,8 +58,10 @@ def users(env):
         created.append(user)
     owner, _, writer = created
     run_as_superuser(env, 'GRANT USAGE, CREATE ON SCHEMA app TO "billing-writer"')
-    assert attempt(env, owner, "CREATE TABLE app.invoices (id serial)") == SUCCEEDED
-    assert attempt(env, writer, "CREATE TABLE app.queue (id serial)") == SUCCEEDED
+    outcome = attempt(env, owner, "CREATE TABLE app.invoices (id serial)")
+    assert outcome == SUCCEEDED
+    outcome = attempt(env, writer, "CREATE TABLE app.queue (id serial)")
+    assert outcome == SUCCEEDED
     run_as_superuser(env, 'GRANT USAGE ON SCHEMA app TO "billing-reader"')
     for privileges, kind, group in (
         ("SELECT", "TABLES", "reader"),
@@ -84,10 +86,8 @@ def import_database(env, manual):
     assert env.status().reason == "Conflict"
     for statement in re.findall(r"have a superuser run (.*)", adopt(env).output):
         run_as_superuser(env, statement)
-    assert re.findall(r": (\w+): .*\(not done", manual.follow(dry_run)) == [
-        "imported",
-        "credential",
-    ]
+    plan = manual.follow(dry_run)
+    assert re.findall(r": (\w+): .*\(not done", plan) == ["imported", "credential"]
     manual.follow(apply)
 
 
@@ -150,7 +150,8 @@ def test_members_that_outlast_a_revocation_are_found_and_lose_access(env):
 
     with ExitStack() as stack:
         sessions = [stack.enter_context(env.session(each)) for each in members]
-        assert [try_sql(each, as_owner) for each in sessions] == [SUCCEEDED] * 3
+        outcomes = [try_sql(each, as_owner) for each in sessions]
+        assert outcomes == [SUCCEEDED] * 3
         found = unexpected_members(env)
         assert {member for member, _, _ in found} == set(names)
         for _, _, statement in found:
@@ -161,5 +162,6 @@ def test_members_that_outlast_a_revocation_are_found_and_lose_access(env):
 
     assert [attempt(env, each, as_owner) for each in members] == [DENIED] * 3
     assert unexpected_members(env) == []
-    assert account.works(account.annotate(rotate_now="second"))
+    rotated = account.annotate(rotate_now="second")
+    assert account.works(rotated)
     assert env.reason() == "Ready"

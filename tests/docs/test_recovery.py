@@ -37,18 +37,17 @@ def secrets(env):
     return read
 
 
-def messages(env):
-    """Sync every Tenant and login, and return the reasons and messages of Ready."""
-    found = []
+def settle_all(env):
     for kind in (TENANTS, LOGINS):
-        for name in map(manifests.name, env.cluster.list(kind)):
-            env.settle(name, kind=kind)
-            found.append(manifests.condition(env.get(kind, name, NAMESPACE), "Ready"))
-    return [(each["reason"], each["message"]) for each in found]
+        for each in env.cluster.list(kind):
+            env.settle(manifests.name(each), kind=kind)
 
 
 def advised_steps(env):
-    return [(reason, message.partition(" --apply ")[2]) for reason, message in messages(env)]
+    """Return a row for each Tenant and login: its reason, and the steps in its message."""
+    parents = (*env.cluster.list(TENANTS), *env.cluster.list(LOGINS))
+    conditions = (manifests.condition(each, "Ready") for each in parents)
+    return [(each["reason"], each["message"].partition(" --apply ")[2]) for each in conditions]
 
 
 @pytest.mark.exhaustive
@@ -56,11 +55,13 @@ def test_rebuilt_cluster_keeps_roles_passwords_and_policies(env, manual):
     drill = Drill(env)
     with drill.undisturbed():
         rebuild(env)
+        settle_all(env)
         assert advised_steps(env)[:2] == [("Conflict", "retained,instance")] * 2
-        assert "adopt pginstance/shared" in instance_message(env)
+        message = instance_message(env)
+        assert "adopt pginstance/shared" in message
         table = adopt_all(manual.follow)
     assert steps_of(table) == ["retained,instance", "retained"] * 2
-    assert [bool(re.fullmatch(r"\d+\.\dMiB", row[3])) for row in table] == [True, False] * 2
+    assert [bool(re.fullmatch(r"\d+\.\dMiB", row.size)) for row in table] == [True, False] * 2
     drill.assert_secrets(secrets(env))
 
 
@@ -71,8 +72,10 @@ def test_lost_vault_is_refilled_from_the_secrets(env, manual):
         for database, login in zip(drill.databases, drill.logins, strict=True):
             for path in (database, f"{database}/{login}"):
                 env.services().credentials.destroy(f"{BASE}/{NAMESPACE}/{path}")
+        settle_all(env)
         assert advised_steps(env) == [("Conflict", "refill")] * 4
-        assert steps_of(adopt_all(manual.follow)) == ["refill"] * 4
+        table = adopt_all(manual.follow)
+        assert steps_of(table) == ["refill"] * 4
         for secret in env.cluster.list(SECRET, NAMESPACE):
             env.remove(SECRET, secret)
         env.project()
@@ -97,15 +100,18 @@ def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_
         root.sys.restore_raft_snapshot(backup)
         until(lambda: read_or_error(env.credential) == stored)
 
+        settle_all(env)
         assert advised_steps(env) == [("Conflict", "refill")] * 2
         assert "is older than the last one, so OpenBao was restored" in env.status().message
         env.wait(3600)
         env.project()
         assert [each.credentials() for each in accounts] == current
 
-        assert steps_of(adopt_all(Manual(env, tmp_path).follow)) == ["refill"] * 2
+        table = adopt_all(Manual(env, tmp_path).follow)
+        assert steps_of(table) == ["refill"] * 2
         assert not any(map(external_secret.is_pinned, env.cluster.list(EXTERNAL_SECRET)))
-        assert [each.reconcile() for each in accounts] == current
+        reconciled = [each.reconcile() for each in accounts]
+        assert reconciled == current
         assert all(each.works(each.credentials()) for each in accounts)
 
 
@@ -113,33 +119,39 @@ def test_restored_vault_does_not_overwrite_the_secrets(postgres, authority, tmp_
 def test_secrets_name_the_old_server_until_a_dump_is_adopted(env, manual, restore):
     drill = Drill(env)
     old = str(env.postgres.port)
-    roles, _ = drill.state()
+    roles = drill.state().roles
     restore()
+    settle_all(env)
     assert advised_steps(env)[:2] == [("Conflict", "restored")] * 2
     assert env.secret()["port"] == old
     _, dry_run, _ = follow_steps("Dump and restore a server", manual.follow)
     assert re.findall(r" (\S+) +not done", dry_run) == ["restored"] * 4
-    assert (env.secret()["port"], drill.failures()) == (str(env.postgres.port), [])
-    assert drill.state()[0] == roles
+    assert env.secret()["port"] == str(env.postgres.port)
+    assert drill.failures() == []
+    assert drill.state().roles == roles
     drill.assert_secrets(secrets(env))
 
 
 @pytest.mark.exhaustive
 def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
     drill = Drill(env)
-    (login, _), (_, leftover, *others) = drill.logins, drill.clients
-    assert login not in instance_message(env)
+    login, _ = drill.logins
+    _, leftover, *others = drill.clients
+    message = instance_message(env)
+    assert login not in message
     # Simulate point-in-time recovery: the row and roles exist, the object and credential do not.
     env.remove(LOGINS, env.get(LOGINS, login, NAMESPACE))
     env.services().credentials.destroy(f"{env.path}/{login}")
 
     listed = manual.follow(*commands("Logins that were deleted since the backup"))
     (fix,) = re.findall(rf"team-a/{login} +{env.name} +(ALTER .*)", listed)
-    assert fix in instance_message(env)
+    message = instance_message(env)
+    assert fix in message
     manual.run_sql(fix)
     assert len(drill.failures([leftover])) == 1
     assert drill.failures(others) == []
-    assert login not in instance_message(env)
+    message = instance_message(env)
+    assert login not in message
     databases = json.loads(run_cli(env, "list", "-o", "json").output)["databases"]
     (entry,) = (each for each in databases if each["database"] == env.name)
     assert [each["leftoverFix"] for each in entry["logins"]] == [None]

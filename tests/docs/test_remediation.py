@@ -50,7 +50,7 @@ def password(env: TenantEnvironment, suffix: str = "") -> str:
     return found.credentials.password
 
 
-def message(env: TenantEnvironment, reason: str = "Conflict") -> str:
+def settle_to_failure(env: TenantEnvironment, reason: str = "Conflict") -> str:
     """Settle the Tenant, assert Ready=False with this reason, and return the message."""
     env.settle()
     ready = env.ready()
@@ -74,7 +74,8 @@ def adopt(manual: Manual, *steps: str) -> None:
     preview, apply = commands("Adopt a database")
     listed = manual.follow(preview)
     manual.follow(apply.replace("--apply retained", f"--apply {','.join(steps)}"))
-    assert [line.split(": ")[1] for line in listed.splitlines()] == list(steps)
+    listed_steps = [line.split(": ")[1] for line in listed.splitlines()]
+    assert listed_steps == list(steps)
 
 
 def test_retained_database_is_adopted_then_deleted_with_tenant(
@@ -85,7 +86,8 @@ def test_retained_database_is_adopted_then_deleted_with_tenant(
     env.settle()
     env.project()
     env.make_tenant()
-    assert "was retained by a previous Tenant of this name" in message(env)
+    message = settle_to_failure(env)
+    assert "was retained by a previous Tenant of this name" in message
     adopt(manual, "retained")
     assert password(env) == before
     manual.follow(*commands("Remove what was retained"))
@@ -100,7 +102,8 @@ def test_recreated_instance_recovers_its_tenants(env: TenantEnvironment, manual:
     env.cluster.delete(INSTANCES, None, "shared")
     *recreate, approve = commands("An Instance that was deleted by mistake")
     manual.follow(*recreate)
-    assert "adopt" in message(env)
+    message = settle_to_failure(env)
+    assert "adopt" in message
     manual.follow(approve)
     assert password(env) == before
 
@@ -112,7 +115,8 @@ def test_restored_database_is_adopted(env: TenantEnvironment, manual: Manual) ->
         env.postgres.sql(sql.SQL(statement).format(name))
     (restore,) = sql_blocks("A restored database")
     manual.run_sql(restore)
-    assert "is not the one that was created for this Tenant" in message(env)
+    message = settle_to_failure(env)
+    assert "is not the one that was created for this Tenant" in message
     adopt(manual, "restored")
 
 
@@ -127,7 +131,8 @@ def test_deleted_or_overwritten_credential_is_restored(
         ("put -mount=secret postgresql/team-a/orders a=b", "was overwritten", rollback),
     ):
         manual.follow(f"bao kv {damage}\n")
-        assert expected in message(env)
+        message = settle_to_failure(env)
+        assert expected in message
         manual.follow(inspect, repair)
         env.settle()
         assert env.ready()["status"] == "True"
@@ -139,7 +144,7 @@ def test_lost_credential_is_recreated(env: TenantEnvironment, manual: Manual) ->
     before = password(env)
     manual.follow(*commands("Free a path"))
     env.change_secret(password="another")
-    message(env)
+    settle_to_failure(env)
     adopt(manual, "credential")
     assert password(env) != before
 
@@ -187,7 +192,8 @@ def test_credential_ownership_metadata_is_restored(env: TenantEnvironment, manua
         "bao kv metadata patch -mount=secret -remove-custom-metadata=tenant-uid"
         " postgresql/team-a/orders\n"
     )
-    assert "has another owner" in message(env)
+    message = settle_to_failure(env)
+    assert "has another owner" in message
     manual.placeholders = {
         "TENANT_UID": manifests.uid(env.tenant()),
         "INSTANCE_UID": manifests.uid(env.get(INSTANCES, "shared")),

@@ -84,7 +84,8 @@ def run(
 def provision(server: PostgresServer) -> None:
     """Create the role and the database with the documented restore SQL."""
     (block,) = sql_blocks("A restored database")
-    assert run(server, block) == ["CREATE ROLE", "GRANT ROLE", "CREATE DATABASE"]
+    tags = run(server, block)
+    assert tags == ["CREATE ROLE", "GRANT ROLE", "CREATE DATABASE"]
 
 
 def names(server: PostgresServer) -> set[object]:
@@ -103,8 +104,8 @@ def test_removal_sql_drops_retained_database_role_and_row(
     provision(server)
     admin.tenants.rows.insert_row(replace(RETAINED, state=state))
     _rename, look_up, remove = sql_blocks("Retained data without a Tenant")
-    command_tags = ["SELECT 1", "SELECT 0", "DROP DATABASE", "DROP ROLE", "DELETE 1"]
-    assert run(server, look_up + remove) == command_tags
+    tags = run(server, look_up + remove)
+    assert tags == ["SELECT 1", "SELECT 0", "DROP DATABASE", "DROP ROLE", "DELETE 1"]
     assert admin.tenants.rows.row(OLD) is None
     assert names(server) == set()
 
@@ -113,10 +114,12 @@ def test_cleanup_sql_keeps_managed_registry_row(server: PostgresServer, admin: A
     managed = replace(RETAINED, state="managed")
     admin.tenants.rows.insert_row(managed)
     rename, look_up, remove = sql_blocks("Retained data without a Tenant")
-    assert run(server, look_up) == ["SELECT 0"]
+    tags = run(server, look_up)
+    assert tags == ["SELECT 0"]
     for block in (rename, remove):
         *_, delete = filter(str.strip, block.split(";"))
-        assert run(server, delete) == ["DELETE 0"]
+        tags = run(server, delete)
+        assert tags == ["DELETE 0"]
     assert admin.tenants.rows.row(OLD) == managed
 
 
@@ -125,7 +128,8 @@ def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, adm
     provision(server)
     admin.tenants.rows.insert_row(RETAINED)
     rename, _look_up, _remove = sql_blocks("Retained data without a Tenant")
-    assert run(server, rename) == ["ALTER DATABASE", "ALTER ROLE", "DELETE 1"]
+    tags = run(server, rename)
+    assert tags == ["ALTER DATABASE", "ALTER ROLE", "DELETE 1"]
     assert admin.tenants.rows.row(OLD) is None
     assert names(server) == {"orders_2025"}
 
@@ -133,7 +137,8 @@ def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, adm
 def test_registry_query_returns_row(server: PostgresServer, admin: Admin) -> None:
     admin.tenants.rows.insert_row(RETAINED)
     (inspect,) = (block for block in sql_blocks("Repairs by hand") if block.startswith("SELECT n"))
-    assert run(server, inspect) == ["SELECT 1"]
+    tags = run(server, inspect)
+    assert tags == ["SELECT 1"]
 
 
 def test_documented_admin_role_has_sufficient_privileges(server: PostgresServer) -> None:

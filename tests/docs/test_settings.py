@@ -64,7 +64,8 @@ def has(values: object, path: str) -> bool:
     name, _, rest = path.partition(".")
     if not isinstance(values, dict):
         return False
-    return (name in values and (not rest or has(values[name], rest))) or name in NAMES
+    is_chart_value = name in values and (not rest or has(values[name], rest))
+    return is_chart_value or name in NAMES
 
 
 def test_settings_used_by_chart_exist() -> None:

@@ -133,7 +133,8 @@ def test_documented_ci_job_steps_succeed(home: Path) -> None:
     settings = (home / "tests" / "fixtures" / "calls" / "settings.env").read_text()
     (port,) = re.findall(r"LISTEN_ADDRESS=127.0.0.1:(\d+)", settings)
     (home / "hook.py").write_text((example / "hook.py").read_text().replace("8080", port))
-    assert run_shell(home, f"{steps[2]} --record calls").returncode == 0
+    recording = run_shell(home, f"{steps[2]} --record calls")
+    assert recording.returncode == 0
     for step in steps[1:]:
         result = run_shell(home, step)
         assert result.returncode == 0, result
