@@ -74,7 +74,8 @@ def assert_lifecycle(env: ServerEnvironment, login: Credentials) -> None:
 
 def make(admin: Admin, row: Row) -> Row:
     """Create the role and the database, and verify the catalog and the row after each step."""
-    assert admin.try_lock(row.uid)
+    has_lock = admin.try_lock(row.uid)
+    assert has_lock
     admin.tenants.rows.insert_row(row)
     admin.tenants.roles.create_role(row.uid, credentials_of(row))
     admin.databases.create_database(row.database, owner=row.role)

@@ -58,7 +58,8 @@ class Copy(PostgresServer):
 
     def promote(self) -> None:
         """End the recovery."""
-        assert self.sql("SELECT pg_promote()") == [(True,)]
+        promoted = self.sql("SELECT pg_promote()")
+        assert promoted == [(True,)]
 
     def subscribe(self, *databases: str) -> None:
         """Leave recovery, and from now on receive only the row changes of these databases."""

@@ -6,6 +6,7 @@ import re
 import secrets
 import subprocess
 from pathlib import Path
+from typing import NamedTuple
 
 import yaml
 from psycopg.conninfo import make_conninfo
@@ -16,24 +17,29 @@ from tests.support.docs.pages import MANAGED_SERVICES, rows, section, sql_blocks
 from tests.support.providers.servers import ManagedServer, Provider
 
 
-def _documented(provider: Provider) -> tuple[str, Manifest]:
+class _Documented(NamedTuple):
+    role: str
+    endpoint: Manifest
+
+
+def _documented(provider: Provider) -> _Documented:
     """Return the role to grant and the endpoint's fields, from the provider's row."""
     table = {name: cells for name, *cells in rows(section(MANAGED_SERVICES, "Managed services"))}
     role, fields = (re.findall("`(.+?)`", cell)[0] for cell in table[provider.title][:2])
-    return role, yaml.safe_load(fields)
+    return _Documented(role, yaml.safe_load(fields))
 
 
 def endpoint(server: ManagedServer, provider: Provider) -> Manifest:
     """Return the documented spec.endpoint for a provider, with the local port and address."""
-    _, documented = _documented(provider)
+    documented = _documented(provider).endpoint
     address = documented["hostaddr"] if provider.moves else server.hostaddr
     return documented | {"host": provider.host, "port": server.port, "hostaddr": address}
 
 
 def run_documented_sql(server: ManagedServer, provider: Provider, directory: Path) -> Credentials:
     """Run a provider's documented SQL in psql as the initial admin; return the new admin."""
-    (block, *_) = sql_blocks("Managed services")
-    (role, _) = _documented(provider)
+    block, *_ = sql_blocks("Managed services")
+    role = _documented(provider).role
     script = directory / "page.sql"
     script.write_text(block.replace("PROVIDER_ROLE", role))
     login = Credentials("hooks_admin", secrets.token_urlsafe(24))

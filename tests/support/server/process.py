@@ -17,7 +17,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import structlog
 import yaml
@@ -64,6 +64,20 @@ def run_why(kind: str, target: str, environment: Mapping[str, str]) -> CommandRe
     return CommandResult(result.returncode, result.stdout + result.stderr)
 
 
+class HttpResponse(NamedTuple):
+    """A server's response."""
+
+    status: int
+    text: str
+
+
+class BlockedRequests(NamedTuple):
+    """Requests in flight, and the pipe that they wait for."""
+
+    pipe: Path
+    calls: list[Future[HttpResponse]]
+
+
 @dataclass(frozen=True)
 class Server:
     """A running server."""
@@ -85,24 +99,24 @@ class Server:
         with closing(connection):
             yield connection
 
-    def get(self, path: str) -> tuple[int, str]:
+    def get(self, path: str) -> HttpResponse:
         with self.connected() as connection:
             return request(connection, "GET", path)
 
-    def post(self, hook: str, body: bytes) -> tuple[int, str]:
+    def post(self, hook: str, body: bytes) -> HttpResponse:
         with self.connected() as connection:
             return request(connection, "POST", f"/stub/{hook}", body)
 
-    def blocked(
+    def start_blocked(
         self, pool: ThreadPoolExecutor, count: int, filler: str = ""
-    ) -> tuple[Path, list[Future[Any]]]:
+    ) -> BlockedRequests:
         """Start requests that block until the returned pipe is opened and closed."""
         pipe = Path(tempfile.mkdtemp(dir=self.directory)) / "pipe"
         os.mkfifo(pipe)
         body = call("fifo", path=str(pipe), filler=filler)
         calls = [pool.submit(self.post, "sync", body) for _ in range(count)]
-        until(lambda: f'hooks_in_flight{{resource="stub"}} {count}.0' in self.get("/metrics")[1])
-        return pipe, calls
+        until(lambda: f'hooks_in_flight{{resource="stub"}} {count}.0' in self.get("/metrics").text)
+        return BlockedRequests(pipe, calls)
 
     def lines(self) -> list[dict[str, Any]]:
         return records(self.log)
@@ -110,10 +124,10 @@ class Server:
 
 def request(
     connection: http.client.HTTPConnection, method: str, path: str, body: bytes | None = None
-) -> tuple[int, str]:
+) -> HttpResponse:
     connection.request(method, path, body, bearer() if body is not None else {})
     response = connection.getresponse()
-    return response.status, response.read().decode()
+    return HttpResponse(response.status, response.read().decode())
 
 
 @contextmanager
@@ -189,7 +203,7 @@ def running(
 def _is_ready(server: Server) -> bool:
     assert server.process.poll() is None, server.log.read_text()
     try:
-        return server.get("/readyz")[0] == 200
+        return server.get("/readyz").status == 200
     except OSError:
         return False
 
