@@ -74,7 +74,8 @@ def test_customize_returns_rules_without_building_services() -> None:
 
 @pytest.mark.parametrize("token", [TOKEN, OTHER_TOKEN])
 def test_every_configured_token_is_accepted(client: FlaskClient, token: str) -> None:
-    assert client.post("/stub/sync", data=call(), headers=bearer(token)).status_code == 200
+    response = client.post("/stub/sync", data=call(), headers=bearer(token))
+    assert response.status_code == 200
 
 
 @rows(
@@ -253,7 +254,7 @@ def test_request_logs_one_line_with_object_identity_and_no_body(client: FlaskCli
     request_id = line.pop("request_id")
     seconds = line.pop("seconds")
     assert len(request_id) == 16
-    assert type(seconds) == float
+    assert type(seconds) is float
     assert line == {
         "event": "hook",
         "log_level": "info",

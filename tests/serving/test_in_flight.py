@@ -54,7 +54,8 @@ def test_slow_namespace_is_limited_to_two_requests(
     requests = Requests()
     with requests.begin(*in_flight):
         requests.now += seconds
-        assert requests.refused("other") is None
+        other_retry_after = requests.refused("other")
+        assert other_retry_after is None
         assert requests.refused(in_flight[0]) == refused
 
 
@@ -62,7 +63,8 @@ def test_slow_namespace_stays_limited_until_requests_are_fast() -> None:
     requests = Requests()
     with requests.begin(*"aaaa"):
         requests.now += 20
-    assert requests.refused("b") is None
+    retry_after = requests.refused("b")
+    assert retry_after is None
     with requests.begin(*"aa"):
         assert requests.refused("a") == 5
         assert requests.refused("b") is None
@@ -74,7 +76,8 @@ def test_slow_namespace_stays_limited_until_requests_are_fast() -> None:
 
 def test_sole_active_namespace_may_use_the_whole_limit() -> None:
     requests = Requests()
-    assert requests.refused("other") is None
+    retry_after = requests.refused("other")
+    assert retry_after is None
     requests.now += 601
     with requests.begin(*"aaa"):
         requests.now += 20

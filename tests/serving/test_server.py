@@ -19,12 +19,12 @@ from hooks.serving.connections import MAX_CONNECTIONS
 from hooks.serving.server import bind_address
 from hooks.settings import Settings, SettingsError
 from hooks_demo.servers.certificates import Authority
-from tests.support.server.process import Server, request, running, until, workers
+from tests.support.server.process import HttpResponse, Server, request, running, until, workers
 from tests.support.server.stubs import SECRET, TOKEN, bearer, call
 
 pytestmark = pytest.mark.servers
 
-OK = (200, '{"children":[],"status":{"read":""}}')
+OK = HttpResponse(200, '{"children":[],"status":{"read":""}}')
 
 
 @pytest.fixture(scope="module")
@@ -35,19 +35,22 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 def test_request_over_in_flight_limit_returns_429(server: Server) -> None:
     with ThreadPoolExecutor(10) as pool:
-        pipe, blocked = server.blocked(pool, 10)
+        pipe, blocked = server.start_blocked(pool, 10)
         with server.connected() as connection:
             connection.request("POST", "/stub/sync", call(filler="x" * 100_000), bearer())
             response = connection.getresponse()
             assert response.status == 429
             assert response.headers["Retry-After"] == "2"
             response.read()
-            assert request(connection, "GET", "/healthz")[0] == 200
-        assert [server.get(path)[0] for path in ("/healthz", "/readyz", "/metrics")] == [200] * 3
-        assert server.post("customize", call())[0] == 200
+            assert request(connection, "GET", "/healthz").status == 200
+        statuses = [server.get(path).status for path in ("/healthz", "/readyz", "/metrics")]
+        assert statuses == [200] * 3
+        customized = server.post("customize", call())
+        assert customized.status == 200
         pipe.write_text("")
         assert [each.result(30) for each in blocked] == [OK] * 10
-    assert server.post("sync", call())[0] == 200
+    synced = server.post("sync", call())
+    assert synced.status == 200
 
 
 @pytest.mark.exhaustive
@@ -57,8 +60,8 @@ def test_shutdown_completes_in_flight_requests(tmp_path: Path) -> None:
         ThreadPoolExecutor(1) as pool,
         server.connected() as kept,
     ):
-        assert request(kept, "GET", "/readyz")[0] == 200
-        pipe, blocked = server.blocked(pool, 1)
+        assert request(kept, "GET", "/readyz").status == 200
+        pipe, blocked = server.start_blocked(pool, 1)
         server.process.terminate()
         until(lambda: refused(server))
         pipe.write_text("")
@@ -80,7 +83,7 @@ def test_keep_alive_connection_is_reused(server: Server) -> None:
     ports = set()
     with server.connected() as connection:
         for body in bodies:
-            responses.append(request(connection, "POST", "/stub/sync", body)[0])
+            responses.append(request(connection, "POST", "/stub/sync", body).status)
             ports.add(connection.sock.getsockname()[1])
     assert responses == [200, 400, 500, 200]
     assert len(ports) == 1
@@ -89,16 +92,20 @@ def test_keep_alive_connection_is_reused(server: Server) -> None:
 def test_oversized_request_returns_413(server: Server) -> None:
     with server.connected() as connection:
         response = request(connection, "POST", "/stub/sync", b" " * (10 * 2**20 + 1))
-        assert response[0] == 413
-        assert json.loads(response[1])["code"] == "RequestEntityTooLarge"
-        assert request(connection, "POST", "/stub/sync", call())[0] == 200
+        assert response.status == 413
+        assert json.loads(response.text)["code"] == "RequestEntityTooLarge"
+        following = request(connection, "POST", "/stub/sync", call())
+        assert following.status == 200
 
 
 def test_second_concurrent_large_request_returns_429(server: Server) -> None:
     large = call(filler="x" * 7_000_000)
     with ThreadPoolExecutor(1) as pool:
-        pipe, blocked = server.blocked(pool, 1, filler="x" * 7_000_000)
-        assert [server.post("sync", body)[0] for body in (large, call())] == [429, 200]
+        pipe, blocked = server.start_blocked(pool, 1, filler="x" * 7_000_000)
+        large_response = server.post("sync", large)
+        small_response = server.post("sync", call())
+        assert large_response.status == 429
+        assert small_response.status == 200
         pipe.write_text("")
         assert blocked[0].result(30) == OK
 
@@ -126,11 +133,12 @@ def test_certificate_is_reloaded_without_restart(tmp_path: Path) -> None:
     settings = {"TLS_CERT_FILE": str(files.cert), "TLS_KEY_FILE": str(files.key)}
     trusts = [ssl.create_default_context(cafile=str(each.ca_file)) for each in (old, new)]
     with running(tmp_path, tls=trusts[0], **settings) as server:
-        assert server.post("sync", call())[0] == 200
+        response = server.post("sync", call())
+        assert response.status == 200
         others.cert.replace(files.cert)
-        assert server.get("/healthz")[0] == 200  # the previous pair stays in use
+        assert server.get("/healthz").status == 200  # the previous pair stays in use
         others.key.replace(files.key)
-        assert replace(server, tls=trusts[1]).get("/healthz")[0] == 200
+        assert replace(server, tls=trusts[1]).get("/healthz").status == 200
 
 
 @pytest.mark.exhaustive
@@ -152,19 +160,21 @@ def test_incomplete_request_is_disconnected_after_timeout(tmp_path: Path) -> Non
             peers.append(stack.enter_context(secure))
             secure.sendall(beginning)
         assert [ended(peer) for peer in peers] == [True] * 5
-        assert server.post("sync", call())[0] == 200
+        response = server.post("sync", call())
+        assert response.status == 200
     assert [line for line in server.lines() if line["event"] == "hook"][:-1] == []
 
 
 def test_connection_limit_evicts_longest_idle_connection(server: Server) -> None:
     with ExitStack() as stack, ThreadPoolExecutor(1) as pool:
-        pipe, waiting = server.blocked(pool, 1)  # the oldest connection, but not idle
+        pipe, waiting = server.start_blocked(pool, 1)  # the oldest connection, but not idle
         first, *others = [
             stack.enter_context(socket.create_connection(("127.0.0.1", server.port), 30))
             for _ in range(MAX_CONNECTIONS)
         ]
         assert ended(first)
-        assert request(stack.enter_context(server.connected()), "GET", "/healthz")[0] == 200
+        response = request(stack.enter_context(server.connected()), "GET", "/healthz")
+        assert response.status == 200
         assert ended(others[0])
         others[-1].sendall(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
         assert others[-1].recv(12) == b"HTTP/1.1 200"
@@ -175,7 +185,8 @@ def test_connection_limit_evicts_longest_idle_connection(server: Server) -> None
 @pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="this host has no IPv6")
 def test_address_without_host_binds_ipv4_and_ipv6(server: Server) -> None:
     with socket.socket(fileno=int(bind_address(":0").removeprefix("fd://"))) as bound:
-        assert bound.getsockname()[0] == "::"
+        host, *_ = bound.getsockname()
+        assert host == "::"
         assert not bound.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY)
     with pytest.raises(SettingsError, match=r"LISTEN_ADDRESS: cannot bind .* in use"):
         bind_address(f":{server.port}")  # in use on 127.0.0.1
@@ -193,7 +204,8 @@ def test_killed_worker_is_replaced(server: Server) -> None:
     (worker,) = workers(pid)
     os.kill(worker, signal.SIGKILL)
     until(lambda: workers(pid) not in ([], [worker]) and not refused(server))
-    assert server.post("sync", call())[0] == 200
+    response = server.post("sync", call())
+    assert response.status == 200
 
 
 def ended(connection: socket.socket) -> bool:

@@ -38,7 +38,8 @@ def test_log_lines_are_json_with_time_level_and_context(stream: io.StringIO) -> 
     with structlog.contextvars.bound_contextvars(request_id="r-1"):
         structlog.get_logger("hooks.test").info("hook", seconds=0.5, names=frozenset("ba"))
     (line,) = lines(stream)
-    assert line.pop("time").endswith("Z")
+    timestamp = line.pop("time")
+    assert timestamp.endswith("Z")
     assert line == {
         "event": "hook",
         "level": "info",
