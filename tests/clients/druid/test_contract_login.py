@@ -71,7 +71,8 @@ def test_read_only_user_cannot_submit_or_shut_down(druid: ContractServer) -> Non
     admin = druid.cluster()
     reader = druid.cluster(READER)
     mine = native(name(), *ROWS, task_id=task_id)
-    assert admin.submit("task", mine, id=task_id).id == task_id
+    response = admin.submit("task", mine, id=task_id)
+    assert response.id == task_id
     found = reader.task(task_id)
     assert found is not None
     assert found.id == task_id

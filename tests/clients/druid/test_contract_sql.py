@@ -40,7 +40,8 @@ def test_duplicate_query_id_is_rejected(druid: ContractServer) -> None:
     query_id = name()
     task_id = f"query-{query_id}"
     body = sql(name(), query_id)
-    assert cluster.submit("sql", body, id=task_id).accepted
+    first = cluster.submit("sql", body, id=task_id)
+    assert first.accepted
     while_it_runs = cluster.submit("sql", body, id=task_id)
     ended(druid, task_id)
     afterwards = cluster.submit("sql", body, id=task_id)
@@ -59,9 +60,12 @@ def test_invalid_statement_is_rejected(druid: ContractServer) -> None:
     assert response.exists is False
     assert "requires a PARTITIONED BY" in response.text
     assert cluster.task(f"query-{query_id}") is None
-    assert cluster.submit("sql", b"{}").code == 400
-    assert cluster.submit("sql", b'{"query": "SELEC 1"}').code == 500
-    assert cluster.submit("sql", b'{"query": ').code == 400
+    empty = cluster.submit("sql", b"{}")
+    assert empty.code == 400
+    misspelled = cluster.submit("sql", b'{"query": "SELEC 1"}')
+    assert misspelled.code == 500
+    broken = cluster.submit("sql", b'{"query": ')
+    assert broken.code == 400
 
 
 def test_statement_with_leading_comments_is_accepted(druid: ContractServer) -> None:

@@ -42,7 +42,8 @@ def terminate(druid: ContractServer, supervisor_id: str) -> None:
 def test_supervisor_id_defaults_to_datasource(druid: ContractServer) -> None:
     cluster = druid.cluster()
     datasource = name()
-    assert cluster.submit("supervisor", kafka(datasource)).id == datasource
+    response = cluster.submit("supervisor", kafka(datasource))
+    assert response.id == datasource
     found = seen(cluster, datasource)
     assert found.id == datasource
     assert found.datasource == datasource
@@ -56,7 +57,8 @@ def test_stored_spec_has_submitted_fields_and_defaults(druid: ContractServer) ->
     cluster = druid.cluster()
     datasource = name()
     marker = {"owner": "a-uid"}
-    assert cluster.submit("supervisor", kafka(datasource, context=marker, suspended=True)).accepted
+    response = cluster.submit("supervisor", kafka(datasource, context=marker, suspended=True))
+    assert response.accepted
     spec = cluster.supervisor_spec(datasource)
     assert spec is not None
     assert spec["type"] == "kafka"
@@ -75,7 +77,8 @@ def test_stored_spec_has_submitted_fields_and_defaults(druid: ContractServer) ->
 def test_suspend_and_resume_are_idempotent(druid: ContractServer) -> None:
     cluster = druid.cluster()
     datasource = name()
-    assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
+    response = cluster.submit("supervisor", kafka(datasource, suspended=True))
+    assert response.accepted
     assert seen(cluster, datasource).suspended
     cluster.suspend(datasource)
     cluster.resume(datasource)
@@ -89,8 +92,10 @@ def test_suspend_and_resume_are_idempotent(druid: ContractServer) -> None:
 def test_resubmitting_without_suspended_resumes_supervisor(druid: ContractServer) -> None:
     cluster = druid.cluster()
     datasource = name()
-    assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
-    assert cluster.submit("supervisor", kafka(datasource)).accepted
+    first = cluster.submit("supervisor", kafka(datasource, suspended=True))
+    assert first.accepted
+    second = cluster.submit("supervisor", kafka(datasource))
+    assert second.accepted
     assert not seen(cluster, datasource).suspended
     terminate(druid, datasource)
 
@@ -100,7 +105,8 @@ def test_last_spec_is_available_until_termination(druid: ContractServer) -> None
     datasource = name()
     first, second = (kafka(datasource, task_count=n, suspended=True) for n in (1, 2))
     for body in (first, first, second):
-        assert cluster.submit("supervisor", body).id == datasource
+        response = cluster.submit("supervisor", body)
+        assert response.id == datasource
     last = cluster.last_spec(datasource)
     assert last is not None
     assert last["spec"]["ioConfig"]["taskCount"] == 2
@@ -111,7 +117,8 @@ def test_last_spec_is_available_until_termination(druid: ContractServer) -> None
 def test_terminate_removes_spec_and_is_idempotent(druid: ContractServer) -> None:
     cluster = druid.cluster()
     datasource = name()
-    assert cluster.submit("supervisor", kafka(datasource, suspended=True)).accepted
+    response = cluster.submit("supervisor", kafka(datasource, suspended=True))
+    assert response.accepted
     terminate(druid, datasource)
     cluster.terminate(datasource)
     assert cluster.supervisor_spec(datasource) is None

@@ -49,7 +49,8 @@ def test_duplicate_task_id_is_rejected(druid: ContractServer) -> None:
     cluster = druid.cluster()
     task_id = name()
     body = native(name(), *ROWS, task_id=task_id)
-    assert cluster.submit("task", body, id=task_id).accepted
+    first = cluster.submit("task", body, id=task_id)
+    assert first.accepted
     while_it_runs = cluster.submit("task", body, id=task_id)
     ended(druid, task_id)
     afterwards = cluster.submit("task", body, id=task_id)
@@ -64,7 +65,8 @@ def test_unparseable_row_is_reported(druid: ContractServer) -> None:
     task_id = name()
     rows = (ROWS[0], "not a time,B")
     body = native(name(), *rows, task_id=task_id, maxParseExceptions=0, maxSavedParseExceptions=5)
-    assert cluster.submit("task", body, id=task_id).accepted
+    response = cluster.submit("task", body, id=task_id)
+    assert response.accepted
     error = "org.apache.druid.java.util.common.RE: Max parse exceptions[0] exceeded"
     druid.simulate_parse_failure(task_id, error, "Timestamp[not a time] is unparseable!")
     task = ended(druid, task_id)
@@ -81,7 +83,8 @@ def test_unparseable_row_is_reported(druid: ContractServer) -> None:
 def test_shut_down_fails_running_task(druid: ContractServer) -> None:
     cluster = druid.cluster()
     task_id = name()
-    assert cluster.submit("task", noop(task_id), id=task_id).accepted
+    response = cluster.submit("task", noop(task_id), id=task_id)
+    assert response.accepted
     running = cluster.task(task_id)
     assert running is not None
     assert running.state == "RUNNING"
@@ -106,11 +109,13 @@ def test_unknown_task_has_no_status_payload_or_report(druid: ContractServer) -> 
 def test_task_id_may_contain_url_reserved_characters(druid: ContractServer) -> None:
     cluster = druid.cluster()
     task_id = f"lot 100% été 東京:1?x=#~+&{name()}"
-    assert cluster.submit("task", noop(task_id), id=task_id).id == task_id
+    response = cluster.submit("task", noop(task_id), id=task_id)
+    assert response.id == task_id
     found = cluster.task(task_id)
     assert found is not None
     assert found.id == task_id
-    assert cluster.submit("task", noop(task_id), id=task_id).exists
+    duplicate = cluster.submit("task", noop(task_id), id=task_id)
+    assert duplicate.exists
     cluster.shut_down(task_id)
     assert ended(druid, task_id).state == "FAILED"
 
@@ -126,7 +131,8 @@ def test_invalid_task_spec_is_rejected(druid: ContractServer) -> None:
     assert broken.accepted is False
     assert "com.fasterxml.jackson" in broken.text
     assert not broken.transient
-    assert cluster.submit("task", native("a/b", *ROWS)).code == 400
+    misnamed = cluster.submit("task", native("a/b", *ROWS))
+    assert misnamed.code == 400
 
 
 def test_firehose_input_is_unsupported(druid: ContractServer) -> None:
@@ -145,9 +151,8 @@ def test_firehose_input_is_unsupported(druid: ContractServer) -> None:
         "tuningConfig": {"type": "index"},
     }
     simple = json.dumps({"type": "index", "id": task_id, "spec": spec}).encode()
-    assert not cluster.submit("task", simple, id=task_id).accepted or (
-        ended(druid, task_id).state == "FAILED"
-    )
+    response = cluster.submit("task", simple, id=task_id)
+    assert not response.accepted or ended(druid, task_id).state == "FAILED"
 
 
 def test_compaction_is_written_and_removed(druid: ContractServer) -> None:
@@ -169,16 +174,19 @@ def test_rules_are_written_and_removed(druid: ContractServer) -> None:
     cluster = druid.cluster()
     datasource = name()
     for rules in ([{"type": "loadForever"}, {"type": "dropForever"}], []):
-        assert cluster.set_rules(datasource, rules) == WriteResult(200, datasource, "")
+        response = cluster.set_rules(datasource, rules)
+        assert response == WriteResult(200, datasource, "")
     assert not is_accepted(lambda: cluster.set_rules(datasource, [{"type": "no_such_rule"}]))
 
 
 @pytest.mark.parametrize("datasource", ["history", "taskslots"])
 def test_datasource_may_share_name_with_api_route(druid: ContractServer, datasource: str) -> None:
     cluster = druid.cluster()
-    assert cluster.set_rules(datasource, [{"type": "dropForever"}]).accepted
+    rules_response = cluster.set_rules(datasource, [{"type": "dropForever"}])
+    assert rules_response.accepted
     assert cluster.rules(datasource) == [{"type": "dropForever"}]
-    assert cluster.set_compaction(datasource, {"skipOffsetFromLatest": "P2D"}).accepted
+    compaction_response = cluster.set_compaction(datasource, {"skipOffsetFromLatest": "P2D"})
+    assert compaction_response.accepted
     cluster.delete_compaction(datasource)
     assert cluster.compaction(datasource) is None
     assert cluster.supervisor_spec(datasource) is None
@@ -187,7 +195,8 @@ def test_datasource_may_share_name_with_api_route(druid: ContractServer, datasou
 def test_running_tasks_lists_task_until_it_ends(druid: ContractServer) -> None:
     cluster = druid.cluster()
     task_id = name()
-    assert cluster.submit("task", noop(task_id), id=task_id).accepted
+    response = cluster.submit("task", noop(task_id), id=task_id)
+    assert response.accepted
     assert task_id in cluster.running_tasks("none")
     cluster.shut_down(task_id)
     ended(druid, task_id)
@@ -198,7 +207,8 @@ def test_tasks_are_listed_by_type_and_datasource(druid: ContractServer) -> None:
     cluster = druid.cluster()
     task_id = name()
     datasource = name()
-    assert cluster.submit("task", native(datasource, *ROWS, task_id=task_id), id=task_id).accepted
+    response = cluster.submit("task", native(datasource, *ROWS, task_id=task_id), id=task_id)
+    assert response.accepted
     assert [task.id for task in cluster.tasks("index_parallel", datasource)] == [task_id]
     created = ended(druid, task_id).created
     (listed,) = cluster.tasks("index_parallel", datasource)

@@ -187,7 +187,8 @@ def test_internal_druid_failure_is_unavailable(
 def test_unresponsive_router_times_out_at_deadline(server: DruidServer) -> None:
     server.faults.append(Fault(hangs=True))
     expected = DruidUnavailable("Druid", "the request timed out")
-    assert failure(at(server.url, 1.1), REQUESTS["submit"]) == expected
+    error = failure(at(server.url, 1.1), REQUESTS["submit"])
+    assert error == expected
     assert at(server.url).task("mine") is None
 
 
@@ -259,7 +260,8 @@ def test_response_without_task_id_is_not_accepted(
 
 def test_long_error_message_is_truncated(server: DruidServer, cluster: Cluster) -> None:
     server.faults.append(Fault(status=400, body=json.dumps({"error": "x" * 60_000})))
-    assert cluster.submit("task", BATCH) == WriteResult(400, None, "x" * 16384)
+    response = cluster.submit("task", BATCH)
+    assert response == WriteResult(400, None, "x" * 16384)
 
 
 def test_oversized_report_is_read_as_empty(server: DruidServer, cluster: Cluster) -> None:

@@ -155,7 +155,8 @@ def test_stack_frames_are_stripped_from_rejection() -> None:
     shown = 'A: no\nCaused by: D: "why"'
     refusal = Recording("POST", "/druid/indexer/v1/task", 400, {}, body)
     with replayed(refusal) as cluster:
-        assert cluster.submit("task", b"{}") == WriteResult(400, None, shown)
+        response = cluster.submit("task", b"{}")
+        assert response == WriteResult(400, None, shown)
 
 
 @pytest.mark.parametrize(
@@ -251,4 +252,5 @@ def test_unsupported_operation_is_permanent() -> None:
     """DruidException.Category.UNSUPPORTED is a 501."""
     body = '{"error":"druidException","category":"UNSUPPORTED","errorMessage":"no such join"}'
     with replayed(Recording("POST", "/druid/v2/sql/task", 501, {}, body)) as cluster:
-        assert cluster.submit("sql", b"{}") == WriteResult(501, None, "no such join")
+        response = cluster.submit("sql", b"{}")
+        assert response == WriteResult(501, None, "no such join")

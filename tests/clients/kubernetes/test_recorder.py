@@ -3,6 +3,7 @@
 import json
 import threading
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 from structlog.testing import capture_logs
@@ -16,6 +17,11 @@ from tests.support.api_server import TOKEN
 from tests.support.server.process import kubeconfig, until
 
 LAST = Event("Last", "written after the others")
+
+
+class Recorded(NamedTuple):
+    stored: list
+    logs: list
 
 
 def subject(name="orders", namespace="shop", uid="u-1"):
@@ -33,7 +39,8 @@ def record(server, cluster, tmp_path):
             for each in (*events, (subject(), LAST)):
                 recorder(*each)
             until(lambda: any(each["reason"] == LAST.reason for each in cluster.list(EVENT)))
-        return [each for each in cluster.list(EVENT) if each["reason"] != LAST.reason], logs
+        stored = [each for each in cluster.list(EVENT) if each["reason"] != LAST.reason]
+        return Recorded(stored, logs)
 
     return run
 
@@ -55,14 +62,16 @@ def test_occurrence_is_written_once_for_each_object(record):
 
 def test_longest_name_and_message_fit(record):
     name = f"{'a' * 235}-{'b' * 17}"
-    (stored,), _ = record((subject(name), Event("Long", "x" * 5000)))
+    (stored,) = record((subject(name), Event("Long", "x" * 5000))).stored
     assert stored["involvedObject"]["name"] == name
     assert len(stored["message"]) == 1024
     assert stored["metadata"]["name"].partition(".")[0] == "a" * 235
 
 
 def test_deleted_namespace_is_no_problem(record):
-    assert record((subject(namespace="deleted"), Event("RoleDropped", ""))) == ([], [])
+    stored, logs = record((subject(namespace="deleted"), Event("RoleDropped", "")))
+    assert stored == []
+    assert logs == []
 
 
 def test_caller_does_not_wait_and_a_refusal_is_logged(bare, tmp_path):

@@ -99,7 +99,8 @@ def test_denied_read_does_not_trigger_new_login(server: OpenBaoServer, approle: 
 
     openbao = openbao_with(server, approle)
     before = accessors()
-    assert [reading(openbao, "elsewhere/shop/orders") for _ in range(20)] == [DENIED] * 20
+    outcomes = [reading(openbao, "elsewhere/shop/orders") for _ in range(20)]
+    assert outcomes == [DENIED] * 20
     assert len(accessors() - before) == 1
 
 
@@ -142,7 +143,8 @@ def test_approle_files_are_reread_at_each_login(
     approle.secret_id_file.write_text("not-the-secret-id")
     before = reading(openbao, path)
     approle.secret_id_file.write_text(good)
-    assert (before, reading(openbao, path)) == (INVALID, None)
+    assert before == INVALID
+    assert reading(openbao, path) is None
 
 
 def test_expired_secret_id_avoids_lockout_and_replacement_works(
@@ -160,7 +162,8 @@ def test_expired_secret_id_avoids_lockout_and_replacement_works(
     until(has_expired)
     replicas = [openbao_with(server, approle) for _ in range(3)]
     with ThreadPoolExecutor(8) as workers:
-        assert set(workers.map(lambda replica: reading(replica, path), replicas * 20)) == {INVALID}
+        outcomes = set(workers.map(lambda replica: reading(replica, path), replicas * 20))
+    assert outcomes == {INVALID}
     approle.secret_id_file.write_text(valid)
     assert [reading(replica, path) for replica in replicas] == [None] * 3
 
@@ -194,7 +197,8 @@ def test_lockout_is_reported_and_login_resumes_after_unlock(
     openbao = openbao_with(server, approle, clock)
     for attempt in range(5):
         approle.secret_id_file.write_text(f"mistyped-{attempt}")
-        assert reading(openbao, path) == INVALID
+        outcome = reading(openbao, path)
+        assert outcome == INVALID
     approle.secret_id_file.write_text(valid)
     assert reading(openbao, path) == LOCKED
     accessor = server.run("read", "-field=accessor", "sys/auth/approle")

@@ -165,14 +165,16 @@ def test_role_setting_keeps_failed_statements_out_of_server_log(db: Database, ow
     (recipe,) = fenced(section(DOCS / "reference" / "init-sql.md", "What is logged"), "sql")
     failing = f"DO $$BEGIN CREATE ROLE x PASSWORD '{password}'; END$$;"
     script = f"{recipe.text}\n\\c shop shop\n{failing}"
-    assert db.fails(script.replace("shop", owner)).endswith("insufficient_privilege (42501)")
+    message = db.fails(script.replace("shop", owner))
+    assert message.endswith("insufficient_privilege (42501)")
     assert password not in db.server.log_text()
 
 
 def test_connect_detects_transactions_with_track_activities_off(db: Database) -> None:
     db.rows(f"ALTER DATABASE {db.name} SET track_activities = off")
     db.run("\\c -\nSELECT 1;\n\\c -\n")
-    assert db.fails(f"{OPEN}\\c -\n").startswith(r"\connect on line 3 is not allowed")
+    message = db.fails(f"{OPEN}\\c -\n")
+    assert message.startswith(r"\connect on line 3 is not allowed")
 
 
 def test_translated_server_messages_do_not_change_the_result(db: Database) -> None:
@@ -182,8 +184,10 @@ def test_translated_server_messages_do_not_change_the_result(db: Database) -> No
     )
     notice = "DROP TABLE IF EXISTS missing;\n"
     db.run(notice)
-    assert db.fails(f"{notice}SELECT 1/0;") == f"{ON_LINE_2}: division_by_zero (22012)"
-    assert db.fails(f"{notice}SELECT 'never closed;") == UNFINISHED
+    message = db.fails(f"{notice}SELECT 1/0;")
+    assert message == f"{ON_LINE_2}: division_by_zero (22012)"
+    message = db.fails(f"{notice}SELECT 'never closed;")
+    assert message == UNFINISHED
     message = db.fails(f"\\set ON_ERROR_STOP off\nSELECT 1/0;\n{notice}")
     assert message == "a statement failed with ON_ERROR_STOP off: division_by_zero (22012)"
 
@@ -278,7 +282,8 @@ FAILED = {
 def test_failure_reports_line_and_sqlstate_without_script_text(
     db: Database, script: str, expected: str
 ) -> None:
-    assert db.fails(script) == expected
+    message = db.fails(script)
+    assert message == expected
 
 
 @pytest.mark.parametrize(("sent", "executed"), [("SET a = 1;", True), ("/* later */;", False)])
@@ -318,7 +323,8 @@ def test_failure_is_detected_with_on_error_stop_off_and_stderr_noise(
     db: Database, failing: str, expected: str
 ) -> None:
     script = f"\\set ON_ERROR_STOP off\n\\! printf noise >&2\n{failing}\nSELECT 1;\n"
-    assert db.fails(script).startswith(expected)
+    message = db.fails(script)
+    assert message.startswith(expected)
 
 
 def test_failure_is_detected_without_stderr(db: Database) -> None:
@@ -342,7 +348,8 @@ CONNECTS_IN_TRANSACTION = {
 @pytest.mark.parametrize("script", CONNECTS_IN_TRANSACTION.values(), ids=CONNECTS_IN_TRANSACTION)
 def test_connect_inside_transaction_is_rejected(db: Database, script: str) -> None:
     expected = r"\connect on line 3 is not allowed in a transaction or after SET application_name"
-    assert db.fails(script) == expected
+    message = db.fails(script)
+    assert message == expected
     assert db.rows("SELECT to_regclass('t')") == [(None,)]
 
 
@@ -350,9 +357,11 @@ def test_failure_in_included_file_reports_its_line(db: Database, tmp_path: Path)
     included = tmp_path / "more.sql"
     included.write_text("SELECT 1;\nSELECT 1/0;\n")
     place = "line 2 of an included file"
-    assert db.fails(f"\\i {included}\n").startswith(f"the statement that ends on {place} failed")
+    message = db.fails(f"\\i {included}\n")
+    assert message.startswith(f"the statement that ends on {place} failed")
     included.write_text("SELECT 1;\n\\c -\n")
-    assert db.fails(f"{OPEN}\\i {included}\n").startswith(rf"\connect on {place} is not allowed")
+    message = db.fails(f"{OPEN}\\i {included}\n")
+    assert message.startswith(rf"\connect on {place} is not allowed")
 
 
 @pytest.mark.variants("exhaustive")
@@ -375,12 +384,14 @@ def test_failed_shell_command_is_detected_only_by_documented_check(
     check = example.text.partition("\n")[2]
     db.run(f"{command}\nSELECT 1;")
     db.run(f"\\! true\n{check}\nSELECT 1;")
-    assert db.fails(f"{command}\n{check}").endswith("raise_exception (P0001)")
+    message = db.fails(f"{command}\n{check}")
+    assert message.endswith("raise_exception (P0001)")
 
 
 def test_failed_copy_program_fails_script(db: Database) -> None:
     script = f"{CREATE_TABLE}\\copy t from program 'false'\n"
-    assert db.fails(script) == "psql meta-command failed on line 2"
+    message = db.fails(script)
+    assert message == "psql meta-command failed on line 2"
 
 
 def test_work_that_psql_skips_without_an_error_is_not_detected(
@@ -395,7 +406,8 @@ def test_work_that_psql_skips_without_an_error_is_not_detected(
 @pytest.mark.parametrize("options", ["", " (FORMAT csv)", " (ENCODING 'LATIN1')"])
 def test_unterminated_copy_data_inserts_no_rows(db: Database, options: str) -> None:
     script = f"CREATE TABLE t (n text);\nCOPY t FROM STDIN{options};\n1\n2"
-    assert db.fails(script) == UNFINISHED
+    message = db.fails(script)
+    assert message == UNFINISHED
     assert db.rows("SELECT n FROM t") == []
 
 
@@ -421,16 +433,19 @@ def test_script_is_not_run_on_standby(authority: Authority, tmp_path: Path) -> N
 def test_script_is_deferred_while_previous_attempt_runs(db: Database) -> None:
     parameters = db.server.parameters(db.server.superuser, database=db.name)
     with psycopg.connect(make_conninfo(**parameters, application_name=APPLICATION)):
-        assert db.fails(CREATE_TABLE, NotExecuted) == "an earlier attempt is still running"
+        message = db.fails(CREATE_TABLE, NotExecuted)
+        assert message == "an earlier attempt is still running"
         assert db.rows("SELECT to_regclass('t')") == [(None,)]
 
 
 def test_lost_session_reports_unknown_outcome_and_keeps_changes(db: Database) -> None:
     ended = f"{CREATE_TABLE}SELECT pg_terminate_backend(pg_backend_pid());\nSELECT 2;"
     expected = "the database session was lost (57P01)"
-    assert db.fails(ended, OutcomeUnknown) == expected
+    message = db.fails(ended, OutcomeUnknown)
+    assert message == expected
     expected = "the connection was lost before psql reported a result"
-    assert db.fails("UPDATE t SET n = 2;", OutcomeUnknown, lose_end=True) == expected
+    message = db.fails("UPDATE t SET n = 2;", OutcomeUnknown, lose_end=True)
+    assert message == expected
     assert db.rows("SELECT n FROM t") == [(2,)]
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 import psycopg
 import pytest
@@ -34,11 +35,22 @@ from tests.support.postgres.client import (
     provision,
     race,
 )
-from tests.support.postgres.sqlstates import ADMIN_SHUTDOWN, DENIED, LOCK_NOT_AVAILABLE, SUCCEEDED
+from tests.support.postgres.sqlstates import (
+    ADMIN_SHUTDOWN,
+    CONNECTION_FAILURE,
+    DENIED,
+    LOCK_NOT_AVAILABLE,
+    SUCCEEDED,
+)
 
 pytestmark = pytest.mark.matrix(admin="createrole")
 
 READ_ONLY = Access.everywhere("ReadOnly")
+
+
+class Reader(NamedTuple):
+    login: Row
+    session: psycopg.Connection
 
 
 class Team:
@@ -67,7 +79,7 @@ class Team:
         ) as owner:
             yield owner
 
-    def login(self, name: str = "reader") -> Row:
+    def create_login(self, name: str = "reader") -> Row:
         """Create a login without privileges."""
         created = replace(
             planned(self.row.database, f"{self.row.role}_{name}"),
@@ -89,11 +101,11 @@ class Team:
         with self.owner(login) as owner:
             owner.revoke_all()
 
-    def reader(self, access: Level = "ReadOnly") -> tuple[Row, psycopg.Connection]:
+    def create_reader(self, access: Level = "ReadOnly") -> Reader:
         """Create a login with this access level, and open a session as it."""
-        created = self.login()
+        created = self.create_login()
         self.grant(created, access)
-        return created, self.session(credentials_of(created))
+        return Reader(created, self.session(credentials_of(created)))
 
 
 @pytest.fixture
@@ -113,7 +125,7 @@ def test_read_only_reads_existing_and_future_tables_but_cannot_write(
     team: Team,
 ) -> None:
     team.app.execute(CREATE_OBJECTS)
-    _, reader = team.reader()
+    reader = team.create_reader().session
     team.app.execute("CREATE SCHEMA later; CREATE TABLE later.three (id serial, a int)")
     relations = ("one", "app.two", "app.v", '"Od""d one"."T able"', "app.two_id_seq", "later.three")
     assert [try_sql(reader, f"TABLE {each}") for each in relations] == [SUCCEEDED] * 6
@@ -132,7 +144,7 @@ def test_read_only_reads_existing_and_future_tables_but_cannot_write(
 
 def test_read_write_allows_dml_but_not_ddl(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
-    _, writer = team.reader("ReadWrite")
+    writer = team.create_reader("ReadWrite").session
     team.app.execute("CREATE TABLE app.later (id serial, a int)")
     rows = (
         "INSERT INTO app.later (a) VALUES (1)",
@@ -148,7 +160,7 @@ def test_read_write_allows_dml_but_not_ddl(team: Team) -> None:
 
 def test_access_change_applies_to_open_session(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
-    login, session = team.reader("ReadWrite")
+    login, session = team.create_reader("ReadWrite")
     assert try_sql(session, "INSERT INTO one VALUES (1)") == SUCCEEDED
     team.grant(login, "ReadOnly")
     team.app.execute("CREATE TABLE later (a int)")
@@ -161,7 +173,7 @@ def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:
     migration = team.session(credentials_of(team.row))
     migration.execute("BEGIN")
     migration.execute("CREATE TABLE early (a int)")
-    login = team.login()
+    login = team.create_login()
     with team.owner(login) as owner:
         giving = threading.Thread(target=lambda: owner.set_access(READ_ONLY))
         giving.start()
@@ -180,10 +192,11 @@ def test_long_migration_is_reported_and_not_terminated(team: Team) -> None:
     migration = team.session(credentials_of(team.row))
     migration.execute("BEGIN")
     migration.execute("CREATE TABLE early (a int)")
-    login = team.login()
+    login = team.create_login()
     error = not_none(error_of(lambda: team.grant(login, "ReadOnly")))
     assert "a transaction that creates tables is open in database" in str(error)
-    assert try_sql(migration, "COMMIT", "SELECT FROM early") == SUCCEEDED
+    sqlstate = try_sql(migration, "COMMIT", "SELECT FROM early")
+    assert sqlstate == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -192,7 +205,7 @@ def test_grant_and_revoke_do_not_break_concurrent_alter_table(team: Team) -> Non
         "DO $$ BEGIN FOR i IN 1..50 LOOP"
         " EXECUTE format('CREATE TABLE many%s (a int)', i); END LOOP; END $$"
     )
-    login = team.login()
+    login = team.create_login()
     stop = threading.Event()
     altered: list[str] = []
 
@@ -219,19 +232,19 @@ def test_tables_of_other_owners_are_not_granted(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
     database = team.row.database
     team.env.sql("CREATE TABLE public.foreigner (a int)", database=database)
-    _, reader = team.reader()
+    reader = team.create_reader().session
     assert try_sql(reader, "SELECT FROM foreigner") == DENIED
     assert try_sql(reader, "SELECT FROM one") == SUCCEEDED
 
 
 def test_login_deletion_ends_sessions_and_keeps_database(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
-    login, session = team.reader()
+    login, session = team.create_reader()
     team.app.execute(f'GRANT UPDATE (a) ON one TO "{login.role}"')
     oid = not_none(team.logins.roles.role(login.role)).oid
     assert team.logins.roles.dependent_databases(oid) == {team.row.database_oid}
     team.logins.roles.forbid_login(login.role)
-    assert try_sql(session, "SELECT 1") in (ADMIN_SHUTDOWN, "lost")
+    assert try_sql(session, "SELECT 1") in (ADMIN_SHUTDOWN, CONNECTION_FAILURE)
     team.revoke(login)
     assert team.logins.roles.dependent_databases(oid) == frozenset()
     team.logins.roles.drop_role(login.role, oid=oid)
@@ -241,7 +254,7 @@ def test_login_deletion_ends_sessions_and_keeps_database(team: Team) -> None:
 
 def test_objects_owned_by_login_are_never_dropped(team: Team) -> None:
     team.app.execute("CREATE SCHEMA app")
-    login, session = team.reader("ReadWrite")
+    login, session = team.create_reader("ReadWrite")
     team.app.execute(f'GRANT CREATE ON SCHEMA app TO "{login.role}"')
     session.execute("CREATE TABLE app.mine (a int)")
     error = not_none(error_of(lambda: team.revoke(login)))
@@ -253,7 +266,7 @@ def test_objects_owned_by_login_are_never_dropped(team: Team) -> None:
 
 
 def test_tenant_is_dropped_while_login_is_connected(team: Team) -> None:
-    login, session = team.reader()
+    login, session = team.create_reader()
     session.execute("BEGIN")
     row = team.row
     team.admin.tenants.roles.forbid_login(row.role)
@@ -265,7 +278,7 @@ def test_tenant_is_dropped_while_login_is_connected(team: Team) -> None:
 
 
 def test_privilege_change_is_deferred_while_another_holds_lock(team: Team) -> None:
-    login = team.login()
+    login = team.create_login()
     team.app.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [login.role])
     assert "an earlier request is still changing" in str(
         error_of(lambda: team.grant(login, "ReadOnly"))
@@ -274,7 +287,7 @@ def test_privilege_change_is_deferred_while_another_holds_lock(team: Team) -> No
 
 def test_writer_cannot_block_downgrade_by_holding_locks(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
-    login, writer = team.reader("ReadWrite")
+    login, writer = team.create_reader("ReadWrite")
     writer.execute("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [login.role])
     holder = team.session(credentials_of(login))
     holder.execute("BEGIN")
@@ -289,33 +302,36 @@ def test_writer_cannot_block_downgrade_by_holding_locks(team: Team) -> None:
 
 def test_change_blocked_by_owner_applies_partially_and_keeps_sessions(team):
     team.app.execute(CREATE_OBJECTS)
-    login, idle = team.reader("ReadWrite")
+    login, idle = team.create_reader("ReadWrite")
     team.app.execute("BEGIN; ALTER TABLE app.two ADD b int")
-    assert not_none(error_of(lambda: team.grant(login, "ReadOnly"))).code == LOCK_NOT_AVAILABLE
+    error = not_none(error_of(lambda: team.grant(login, "ReadOnly")))
+    assert error.code == LOCK_NOT_AVAILABLE
     assert try_sql(idle, "TABLE one") == SUCCEEDED
     assert try_sql(idle, "DELETE FROM one") == DENIED
-    assert try_sql(team.app, "COMMIT") == SUCCEEDED
+    sqlstate = try_sql(team.app, "COMMIT")
+    assert sqlstate == SUCCEEDED
 
 
 @pytest.mark.variants("exhaustive")
 @pytest.mark.parametrize("blocking", ["LOCK one", "GRANT SELECT ON one TO PUBLIC"])
 def test_only_the_session_that_blocks_a_change_is_terminated(team, blocking):
     team.app.execute(CREATE_OBJECTS)
-    login, reading = team.reader("ReadWrite")
+    login, reading = team.create_reader("ReadWrite")
     reading.execute("BEGIN; TABLE app.two")
     holder = team.session(credentials_of(login))
     holder.execute(f"BEGIN; {blocking}")
     team.grant(login, "ReadOnly")
-    assert try_sql(holder, "SELECT 1") in (ADMIN_SHUTDOWN, "lost")
-    assert try_sql(reading, "COMMIT") == SUCCEEDED
+    assert try_sql(holder, "SELECT 1") in (ADMIN_SHUTDOWN, CONNECTION_FAILURE)
+    sqlstate = try_sql(reading, "COMMIT")
+    assert sqlstate == SUCCEEDED
     assert try_sql(reading, "DELETE FROM one") == DENIED
 
 
 def test_owner_revokes_every_grant_type_without_membership(team):
     team.app.execute(CREATE_OBJECTS)
-    login, session = team.reader()
+    login, session = team.create_reader()
     role = login.role
-    other = team.login("other").role
+    other = team.create_login("other").role
     team.app.execute(f"""
         CREATE TYPE mood AS ENUM (); GRANT USAGE ON TYPE mood TO {role};
         CREATE DOMAIN age AS int; GRANT USAGE ON DOMAIN age TO {role};
@@ -352,8 +368,10 @@ def test_owner_revokes_every_grant_type_without_membership(team):
 )
 def test_unrevocable_dependency_is_reported_with_working_statement(team, cause, statements):
     team.app.execute(CREATE_OBJECTS)
-    login, _ = team.reader()
-    team.env.sql(statements, login.role, team.login("other").role, database=team.row.database)
+    login = team.create_reader().login
+    team.env.sql(
+        statements, login.role, team.create_login("other").role, database=team.row.database
+    )
     error = error_of(lambda: team.revoke(login))
     assert f"such as {cause}" in str(error)
     follow(team.env.server, str(error))
@@ -373,7 +391,7 @@ def test_object_names_and_owner_settings_do_not_affect_statements(team):
         "enable_hashagg = off",
     ):
         team.env.sql(f"ALTER DATABASE {{}} SET {setting}", team.row.database)
-    login, reader = team.reader()
+    login, reader = team.create_reader()
     team.app.execute(f"GRANT UPDATE ({name}) ON {name} TO {login.role}")
     assert try_sql(reader, f"TABLE {name}") == SUCCEEDED
     team.revoke(login)
@@ -382,7 +400,7 @@ def test_object_names_and_owner_settings_do_not_affect_statements(team):
 
 def test_catalog_read_is_bounded(team, monkeypatch):
     team.app.execute(";".join(f"CREATE TABLE t{n} ()" for n in range(30)))
-    login, _ = team.reader()
+    login = team.create_reader().login
     with team.owner(login) as owner:
         read = partial(owner.read, READ_ONLY)
         assert max(len(group.names) for group in read().groups) == catalog.SAMPLE_NAMES
@@ -400,15 +418,16 @@ def test_role_name_belongs_to_first_registered_login(team: Team) -> None:
 
 
 def test_login_row_cannot_have_database_oid(team: Team) -> None:
-    team.login()
+    team.create_login()
     with pytest.raises(psycopg.errors.CheckViolation):
         team.env.sql("UPDATE {}.login SET database_oid = 1", team.env.schema)
 
 
 def test_concurrent_grants_to_three_logins_succeed(team: Team) -> None:
     team.app.execute(CREATE_OBJECTS)
-    logins = [team.login(name) for name in ("a", "b", "c")]
-    assert race(*(lambda each=each: team.grant(each, "ReadOnly") for each in logins)) == [None] * 3
+    logins = [team.create_login(name) for name in ("a", "b", "c")]
+    errors = race(*(lambda each=each: team.grant(each, "ReadOnly") for each in logins))
+    assert errors == [None] * 3
 
 
 def test_registry_without_login_table_serves_tenants_and_migrates(
@@ -424,11 +443,11 @@ def test_registry_without_login_table_serves_tenants_and_migrates(
     admin.registry.migrate()
     assert not_none(admin.registry.info()).outdated is False
     assert team.logins.snapshot(row.uid).row is None
-    team.login()
+    team.create_login()
 
 
 def test_version_5_keeps_its_logins_and_gains_the_record_of_function_grants(env, admin, team):
-    login = team.login()
+    login = team.create_login()
     rows = team.logins.rows
     env.sql("ALTER TABLE {}.login DROP had_function_grants", env.schema)
     env.sql("UPDATE {}.meta SET schema_version = 5", env.schema)

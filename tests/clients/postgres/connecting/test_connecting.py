@@ -312,16 +312,20 @@ def test_errors_are_classified_by_sqlstate_in_any_language(
 def test_advisory_lock_is_exclusive_until_session_closes(env: ServerEnvironment) -> None:
     with env.bind().administer(env.endpoint, env.login) as second:
         with env.bind().administer(env.endpoint, env.login) as first:
-            assert first.try_lock(env.schema) is True
-            assert second.try_lock(env.schema) is False
-            assert second.try_lock(f"{env.schema}-other") is True
+            first_has_lock = first.try_lock(env.schema)
+            assert first_has_lock is True
+            second_has_lock = second.try_lock(env.schema)
+            assert second_has_lock is False
+            second_has_other_lock = second.try_lock(f"{env.schema}-other")
+            assert second_has_other_lock is True
         until(lambda: second.try_lock(env.schema))  # released when the backend has exited
 
 
 @pytest.mark.matrix(since=14)  # older versions of pg_terminate_backend cannot wait
 def test_terminated_session_raises_unavailable(env: ServerEnvironment) -> None:
     with env.bind().administer(env.endpoint, env.login) as admin:
-        assert admin.try_lock(env.schema)
+        has_lock = admin.try_lock(env.schema)
+        assert has_lock
         env.query(
             "SELECT pg_terminate_backend(pid, 5000) FROM pg_locks WHERE locktype = 'advisory'"
             " AND ((classid::int8 << 32) | objid::int8) = hashtextextended(%s, 0)",

@@ -97,9 +97,8 @@ def test_timed_out_transaction_is_rolled_back(
     blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_authid IN SHARE MODE")
     clock.now = 18.8
-    assert (
-        error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row))) == STATEMENT
-    )
+    error = error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row)))
+    assert error == STATEMENT
     blocker.execute("ROLLBACK")
     with env.bind().administer(env.endpoint, env.login) as second:
         assert second.tenants.roles.role(row.role) is None
@@ -124,7 +123,8 @@ def test_blocked_statement_hits_lock_timeout(
         code=LOCK_NOT_AVAILABLE,
     )
     blocker.execute("ROLLBACK")
-    assert error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row))) is None
+    retry_error = error_of(lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row)))
+    assert retry_error is None
 
 
 @pytest.mark.exhaustive
@@ -138,14 +138,15 @@ def test_timed_out_create_database_completes_under_lock(
     watcher = sessions.enter_context(env.bind().administer(env.endpoint, env.login))
     admin.registry.create()
     with_role(admin, row)
-    assert admin.try_lock(row.uid)
+    admin_has_lock = admin.try_lock(row.uid)
+    assert admin_has_lock
     blocker = _blocker(env, sessions)
     blocker.execute("LOCK TABLE pg_database IN SHARE MODE")
     clock.now = 18.8
-    assert (
-        error_of(lambda: admin.databases.create_database(row.database, owner=row.role)) == AT_WORK
-    )
-    assert watcher.try_lock(row.uid) is False
+    error = error_of(lambda: admin.databases.create_database(row.database, owner=row.role))
+    assert error == AT_WORK
+    watcher_has_lock = watcher.try_lock(row.uid)
+    assert watcher_has_lock is False
     assert watcher.databases.database(row.database) is None
     blocker.execute("ROLLBACK")
     while not watcher.try_lock(row.uid):

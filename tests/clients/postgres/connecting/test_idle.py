@@ -62,7 +62,8 @@ def use_session(
     bound: Postgres = servers.bind(Deadline())
     target = endpoint or env.endpoint
     with bound.administer(target, verified(login or env.login)) as admin:
-        assert admin.try_lock("somebody")
+        has_lock = admin.try_lock("somebody")
+        assert has_lock
         return backend(env, (login or env.login).username)
 
 
@@ -78,7 +79,9 @@ def backend(env: ServerEnvironment, role: str) -> int:
 
 
 def test_next_request_reuses_session(servers: PostgresServers, env: ServerEnvironment) -> None:
-    assert use_session(servers, env) == use_session(servers, env)
+    first = use_session(servers, env)
+    second = use_session(servers, env)
+    assert first == second
 
 
 def test_changed_endpoint_gets_new_session(
@@ -86,20 +89,24 @@ def test_changed_endpoint_gets_new_session(
 ) -> None:
     with Relay(env.server.port) as relay:
         moved = replace(env.endpoint, port=relay.port)
-        assert use_session(servers, env) != use_session(servers, env, endpoint=moved)
+        first = use_session(servers, env)
+        second = use_session(servers, env, endpoint=moved)
+        assert first != second
 
 
 def test_two_instances_of_one_server_keep_their_sessions(servers, env):
     first = use_session(servers, env)
     with servers.bind(Deadline()).administer(env.endpoint, verified(env.login, "other")) as admin:
         admin.server()
-    assert use_session(servers, env) == first
+    second = use_session(servers, env)
+    assert second == first
 
 
 def test_idle_session_holds_no_lock(servers: PostgresServers, env: ServerEnvironment) -> None:
     use_session(servers, env)
     with env.bind().administer(env.endpoint, env.login) as another:
-        assert another.try_lock("somebody")
+        has_lock = another.try_lock("somebody")
+        assert has_lock
 
 
 def reuse(
@@ -141,7 +148,8 @@ def test_session_state_is_reset_between_requests(
     ):
         connection.rows(statement)
     assert all(left != before for left, before in zip(state(connection), untouched, strict=True))
-    assert reuse(servers, env, connection) is connection
+    reused = reuse(servers, env, connection)
+    assert reused is connection
     assert state(connection) == untouched
 
 
@@ -149,7 +157,8 @@ def test_session_in_transaction_is_not_reused(
     servers: PostgresServers, env: ServerEnvironment, connection: PostgresConnection
 ) -> None:
     connection.rows("BEGIN")
-    assert reuse(servers, env, connection) is None
+    reused = reuse(servers, env, connection)
+    assert reused is None
 
 
 def test_snapshot_query_is_planned_once_per_session(
@@ -161,7 +170,8 @@ def test_snapshot_query_is_planned_once_per_session(
     for _ in range(2):
         admin.tenants.snapshot(row.uid, intent=row)
         connection.rows("ALTER ROLE CURRENT_USER RESET ALL")
-        assert reuse(servers, env, connection) is connection
+        reused = reuse(servers, env, connection)
+        assert reused is connection
     plans = "SELECT generic_plans, custom_plans FROM pg_prepared_statements"
     assert connection.rows(plans) == [(2, 0)]
 
@@ -217,7 +227,8 @@ def test_terminated_session_is_replaced(servers: PostgresServers, env: ServerEnv
     login = make_role(env, "plain")
     first = use_session(servers, env, login)
     env.query("SELECT pg_terminate_backend(%s, 5000)", first)
-    assert use_session(servers, env, login) != first
+    second = use_session(servers, env, login)
+    assert second != first
 
 
 def test_instance_check_always_opens_new_session(
@@ -277,7 +288,8 @@ def test_hung_server_holds_only_two_requests(env, servers):
         clock.now += 1
         with pytest.raises(OutOfTime, match="slow to accept connections"):
             use_session(servers, env, endpoint=hung)
-        assert use_session(servers, env)
+        pid = use_session(servers, env)
+        assert pid
         assert relay.accepted == 2
 
 

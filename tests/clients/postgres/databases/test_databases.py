@@ -356,7 +356,8 @@ def test_concurrent_extension_creation_succeeds(
     make = partial(
         env.bind().create_extension, database_endpoint(env, row), credentials_of(row), "citext"
     )
-    assert race(make, make) == [None, None]
+    errors = race(make, make)
+    assert errors == [None, None]
 
 
 @pytest.mark.matrix(since=15)  # older versions have another SQLSTATE
@@ -421,7 +422,7 @@ def test_extension_that_needs_server_configuration_is_reported(
         env.sql(statement, database=row.database)
     make = env.bind().create_extension
     ended_by = error_of(lambda: make(database_endpoint(env, row), credentials_of(row), "citext"))
-    assert type(ended_by) == Misconfigured
+    assert type(ended_by) is Misconfigured
     assert str(ended_by).endswith(expected)
 
 

@@ -117,7 +117,8 @@ def test_concurrent_and_repeated_migrations_are_idempotent(
     more = [
         sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(3)
     ]
-    assert race(*(each.registry.migrate for each in (admin, *more))) == [None] * 4
+    errors = race(*(each.registry.migrate for each in (admin, *more)))
+    assert errors == [None] * 4
     migrated = contents(env)
     admin.registry.migrate()
     assert contents(env) == migrated
@@ -179,10 +180,8 @@ def test_non_owner_gets_working_migration_statements(
     with env.bind().administer(env.endpoint, heir) as admin:
         seen = not_none(admin.registry.info())
         env.server.sql(seen.migration.encode())
-        assert (seen, admin.registry.info()) == (
-            replace(OUTDATED, migration=seen.migration),
-            CURRENT,
-        )
+        assert seen == replace(OUTDATED, migration=seen.migration)
+        assert admin.registry.info() == CURRENT
 
 
 # tests/e2e/postgres/test_rollback.py runs the later releases themselves.

@@ -58,7 +58,8 @@ def test_concurrent_registry_creation_succeeds(env: ServerEnvironment, sessions:
     admins = [
         sessions.enter_context(env.bind().administer(env.endpoint, env.login)) for _ in range(4)
     ]
-    assert race(*(admin.registry.create for admin in admins)) == [None] * 4
+    errors = race(*(admin.registry.create for admin in admins))
+    assert errors == [None] * 4
     assert admins[0].registry.info() == FRESH
     assert env.sql("SELECT count(*) FROM {}.meta", env.schema) == [1]
 
