@@ -80,7 +80,8 @@ def fail(error: EffectError) -> Callable[[], None]:
 
 def test_converged_state_is_read_once_without_lock() -> None:
     system = FakeSystem(created=list(STEPS))
-    assert system.run() == ReconcileResult(STEPS, Decision("Database", "", Met()))
+    outcome = system.run()
+    assert outcome == ReconcileResult(STEPS, Decision("Database", "", Met()))
     assert system.observations == [False]
 
 
@@ -101,7 +102,8 @@ def test_nothing_is_written_while_lock_is_busy() -> None:
 
 def test_failed_write_ends_loop_with_its_reason() -> None:
     system = FakeSystem(faults={"role": fail(Unavailable("PostgreSQL", "timed out"))})
-    assert system.run().decision == Decision(
+    outcome = system.run()
+    assert outcome.decision == Decision(
         "Row",
         "role",
         Wait("DependencyUnavailable", "making role: PostgreSQL: timed out"),
@@ -113,14 +115,16 @@ def test_rejected_write_keeps_gate_reason() -> None:
     system = FakeSystem(
         faults={"role": fail(Blocked("PostgreSQL", "it is in use", code=OBJECT_IN_USE))}
     )
-    assert system.run().decision.verdict == Wait(
+    outcome = system.run()
+    assert outcome.decision.verdict == Wait(
         "ProvisioningFailed", "making role: PostgreSQL: it is in use (55006)"
     )
 
 
 def test_ineffective_write_is_not_repeated() -> None:
     system = FakeSystem(lasting=False)
-    assert system.run().decision.verdict == Stuck("ProvisioningFailed", "making row")
+    outcome = system.run()
+    assert outcome.decision.verdict == Stuck("ProvisioningFailed", "making row")
     assert system.effects == [("row", "ok")]
 
 
@@ -132,7 +136,8 @@ def test_lost_race_is_reevaluated_after_new_read() -> None:
         raise Taken("PostgreSQL", "the role exists")
 
     system.faults["role"] = somebody_else_did
-    assert system.run().decision == Decision("Database", "", Met())
+    outcome = system.run()
+    assert outcome.decision == Decision("Database", "", Met())
     assert system.created == list(STEPS)
 
 
@@ -140,12 +145,14 @@ def test_lost_race_without_progress_ends_as_stuck() -> None:
     system = FakeSystem()
     system.lasting = False
     system.faults["row"] = fail(Taken("PostgreSQL", "the row exists"))
-    assert system.run().decision.verdict == Stuck("ProvisioningFailed", "making row")
+    outcome = system.run()
+    assert outcome.decision.verdict == Stuck("ProvisioningFailed", "making row")
 
 
 def test_exceeded_deadline_leaves_action_pending() -> None:
     system = FakeSystem(faults={"role": fail(OutOfTime("PostgreSQL", "not asked"))})
-    assert system.run().decision.verdict == Act("role", "ProvisioningFailed", "making role")
+    outcome = system.run()
+    assert outcome.decision.verdict == Act("role", "ProvisioningFailed", "making role")
 
 
 def test_misconfiguration_ends_as_stuck() -> None:
@@ -194,5 +201,6 @@ def test_failed_read_yields_inconclusive_wait(error: EffectError, expected: Wait
 
 def test_without_a_lock_the_first_observation_is_acted_on() -> None:
     system = FakeSystem(created=list(STEPS[:-1]), has_lock=False)
-    assert system.run().facts == STEPS
+    outcome = system.run()
+    assert outcome.facts == STEPS
     assert system.observations == [False, False]
