@@ -56,8 +56,10 @@ def test_removed_token_is_revoked_and_logged_once(
     else:
         rotate(path, "\n")
     with capture_logs() as logs:
-        assert tokens() == [b"kept"]
-        assert tokens() == [b"kept"]
+        first = tokens()
+        second = tokens()
+    assert first == [b"kept"]
+    assert second == [b"kept"]
     assert logs == [{"event": "token_file_unusable", "log_level": "warning", "path": str(path)}]
     rotate(path, "two")
     assert tokens() == [b"kept", b"two"]
@@ -88,7 +90,10 @@ def test_unusable_ca_file_keeps_last_bundle_and_is_logged_once(
     if text is not None:
         path.write_text(text)
     with capture_logs() as logs:
-        assert [authorities(), authorities()] == [certificate("good")] * 2
+        first = authorities()
+        second = authorities()
+    assert first == certificate("good")
+    assert second == certificate("good")
     assert [(log["event"], log["path"]) for log in logs] == [("ca_file_unusable", str(path))]
     rotate(path, certificate("better"))
     assert authorities() == certificate("better")

@@ -94,7 +94,6 @@ def test_flask_test_client_runs_hook_and_warns_of_ignored_setting(
     env = settings | {"LISTEN_ADDRESS": "127.0.0.1:8080"}
     output = subprocess.check_output([sys.executable, "-c", block.text], cwd=tmp_path, env=env)
     warning, *_, status = output.decode().splitlines()
-    assert (
-        json.loads(warning)["problem"] == "LISTEN_ADDRESS is ignored: use the WSGI server's options"
-    )
+    problem = json.loads(warning)["problem"]
+    assert problem == "LISTEN_ADDRESS is ignored: use the WSGI server's options"
     assert status == "200 OK"
