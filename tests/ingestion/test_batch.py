@@ -70,7 +70,8 @@ def test_finished_batch_sends_no_requests_and_writes_nothing(env: IngestionEnvir
     env.succeed()
     written = env.writes
     env.wait(3600)
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert env.writes == written
 
 
@@ -146,7 +147,8 @@ def test_retry_is_deferred_while_suspended(
     env.sync()
     env.edit(suspend=True)
     env.wait(100)
-    assert env.requests_of(env.settle) == []
+    sent = env.requests_of(env.settle)
+    assert sent == []
     assert "will be retried" not in env.message()
     env.edit(suspend=False)
     env.settle()
@@ -327,7 +329,8 @@ def test_rejection_reports_druid_message_and_is_not_retried(env: IngestionEnviro
     assert env.status()["type"] == "DruidIngestionControllerCreateFail"
     assert env.status()["taskId"] == ""
     env.wait(3600)
-    assert [one for one in env.requests_of(env.settle) if one.startswith("POST")] == []
+    sent = env.requests_of(env.settle)
+    assert [one for one in sent if one.startswith("POST")] == []
 
 
 def test_rejected_task_is_resubmitted_after_credential_change(env: IngestionEnvironment) -> None:
@@ -406,12 +409,14 @@ def test_unresponsive_router_gets_one_request_per_sync(env: IngestionEnvironment
     env.make(BATCH)
     env.sync()
     env.druid.faults.append(Fault(times=99))
-    assert len(env.requests_of(env.sync)) == 1
+    sent = env.requests_of(env.sync)
+    assert len(sent) == 1
 
 
 def test_nothing_is_submitted_while_suspended(env: IngestionEnvironment) -> None:
     env.start(BATCH, suspend=True)
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert env.conditions() == {
         "Accepted": ("True", "Accepted"),
         "Submitted": ("Unknown", "Suspended"),
@@ -469,7 +474,8 @@ def test_finished_batch_syncs_from_status_alone(env: IngestionEnvironment, ended
     # The sync must neither parse the ingestion spec nor read from Kubernetes.
     env.parents["load"]["spec"]["ingestion"]["spec"] = "{"
     env.kubernetes.requests.clear()
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert env.kubernetes.requests == []
     assert env.status() == before
 

@@ -35,7 +35,9 @@ DRIFT = Drift("compaction", "compaction.taskPriority")
     },
 )
 def test_mismatch_leaves_the_record_unchanged(reading, finding):
-    assert compare(reading.policy.applied, [reading]) == (reading.policy.applied, (finding,))
+    applied, findings = compare(reading.policy.applied, [reading])
+    assert applied == reading.policy.applied
+    assert findings == (finding,)
 
 
 @rows(
@@ -43,9 +45,13 @@ def test_mismatch_leaves_the_record_unchanged(reading, finding):
     {"a peer needs it": Reading(REMOVED, OURS, "b"), "it was changed": Reading(REMOVED, THEIRS)},
 )
 def test_value_that_must_stay_in_druid_is_forgotten(reading):
-    assert compare(APPLIED, [reading]) == (Applied().record("compaction", None), ())
+    applied, findings = compare(APPLIED, [reading])
+    assert applied == Applied().record("compaction", None)
+    assert findings == ()
 
 
 def test_compactor_is_recorded_even_if_its_status_cannot_be_read():
     reading = Reading(KEPT, OURS, compactor="Supervisor", supervisor=DOWN)
-    assert compare(APPLIED, [reading]) == (replace(APPLIED, compactor="Supervisor"), (DOWN,))
+    applied, findings = compare(APPLIED, [reading])
+    assert applied == replace(APPLIED, compactor="Supervisor")
+    assert findings == (DOWN,)

@@ -41,7 +41,8 @@ def test_deletion_shuts_down_task_and_waits_for_it(
     shut_down = [one for one in env.druid.seen if one.endswith("/shutdown")]
     assert len(shut_down) == 1
     env.druid.tasks.end(env.task())
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
 
 
 def test_supervisor_tasks_are_shut_down_after_publish_grace_period(
@@ -57,7 +58,8 @@ def test_supervisor_tasks_are_shut_down_after_publish_grace_period(
     assert env.condition() == ("Unknown", "Stopping")
     assert env.running == ["ours", "theirs"]
     env.wait(301)
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert env.running == ["theirs"]
 
 
@@ -65,7 +67,8 @@ def test_deletion_of_finished_batch_sends_no_requests(env: IngestionEnvironment)
     env.start()
     env.succeed()
     env.delete()
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert "load" not in env.parents
 
 
@@ -79,7 +82,8 @@ def test_deletion_rechecks_task_after_404_and_stops_it(
     )
     env.druid.faults.append(hidden)
     env.delete()
-    assert not env.sync().finalized
+    response = env.sync()
+    assert not response.finalized
     env.wait(5)
     env.sync()
     assert env.running == []
@@ -95,13 +99,15 @@ def test_deletion_completes_when_stopping_task_disappears(env: IngestionEnvironm
     env.druid.tasks.forget(env.task())
     env.sync()
     env.wait(121)
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
 
 
 def test_deletion_before_submission_sends_no_requests(env: IngestionEnvironment) -> None:
     env.start(BATCH, suspend=True)
     env.delete()
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert "load" not in env.parents
 
 
@@ -113,7 +119,8 @@ def test_deletion_waits_for_in_flight_submission(env: IngestionEnvironment) -> N
     assert {one.partition(" ")[0] for one in sent} == {"GET"}
     assert env.condition() == ("Unknown", "Stopping")
     env.wait(121)
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert env.runs == []
 
 
@@ -172,7 +179,8 @@ def test_deletion_with_invalid_spec_terminates_supervisor(env: IngestionEnvironm
     assert env.condition() == ("False", "InvalidSpec")
     assert env.status()["taskId"] == CLICKS
     env.delete()
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert dict(env.druid.supervisors) == {}
 
 
@@ -180,7 +188,8 @@ def test_orphan_policy_keeps_supervisor(env: IngestionEnvironment) -> None:
     env.start(KAFKA, "kafka")
     env.edit(deletionPolicy="Orphan")
     env.delete()
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert list(env.druid.supervisors) == [CLICKS]
 
 
@@ -205,7 +214,8 @@ def test_druid_error_blocks_deletion_until_let_go_annotation(
     assert env.condition() == ("False", reason)
     assert 'druid.apache.org/let-go: "true"' in env.message()
     env.annotate("let-go", "true")
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert env.effects[-1] == (LetGo((env.task(),)), "ok")
 
 
@@ -257,7 +267,8 @@ def test_deletion_waits_ten_minutes_for_missing_router_or_secret(
     assert env.condition() == ("False", gone)
     assert 'druid.apache.org/let-go: "true"' in env.message()
     env.wait(601)
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert env.effects[-1] == (LetGo((env.task(),)), "ok")
 
 
@@ -269,7 +280,8 @@ def test_missing_secret_in_terminating_namespace_does_not_block_deletion(
     meta = {"name": NAMESPACE, "deletionTimestamp": "2026-03-01T12:00:00Z"}
     env.kubernetes.cluster.load({"apiVersion": "v1", "kind": "Namespace", "metadata": meta})
     env.delete()
-    assert env.sync().finalized
+    response = env.sync()
+    assert response.finalized
     assert env.effects[-1] == (LetGo((env.task(),)), "ok")
 
 
@@ -309,5 +321,6 @@ def test_deleting_druid_operator_object_keeps_supervisor(
     parent["status"] = {"taskId": CLICKS, "currentIngestionSpec.json": KAFKA}
     parent["metadata"]["finalizers"].append(OTHER_FINALIZER)
     env.delete()
-    assert env.requests_of(env.sync) == []
+    sent = env.requests_of(env.sync)
+    assert sent == []
     assert list(env.druid.supervisors) == [CLICKS]

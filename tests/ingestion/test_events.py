@@ -11,7 +11,8 @@ def test_task_is_recorded_when_submitted_and_stopped(env):
     (second,) = env.running
     env.succeed()
     env.sync()
-    assert env.events.take() == [
+    events = env.events.take()
+    assert events == [
         ("load", "TaskSubmitted", f"Submitted {first} to Druid"),
         ("load", "TaskStopped", f"Asked Druid to stop {first}"),
         ("load", "TaskSubmitted", f"Submitted {second} to Druid"),
@@ -29,7 +30,8 @@ def test_supervisor_is_recorded_when_submitted_failing_and_stopped(env):
     env.delete()
     env.settle()
     assert status == "False"
-    assert env.events.take() == [
+    events = env.events.take()
+    assert events == [
         ("load", "SupervisorSubmitted", f"Submitted {id_} to Druid"),
         ("load", "NotReady", f"Ready became False with the reason {reason}"),
         ("load", "SupervisorStopped", f"Asked Druid to stop {id_}"),
@@ -39,4 +41,5 @@ def test_supervisor_is_recorded_when_submitted_failing_and_stopped(env):
 def test_rejected_submission_is_not_recorded(env):
     env.start(edited(BATCH, "type", value="no_such_type"))
     assert env.condition() == ("False", "SubmissionRejected")
-    assert env.events.take() == []
+    events = env.events.take()
+    assert events == []

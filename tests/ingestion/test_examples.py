@@ -20,7 +20,7 @@ def env(request: pytest.FixtureRequest) -> Iterator[IngestionEnvironment]:
         yield found
 
 
-def applied(env: IngestionEnvironment, ingestion: Manifest) -> None:
+def apply_example(env: IngestionEnvironment, ingestion: Manifest) -> None:
     """Create the object, assert that the CRD accepts all of its fields, and reconcile it."""
     created = env.make()
     created["spec"] = example(ingestion)
@@ -31,7 +31,7 @@ def applied(env: IngestionEnvironment, ingestion: Manifest) -> None:
 
 @pytest.mark.parametrize("name", BATCHES)
 def test_druid_operator_batch_example_succeeds(env: IngestionEnvironment, name: str) -> None:
-    applied(env, BATCHES[name])
+    apply_example(env, BATCHES[name])
     env.succeed()
     assert env.condition() == ("True", "TaskSucceeded")
 
@@ -40,7 +40,7 @@ def test_druid_operator_batch_example_succeeds(env: IngestionEnvironment, name: 
 def test_druid_operator_stream_example_runs_with_compaction_and_rules(
     env: IngestionEnvironment, name: str
 ) -> None:
-    applied(env, STREAMS[name])
+    apply_example(env, STREAMS[name])
     assert env.condition() == ("True", "SupervisorRunning")
     assert list(env.druid.supervisors) == ["lift-loads"]
     assert env.druid.coordinator.rules["lift-loads"] == STREAMS[name]["rules"]

@@ -135,7 +135,7 @@ SCENARIOS: dict[Scenario, tuple[str, ...]] = {
 CASES = [(scenario, at) for scenario, writes in SCENARIOS.items() for at in range(len(writes))]
 
 
-def once(env: IngestionEnvironment, injector: FaultInjector) -> None:
+def sync_once(env: IngestionEnvironment, injector: FaultInjector) -> None:
     """Sync with a fault; a killed request has no response."""
     try:
         env.sync(wrap=injector.services)
@@ -148,7 +148,7 @@ def run_scenario(env: IngestionEnvironment, scenario: Scenario, injector: FaultI
     scenario(env)
     for _ in range(6):
         if "load" in env.parents:
-            once(env, injector)
+            sync_once(env, injector)
             env.wait(10)
     for _ in range(4):
         if "load" in env.parents:
@@ -168,14 +168,14 @@ def final_state(env: IngestionEnvironment) -> object:
         "rules": {name: rules for name, rules in druid.coordinator.rules.items() if rules},
     }
     if "load" not in env.parents:
-        return kept, None
+        return kept
     status = env.status()
     history = [(entry["id"], entry["state"]) for entry in status["history"]]
-    return kept, (env.conditions(), status["taskId"], history)
+    return kept | {"conditions": env.conditions(), "taskId": status["taskId"], "history": history}
 
 
 @functools.cache
-def without_faults(scenario: Scenario) -> object:
+def run_without_faults(scenario: Scenario) -> object:
     """Return the final state of a scenario without faults."""
     with IngestionEnvironment() as env:
         run_scenario(env, scenario, FaultInjector())
@@ -204,7 +204,9 @@ def test_fault_at_any_write_converges_to_same_state(
         injector = FaultInjector(fault, at, error=DruidUnavailable)
         run_scenario(env, scenario, injector)
         assert len(injector.writes) > at
-        assert final_state(env) == without_faults(scenario)
+        actual = final_state(env)
+        expected = run_without_faults(scenario)
+        assert actual == expected
         tasks = [one.id for one in env.druid.submissions if one.endpoint != "supervisor"]
         assert len(set(tasks)) == len(tasks)
 
@@ -232,7 +234,7 @@ def test_no_sequence_causes_concurrent_or_duplicate_tasks(
             perform(env, step)
             for _ in range(3):
                 if "load" in env.parents:
-                    once(env, injector)
+                    sync_once(env, injector)
                     env.wait(70)
                     assert len(env.running) <= 1
         assert len(set(env.runs)) == len(env.runs)
@@ -302,7 +304,7 @@ def test_every_sequence_converges_to_desired_supervisor(
             else:
                 env.edit(suspend=step == "suspend")
             for _ in range(looks):
-                once(env, injector)
+                sync_once(env, injector)
                 env.wait(5)
         for _ in range(15):
             env.sync()

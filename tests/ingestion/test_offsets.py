@@ -52,10 +52,8 @@ def purge_tasks(env):
         env.druid.tasks.forget(id_)
 
 
-def seen(env):
-    """Sync, and return the Ready condition and whether there is a warning."""
-    env.settle()
-    return env.condition(), env.message("Accepted") != NO_WARNING
+def has_warning(env):
+    return env.message("Accepted") != NO_WARNING
 
 
 @pytest.fixture
@@ -64,7 +62,9 @@ def conflict(env):
     finish_task(env)
     change_stream(env, topic="new")
     finish_task(env, error=publish_error(OLD))
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)
     return env
 
 
@@ -74,9 +74,13 @@ def widened(env):
     run(env)
     finish_task(env)
     change_stream(env, partitions=BOTH, topic=None, topicPattern="shop.*")
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     finish_task(env)
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     return env
 
 
@@ -93,31 +97,41 @@ def test_changed_stream_warns_then_fails_until_offsets_are_reset(env, text, chan
     run(env, text, json.loads(text)["type"])
     old = finish_task(env).payload["ioConfig"]["startSequenceNumbers"]["stream"]
     change_stream(env, text, partitions, **change)
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     assert repr(old) in env.message("Accepted")
 
     finish_task(env, error=publish_error(old))
     finish_task(env, error="No task in the corresponding pending completion taskGroup[0] succeeded")
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)
     assert f"POST /druid/indexer/v1/supervisor/{env.status()['taskId']}/reset" in env.message()
     assert [one for one in env.druid.seen if "reset" in one] == []
 
     finish_task(env, error=RESET)
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
 
 
 def test_stream_without_stored_offsets_is_changed_silently(env):
     run(env)
     finish_task(env, rows=0)
     change_stream(env, topic="new")
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
 
 
 def test_task_that_keeps_no_rows_stores_the_first_offsets(env):
     run(env)
     finish_task(env, rows=0, unparseable=3)
     change_stream(env, topic="new")
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
 
 
 def test_pattern_is_reported_only_once_it_adds_a_topic(env):
@@ -125,19 +139,27 @@ def test_pattern_is_reported_only_once_it_adds_a_topic(env):
     finish_task(env)
     change_stream(env, partitions=BOTH[:1], topic=None, topicPattern="shop.*")
     finish_task(env)
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
     env.druid.supervisors[CLICKS].partitions = BOTH
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     assert "'shop.new'" in env.message("Accepted")
 
 
 def test_added_topic_is_reported_after_tasks_and_previous_topic_are_gone(widened):
     finish_task(widened, partitions=BOTH[1:])
-    assert seen(widened) == (RUNNING, True)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert has_warning(widened)
     purge_tasks(widened)
     widened.druid.supervisors[CLICKS].partitions = BOTH[1:]
     finish_task(widened)
-    assert seen(widened) == (RUNNING, True)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert has_warning(widened)
     assert "'shop.new'" in widened.message("Accepted")
 
 
@@ -146,16 +168,22 @@ def test_task_is_not_judged_until_supervisor_has_found_its_topics(env):
     finish_task(env)
     change_stream(env, partitions=(), topic=None, topicPattern="shop.*")
     finish_task(env, partitions=BOTH[1:])
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     env.druid.supervisors[CLICKS].partitions = BOTH
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
 
 
 def test_status_of_0_6_finds_added_topic_in_old_tasks(widened):
     for _ in range(30):
         finish_task(widened, seconds=3 * 3600)
     del widened.status()["storedOffsets"]
-    assert seen(widened) == (RUNNING, True)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert has_warning(widened)
 
 
 @pytest.mark.parametrize(
@@ -167,56 +195,82 @@ def test_suspension_shows_whether_added_topic_still_lacks_offsets(widened, commi
     supervisor = widened.druid.supervisors[CLICKS]
     supervisor.committed = BOTH[:1]
     widened.edit(suspend=True)
-    assert seen(widened) == (("True", "Suspended"), True)
+    widened.settle()
+    assert widened.condition() == ("True", "Suspended")
+    assert has_warning(widened)
     supervisor.committed = committed
     widened.edit(suspend=False)
     widened.settle()
     finish_task(widened)
-    assert seen(widened) == (RUNNING, warns)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert has_warning(widened) == warns
 
 
 def test_reset_or_return_ends_warning_about_added_topic(widened):
     change_stream(widened)
-    assert seen(widened) == (RUNNING, False)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert not has_warning(widened)
     change_stream(widened, partitions=BOTH, topic=None, topicPattern="shop.*")
-    assert seen(widened) == (RUNNING, True)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert has_warning(widened)
     finish_task(widened, error=RESET)
     finish_task(widened)
-    assert seen(widened) == (RUNNING, False)
+    widened.settle()
+    assert widened.condition() == RUNNING
+    assert not has_warning(widened)
 
 
 def test_pattern_with_both_topics_turns_conflict_into_warning(conflict):
     change_stream(conflict, partitions=[f"{OLD}:0", "new:0"], topic=None, topicPattern=".*")
-    assert seen(conflict) == (RUNNING, True)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert has_warning(conflict)
     finish_task(conflict)
-    assert seen(conflict) == (RUNNING, True)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert has_warning(conflict)
 
 
 def test_conflict_outlasts_scaling_edits_and_its_tasks(conflict):
     history = conflict.druid.supervisors.history[CLICKS]
     history.insert(0, history[0] | {"version": conflict.druid.behaviour.time()})  # the autoscaler
-    assert seen(conflict) == (CONFLICT, False)
+    conflict.settle()
+    assert conflict.condition() == CONFLICT
+    assert not has_warning(conflict)
     purge_tasks(conflict)
     change_stream(conflict, topic="newer")
-    assert seen(conflict) == (CONFLICT, False)
+    conflict.settle()
+    assert conflict.condition() == CONFLICT
+    assert not has_warning(conflict)
 
 
 def test_task_that_runs_for_days_is_seen(env):
     run(env)
     finish_task(env, seconds=3 * DAY)
     change_stream(env, topic="new")
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
     finish_task(env, error=publish_error(OLD), seconds=3 * DAY)
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)
 
 
 def test_task_that_finishes_after_a_newer_one_is_seen(env):
     run(env)
     slow = start_task(env)
     finish_task(env, rows=0)
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
     env.druid.tasks.fail(slow.id, publish_error("older"))
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)
 
 
 def test_steady_supervisor_reads_no_task(env):
@@ -224,13 +278,16 @@ def test_steady_supervisor_reads_no_task(env):
     finish_task(env)
     env.settle()
     finish_task(env)
-    assert [one for one in env.requests_of(env.sync) if "/task/" in one] == []
+    sent = env.requests_of(env.sync)
+    assert [one for one in sent if "/task/" in one] == []
 
 
 def test_offsets_of_another_supervisor_id_are_forgotten(conflict):
     text = edited(KAFKA, "spec", "dataSchema", "dataSource", value="other")
     change_stream(conflict, text, topic="new")
-    assert seen(conflict) == (RUNNING, False)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert not has_warning(conflict)
 
 
 def test_older_crd_that_prunes_the_offsets_causes_no_further_write(conflict):
@@ -238,28 +295,37 @@ def test_older_crd_that_prunes_the_offsets_causes_no_further_write(conflict):
     before = deepcopy(conflict.status())
     conflict.wait(60)
     conflict.sync()
-    assert conflict.status().pop("storedOffsets")["stream"] == OLD
+    offsets = conflict.status().pop("storedOffsets")
+    assert offsets["stream"] == OLD
     assert conflict.status() == before
 
 
 def test_return_to_previous_stream_ends_conflict(conflict):
     change_stream(conflict)
-    assert seen(conflict) == (RUNNING, False)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert not has_warning(conflict)
 
 
 def test_only_task_that_publishes_rows_ends_conflict(conflict):
     finish_task(conflict, rows=0)
     finish_task(conflict, rows=0, unparseable=3)
-    assert seen(conflict) == (CONFLICT, False)
+    conflict.settle()
+    assert conflict.condition() == CONFLICT
+    assert not has_warning(conflict)
     finish_task(conflict)
-    assert seen(conflict) == (RUNNING, False)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert not has_warning(conflict)
 
 
 def test_conflict_is_only_a_warning_after_suspension_in_which_reset_is_invisible(conflict):
     for suspend in (True, False):
         conflict.edit(suspend=suspend)
         conflict.settle()
-    assert seen(conflict) == (RUNNING, True)
+    conflict.settle()
+    assert conflict.condition() == RUNNING
+    assert has_warning(conflict)
 
 
 def test_conflict_survives_failed_read_and_lost_status(conflict):
@@ -267,26 +333,34 @@ def test_conflict_survives_failed_read_and_lost_status(conflict):
     conflict.sync()
     assert conflict.condition() == CONFLICT
     conflict.lose_status()
-    assert seen(conflict) == (CONFLICT, False)
+    conflict.settle()
+    assert conflict.condition() == CONFLICT
+    assert not has_warning(conflict)
 
 
 def test_failed_task_list_only_warns_about_healthy_supervisor(env):
     run(env)
     env.druid.faults.append(Fault("GET", "/v1/tasks", times=99, status=500))
-    assert seen(env) == (RUNNING, True)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert has_warning(env)
 
 
 def test_error_that_druid_27_truncates_is_read_from_report(env):
     run(env)
     task = finish_task(env, error=publish_error("older"))
     task.error = f"{task.error[:100]}..."
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)
 
 
 def test_failure_on_offsets_of_same_stream_is_left_to_druid(env):
     run(env)
     finish_task(env, error=publish_error(OLD))
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
 
 
 def test_object_recreated_with_other_topic_on_druid_34_reports_its_own_tasks(env):
@@ -296,6 +370,10 @@ def test_object_recreated_with_other_topic_on_druid_34_reports_its_own_tasks(env
     env.settle()
     run(env, edited(KAFKA, "spec", "ioConfig", "topic", value="new"))
     finish_task(env, error=publish_error(OLD), supervisor_id=f"{CLICKS}.other")
-    assert seen(env) == (RUNNING, False)
+    env.settle()
+    assert env.condition() == RUNNING
+    assert not has_warning(env)
     finish_task(env, error=publish_error(OLD))
-    assert seen(env) == (CONFLICT, False)
+    env.settle()
+    assert env.condition() == CONFLICT
+    assert not has_warning(env)

@@ -23,7 +23,7 @@ from tests.support.druid.supervisors import (
 UNUSABLE = edited(KAFKA, "spec", "ioConfig", "consumerProperties", value=None)
 
 
-def minutes(env: IngestionEnvironment, count: int, *names: str) -> None:
+def sync_for_minutes(env: IngestionEnvironment, count: int, *names: str) -> None:
     """Sync every minute."""
     for _ in range(count):
         for name in names or ("load",):
@@ -55,12 +55,12 @@ def adopted_by_another(env: IngestionEnvironment, drift: str = "Report") -> None
 def test_previous_owner_does_not_restore_adopted_supervisor(env: IngestionEnvironment) -> None:
     adopted_by_another(env, drift="Restore")
     known = len(env.runs)
-    minutes(env, 25, "one", "two")
+    sync_for_minutes(env, 25, "one", "two")
     assert len(env.runs) == known
     assert env.condition("Ready", "one") == ("False", "IdConflict")
     assert env.condition("Ready", "two") == ("True", "SupervisorRunning")
     written = env.writes
-    minutes(env, 12, "one", "two")
+    sync_for_minutes(env, 12, "one", "two")
     assert env.writes == written
 
 
@@ -77,14 +77,14 @@ def test_adopt_id_applies_once_after_uid_change(
 ) -> None:
     run(env)
     env.parents["load"]["metadata"]["uid"] = "restored-from-a-backup"
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert env.condition() == ("False", "IdConflict")
     env.annotate("adopt-id", CLICKS)
-    minutes(env, 3)
+    sync_for_minutes(env, 3)
     assert env.condition() == ("True", "SupervisorRunning")
     assert env.runs == [CLICKS, CLICKS]
     env.parents["load"]["metadata"]["uid"] = "yet-another"
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert env.condition() == ("False", "IdConflict")
     assert env.runs == [CLICKS, CLICKS]
 
@@ -113,14 +113,14 @@ def test_failed_drift_restore_reports_druid_error(env: IngestionEnvironment) -> 
     run(env, drift="Restore")
     edit_in_console(env)
     env.druid.faults.append(Fault("POST", "/supervisor", 999, status=400, body='{"error":"no"}'))
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert env.condition() == ("False", "Drifted")
     assert "restoring it failed: no" in env.message()
     written = env.writes
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert env.writes == written
     env.druid.faults.clear()
-    minutes(env, 3)
+    sync_for_minutes(env, 3)
     assert env.condition() == ("True", "SupervisorRunning")
 
 
@@ -130,10 +130,10 @@ def test_values_reformatted_by_upgrade_do_not_cause_restore_loop(
     run(env, drift="Restore")
     env.druid.supervisors[CLICKS].spec["spec"]["ioConfig"]["taskDuration"] = "PT0.5H"
     env.druid.behaviour.version = "40.0.0"
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert env.condition() == ("True", "SupervisorRunning")
     known = len(env.runs)
-    minutes(env, 25)
+    sync_for_minutes(env, 25)
     assert len(env.runs) == known
 
 
@@ -147,7 +147,7 @@ def test_out_of_order_submission_is_overwritten(env: IngestionEnvironment) -> No
     env.edit(with_duration("PT20M"))
     env.settle()
     env.druid.supervisors.submit(late, skip_unmodified=False)
-    minutes(env, 12)
+    sync_for_minutes(env, 12)
     assert of_task_duration(env) == "PT1200S"
     assert env.condition() == ("True", "SupervisorRunning")
 
@@ -164,7 +164,7 @@ def test_delayed_submission_for_old_datasource_is_terminated(
     env.edit(of_datasource("moved"))
     env.sync()
     env.druid.supervisors.submit(late, skip_unmodified=False)
-    minutes(env, 6)
+    sync_for_minutes(env, 6)
     assert list(env.druid.supervisors) == ["moved"]
 
 
@@ -183,7 +183,7 @@ class TestARefusedUpdate:
         self, env: IngestionEnvironment
     ) -> None:
         self.resubmit_error(env)
-        minutes(env, 2)
+        sync_for_minutes(env, 2)
         assert list(env.druid.supervisors) == [CLICKS]
         assert of_task_duration(env) == "PT1800S"
         assert env.condition() == ("False", "SubmissionRejected")
@@ -193,9 +193,9 @@ class TestARefusedUpdate:
         self, env: IngestionEnvironment
     ) -> None:
         self.resubmit_error(env)
-        minutes(env, 2)
+        sync_for_minutes(env, 2)
         env.terminate_by_hand()
-        minutes(env, 3)
+        sync_for_minutes(env, 3)
         assert dict(env.druid.supervisors) == {}
         assert env.condition() == ("False", "SupervisorLost")
         assert "terminated outside Kubernetes" in env.message()

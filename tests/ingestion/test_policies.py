@@ -37,7 +37,8 @@ def test_rejected_rules_are_not_retried_and_keep_submission(env: IngestionEnviro
     assert env.condition("Submitted") == ("True", "Submitted")
     assert env.condition() == ("False", "RulesRejected")
     env.wait(3600)
-    assert [one for one in env.requests_of(env.settle) if one.startswith("POST")] == []
+    sent = env.requests_of(env.settle)
+    assert [one for one in sent if one.startswith("POST")] == []
     env.edit(ingestion={"rules": FOREVER})
     env.settle()
     assert env.condition() == ("True", "TaskSucceeded")
@@ -53,13 +54,15 @@ def finish(
     env.settle(name)
 
 
-def in_druid(env: IngestionEnvironment, datasource: str = DOCKS) -> tuple[object, object]:
-    coordinator = env.druid.coordinator
-    offset = coordinator.compaction.get(datasource, {}).get("skipOffsetFromLatest")
-    return coordinator.rules.get(datasource), offset
+def rules_in_druid(env: IngestionEnvironment, datasource: str = DOCKS) -> object:
+    return env.druid.coordinator.rules.get(datasource)
 
 
-def writes(env: IngestionEnvironment, *names: str) -> list[str]:
+def compaction_offset(env: IngestionEnvironment, datasource: str = DOCKS) -> object:
+    return env.druid.coordinator.compaction.get(datasource, {}).get("skipOffsetFromLatest")
+
+
+def settle_and_list_writes(env: IngestionEnvironment, *names: str) -> list[str]:
     """Reconcile these objects in turn, and return the writes that Druid received."""
     requests = env.requests_of(lambda: [env.settle(name) for name in names])
     return [one for one in requests if not one.startswith("GET")]
@@ -74,36 +77,45 @@ def test_deletion_keeps_rules_and_last_object_removes_compaction(env: IngestionE
     finish(env, "april")
     finish(env, "may")
     env.delete("april")
-    assert writes(env, "april", "may") == []
+    writes = settle_and_list_writes(env, "april", "may")
+    assert writes == []
     env.delete("may")
     env.settle("may")
-    assert (env.parents, in_druid(env)) == ({}, (FOREVER, None))
+    assert env.parents == {}
+    assert rules_in_druid(env) == FOREVER
+    assert compaction_offset(env) is None
 
 
 def test_shared_policies_are_cleared_only_by_last_object(env: IngestionEnvironment) -> None:
     finish(env, "april")
     finish(env, "may")
     env.edit(name="april", ingestion=NEITHER)
-    assert writes(env, "april", "may") == []
-    assert env.requests_of(lambda: env.sync("april")) == []
+    writes = settle_and_list_writes(env, "april", "may")
+    assert writes == []
+    sent = env.requests_of(lambda: env.sync("april"))
+    assert sent == []
     env.edit(name="may", ingestion=NEITHER)
     env.settle("may")
-    assert in_druid(env) == ([], None)
+    assert rules_in_druid(env) == []
+    assert compaction_offset(env) is None
 
 
 def test_rules_that_move_to_a_new_object_are_never_cleared(env: IngestionEnvironment) -> None:
     finish(env, "april", {"rules": FOREVER})
     env.edit(name="april", ingestion=NEITHER)
     env.make(BATCH, name="may", ingestion={"rules": FOREVER})
-    assert writes(env, "april") == []
+    writes = settle_and_list_writes(env, "april")
+    assert writes == []
 
 
 def test_previous_datasource_keeps_its_rules(env: IngestionEnvironment) -> None:
     finish(env, "load")
     env.edit(edited(BATCH, "spec", "dataSchema", "dataSource", value="piers"))
     env.settle()
-    assert in_druid(env) == (FOREVER, None)
-    assert in_druid(env, "piers") == (FOREVER, "P1D")
+    assert rules_in_druid(env) == FOREVER
+    assert compaction_offset(env) is None
+    assert rules_in_druid(env, "piers") == FOREVER
+    assert compaction_offset(env, "piers") == "P1D"
 
 
 def test_finished_batch_restores_missing_policies(env: IngestionEnvironment) -> None:
@@ -111,7 +123,8 @@ def test_finished_batch_restores_missing_policies(env: IngestionEnvironment) -> 
     env.druid.coordinator.rules.clear()
     env.druid.coordinator.compaction.clear()
     env.sync()
-    assert in_druid(env) == (FOREVER, "P1D")
+    assert rules_in_druid(env) == FOREVER
+    assert compaction_offset(env) == "P1D"
     assert env.condition() == READY
 
 
@@ -123,12 +136,14 @@ def test_policy_change_in_druid_is_drift(env: IngestionEnvironment, *, legacy: b
         env.status()["applied"] = {"datasource": DOCKS, **digests}
         del env.status()["compaction"]
     change_in_druid(env)
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == ("False", "Drifted")
     assert "spec.ingestion.rules[0].type differs" in env.message()
     env.edit(drift="Restore")
     env.sync()
-    assert in_druid(env) == (FOREVER, "P1D")
+    assert rules_in_druid(env) == FOREVER
+    assert compaction_offset(env) == "P1D"
     assert env.condition() == READY
 
 
@@ -138,7 +153,8 @@ def test_refusal_in_the_legacy_format_is_not_retried(env: IngestionEnvironment) 
     (refusal,) = env.status()["applied"].pop("refusals")
     legacy = {"refused": f"rules/{refusal['digest']}", "error": f"rules: {refusal['error']}"}
     env.status()["applied"] |= legacy
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.status()["applied"] == expected
 
 
@@ -146,22 +162,27 @@ def test_values_set_by_an_administrator_are_not_removed(env: IngestionEnvironmen
     finish(env, "load")
     change_in_druid(env)
     env.edit(ingestion=NEITHER)
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == READY
 
 
 def test_current_policy_stays_until_all_objects_agree(env: IngestionEnvironment) -> None:
     finish(env, "april", drift="Restore")
     finish(env, "may", OTHER, drift="Restore")
-    assert writes(env, "april", "may", "april") == []
-    assert in_druid(env) == (FOREVER, "P1D")
+    writes = settle_and_list_writes(env, "april", "may", "april")
+    assert writes == []
+    assert rules_in_druid(env) == FOREVER
+    assert compaction_offset(env) == "P1D"
     assert env.condition(name="may") == ("False", "Drifted")
     assert "DruidIngestion april" in env.message(name="may")
     env.druid.coordinator.rules.clear()
-    assert writes(env, "may") == []
+    writes = settle_and_list_writes(env, "may")
+    assert writes == []
     env.edit(name="april", ingestion=OTHER)
-    writes(env, "may", "april")
-    assert in_druid(env) == (DROP, "P9D")
+    settle_and_list_writes(env, "may", "april")
+    assert rules_in_druid(env) == DROP
+    assert compaction_offset(env) == "P9D"
     assert env.condition(name="april") == env.condition(name="may") == READY
 
 
@@ -170,7 +191,8 @@ def test_conflicting_objects_do_not_overwrite_each_other(env: IngestionEnvironme
     april = env.parents.pop("april")  # as if both were created at the same moment
     finish(env, "may", OTHER, drift="Restore")
     env.parents["april"] = april
-    assert writes(env, "april", "may") == []
+    writes = settle_and_list_writes(env, "april", "may")
+    assert writes == []
     assert env.condition(name="april") == ("False", "Drifted")
 
 
@@ -195,19 +217,23 @@ def test_peer_in_another_namespace_is_matched_by_router(
         env.routers.append(service)
         env.hidden |= {"private", "team-b"}
         env.druid.coordinator.rules[DOCKS] = DROP
-        assert bool(writes(env, "load")) == restores
+        writes = settle_and_list_writes(env, "load")
+        assert bool(writes) == restores
         env.druid.coordinator.rules[DOCKS] = FOREVER
         env.edit(ingestion=NEITHER)
-        assert bool(writes(env, "load")) == clears
+        writes = settle_and_list_writes(env, "load")
+        assert bool(writes) == clears
 
 
 def test_nothing_is_removed_while_peers_cannot_be_listed(env: IngestionEnvironment) -> None:
     finish(env, "load")
     env.kubernetes.errors["list"] = Denied("Kubernetes", "forbidden")
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == READY
     env.edit(ingestion=NEITHER)
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == ("False", "InsufficientPrivileges")
 
 
@@ -217,10 +243,12 @@ def test_failed_or_premature_read_is_not_treated_as_missing(
 ) -> None:
     finish(env, "load")
     env.druid.faults.extend([Fault("GET", "/rules/", status=status, body=body)] * 20)
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition().status == "False"
     env.druid.faults.clear()
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == READY
 
 
@@ -234,7 +262,8 @@ def test_field_removed_from_compaction_is_removed_in_druid(env: IngestionEnviron
 def test_removing_rejected_rules_clears_the_error(env: IngestionEnvironment) -> None:
     finish(env, "load", {"rules": [{"type": "nonsense"}]})
     env.edit(ingestion=NEITHER)
-    assert writes(env, "load") == []
+    writes = settle_and_list_writes(env, "load")
+    assert writes == []
     assert env.condition() == READY
 
 
@@ -253,7 +282,8 @@ def test_peer_deletion_keeps_autocompact_supervisor() -> None:
         )
         finish(env, "april")
         env.delete("april")
-        assert writes(env, "april", "load") == []
+        writes = settle_and_list_writes(env, "april", "load")
+        assert writes == []
         assert env.condition().status == "True"
 
 
@@ -265,8 +295,10 @@ def test_nulls_in_rules_and_compaction_stay_out_of_the_status(env: IngestionEnvi
     assert env.condition() == READY
     assert status["rules"] == FOREVER
     assert status["compaction"] == {"granularitySpec": {}}
-    assert [one for one in env.requests_of(env.sync) if not one.startswith("GET")] == []
+    sent = env.requests_of(env.sync)
+    assert [one for one in sent if not one.startswith("GET")] == []
     assert env.status() == status
     env.edit(ingestion=NEITHER)
     env.settle()
-    assert in_druid(env) == ([], None)
+    assert rules_in_druid(env) == []
+    assert compaction_offset(env) is None

@@ -15,7 +15,7 @@ from tests.support.druid.environment import NAMESPACE, SQL, A, B, IngestionEnvir
 REFERENCE = {"configMapKeyRef": {"name": "specs", "key": "load.json"}}
 
 
-def config_map(env: IngestionEnvironment, **content: Manifest) -> None:
+def write_config_map(env: IngestionEnvironment, **content: Manifest) -> None:
     """Write the ConfigMap; without content it is deleted."""
     metadata = {"name": "specs", "namespace": NAMESPACE}
     found = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, **content}
@@ -25,7 +25,7 @@ def config_map(env: IngestionEnvironment, **content: Manifest) -> None:
 def create_from_config_map(
     env: IngestionEnvironment, text: str, type_: str = "native-batch"
 ) -> None:
-    config_map(env, data={"load.json": text})
+    write_config_map(env, data={"load.json": text})
     env.make(type_=type_, ingestion={"specFrom": REFERENCE})
     del env.parents["load"]["spec"]["ingestion"]["spec"]
     env.settle()
@@ -36,8 +36,9 @@ def test_configmap_change_starts_new_run(env: IngestionEnvironment) -> None:
     env.succeed()
     assert env.condition() == ("True", "TaskSucceeded")
     env.wait(3600)
-    assert env.requests_of(env.sync) == []
-    config_map(env, data={"load.json": B})
+    sent = env.requests_of(env.sync)
+    assert sent == []
+    write_config_map(env, data={"load.json": B})
     env.settle()
     env.succeed()
     assert env.condition() == ("True", "TaskSucceeded")
@@ -80,11 +81,11 @@ def test_missing_spec_is_reported_and_submitted_once_present(
     create_from_config_map(env, A)
     env.make(ingestion={"specFrom": REFERENCE})
     del env.parents["load"]["spec"]["ingestion"]["spec"]
-    config_map(env, **content)
+    write_config_map(env, **content)
     env.settle()
     assert env.condition() == ("False", "SpecNotFound")
     assert words in env.message()
-    config_map(env, data={"load.json": A})
+    write_config_map(env, data={"load.json": A})
     env.settle()
     assert env.condition() == ("Unknown", "TaskRunning")
 
@@ -109,14 +110,14 @@ def test_configmap_is_read_live_not_from_request(env: IngestionEnvironment) -> N
 def test_finished_batch_stays_ready_after_configmap_deletion(env: IngestionEnvironment) -> None:
     create_from_config_map(env, A)
     env.succeed()
-    config_map(env)
+    write_config_map(env)
     env.settle()
     assert env.condition() == ("True", "TaskSucceeded")
 
 
 def test_deletion_succeeds_without_configmap(env: IngestionEnvironment) -> None:
     create_from_config_map(env, A)
-    config_map(env)
+    write_config_map(env)
     env.delete()
     env.settle()
     assert env.parents == {}
@@ -149,7 +150,7 @@ def test_deletion_with_lost_status_waits_for_unreadable_configmap(
 
 
 def test_spec_from_and_spec_are_mutually_exclusive(env: IngestionEnvironment) -> None:
-    config_map(env, data={"load.json": A})
+    write_config_map(env, data={"load.json": A})
     env.make(A, ingestion={"specFrom": REFERENCE})
     env.sync()
     assert "specFrom cannot be combined with spec or nativeSpec" in env.message()

@@ -94,7 +94,8 @@ def test_each_beginning_has_one_event(stalled):
     roll_over(stalled, WAITING)
     stalled.parents["load"]["status"] = stale
     stalled.sync()
-    assert stalled.events.take_reasons() == ["SupervisorStalled"] * 2
+    reasons = stalled.events.take_reasons()
+    assert reasons == ["SupervisorStalled"] * 2
 
 
 @rows(

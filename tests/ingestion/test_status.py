@@ -102,11 +102,14 @@ def test_recheck_delay_grows_during_outage_and_resets(env: IngestionEnvironment)
     assert delays == [2, 5, 25, 60]
     env.druid.faults.clear()
     env.settle()
-    assert env.sync().recheck == 2
+    response = env.sync()
+    assert response.recheck == 2
     env.wait(40)
-    assert env.sync().recheck == 42
+    response = env.sync()
+    assert response.recheck == 42
     env.druid.tasks.succeed(env.task())
-    assert env.sync().recheck is None
+    response = env.sync()
+    assert response.recheck is None
 
 
 def test_transition_time_changes_only_with_condition_status(env: IngestionEnvironment) -> None:
@@ -124,7 +127,8 @@ def test_invalid_edit_keeps_supervisor_and_its_status(env: IngestionEnvironment)
     env.start(KAFKA, "kafka")
     before = env.status()
     env.edit("{")
-    assert env.requests_of(env.settle) == []
+    sent = env.requests_of(env.settle)
+    assert sent == []
     after = env.status()
     kept = {"taskId", "currentIngestionSpec.json", "history", "supervisor", "type", "state"}
     assert {key: after[key] for key in kept} == {key: before[key] for key in kept}

@@ -57,7 +57,8 @@ def test_upgrade_keeps_status_and_resubmits_nothing(env: IngestionEnvironment, n
     restarted = restarts(env)
     env.wait(60)
     env.settle()
-    assert (env.runs, restarts(env)) == ([], restarted)
+    assert env.runs == []
+    assert restarts(env) == restarted
     status = env.status()
     for field in ("taskId", "state", "currentIngestionSpec.json", "type", "reason"):
         assert status[field] == before[field]

@@ -21,7 +21,7 @@ from tests.support.druid.supervisors import (
 MINUTE = 60
 
 
-def round_of(env: IngestionEnvironment) -> list[str]:
+def sync_ten_times(env: IngestionEnvironment) -> list[str]:
     """Sync ten times, a minute apart, and return the requests that Druid received."""
 
     def ten() -> None:
@@ -38,7 +38,7 @@ def test_steady_supervisor_needs_few_reads_and_no_write_per_sync(
 ) -> None:
     run(env, suspend=suspend)
     written = env.writes
-    sent = round_of(env)
+    sent = sync_ten_times(env)
     path = f"GET /druid/indexer/v1/supervisor/{CLICKS}"
     assert sorted(sent) == sorted([path, f"{path}/status", "GET /druid/indexer/v1/tasks"] * 10)
     assert env.writes == written
@@ -66,14 +66,15 @@ def test_starting_supervisor_is_not_ready(
 ) -> None:
     supervisor = submit(env)
     supervisor.state, supervisor.detailed_state = state, detailed_state
-    assert env.sync().recheck == 5
+    response = env.sync()
+    assert response.recheck == 5
     assert env.condition() == ("Unknown", "SupervisorStarting")
     supervisor.errors.append("Failed to construct kafka consumer")
     env.sync()
     assert env.condition() == ("False", "SupervisorUnhealthy")
     assert env.status()["supervisor"]["errors"] == supervisor.errors
     written = env.writes
-    round_of(env)
+    sync_ten_times(env)
     assert env.writes == written
 
 
@@ -144,7 +145,7 @@ def test_rejected_update_keeps_previous_supervisor_running(
     assert env.status()["taskId"] == CLICKS
     assert env.status()["type"] == "DruidIngestionControllerUpdateFail"
     assert env.status()["status"] == "False"
-    posted = [one for one in round_of(env) if one.startswith("POST")]
+    posted = [one for one in sync_ten_times(env) if one.startswith("POST")]
     assert posted == []
     env.edit(KAFKA)
     env.settle()
@@ -169,7 +170,8 @@ def test_supervisor_stopped_by_rejected_update_is_restored(
     assert env.condition() == ("False", "SubmissionRejected")
     assert "java.lang.ArithmeticException" in env.message()
     assert env.druid.supervisors[CLICKS].spec == before
-    assert [one for one in round_of(env) if one.startswith("POST")] == []
+    sent = sync_ten_times(env)
+    assert [one for one in sent if one.startswith("POST")] == []
 
 
 @pytest.mark.parametrize("body", ["", "<title>Error 500 the page of a proxy</title>"])
@@ -249,7 +251,7 @@ def test_two_objects_never_share_a_supervisor(env: IngestionEnvironment) -> None
 
 class TestDrift:
     def reported(self, env: IngestionEnvironment) -> None:
-        round_of(env)
+        sync_ten_times(env)
         assert env.condition().status == "False"
 
     def test_externally_terminated_supervisor_is_reported(self, env: IngestionEnvironment) -> None:
@@ -267,7 +269,7 @@ class TestDrift:
         assert env.condition() == ("False", "Drifted")
         assert "edited" in env.message()
         written = env.writes
-        round_of(env)
+        sync_ten_times(env)
         assert env.writes == written
 
     def test_reverting_the_edit_in_druid_ends_the_drift(self, env: IngestionEnvironment) -> None:
@@ -283,7 +285,7 @@ class TestDrift:
     def test_externally_edited_supervisor_is_restored(self, env: IngestionEnvironment) -> None:
         run(env, drift="Restore")
         edit_in_console(env)
-        round_of(env)
+        sync_ten_times(env)
         env.settle()
         assert env.druid.supervisors[CLICKS].spec["ioConfig"]["taskDuration"] == "PT1800S"
         assert env.condition() == ("True", "SupervisorRunning")
@@ -294,7 +296,7 @@ class TestDrift:
         for holder in (spec, spec["spec"]):
             holder["tuningConfig"]["brandNew"] = 5
         written = env.writes
-        round_of(env)
+        sync_ten_times(env)
         assert env.writes == written
 
     def test_autoscaled_task_count_is_not_drift(self, env: IngestionEnvironment) -> None:
@@ -303,7 +305,7 @@ class TestDrift:
         for holder in (spec, spec["spec"]):
             holder["ioConfig"]["taskCount"] = 4
         written = env.writes
-        round_of(env)
+        sync_ten_times(env)
         assert env.writes == written
 
 
@@ -358,7 +360,7 @@ class TestUpgradeThatDropsAField:
         assert advice in env.message()
         env.edit(**edit)
         env.settle()
-        sent = round_of(env)
+        sent = sync_ten_times(env)
         assert env.condition() == ("True", "SupervisorRunning")
         assert env.runs == [CLICKS, CLICKS]
         assert [request for request in sent if request.startswith("POST")] == []

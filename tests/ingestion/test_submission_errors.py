@@ -86,7 +86,8 @@ def test_rejected_spec_is_not_resubmitted(env: IngestionEnvironment) -> None:
     env.start(edited(BATCH, "type", value="no_such_type"))
     assert env.condition() == ("False", "SubmissionRejected")
     env.wait(7200)
-    assert [one for one in env.requests_of(env.settle) if one.startswith("POST")] == []
+    sent = env.requests_of(env.settle)
+    assert [one for one in sent if one.startswith("POST")] == []
 
 
 @pytest.mark.parametrize(
@@ -122,7 +123,8 @@ def test_rejected_compaction_does_not_block_rules(env: IngestionEnvironment) -> 
     assert env.condition() == ("False", "CompactionRejected")
     assert env.druid.coordinator.rules["bike_dock_events"] == rules
     env.wait(3600)
-    assert [one for one in env.requests_of(env.settle) if one.startswith("POST")] == []
+    sent = env.requests_of(env.settle)
+    assert [one for one in sent if one.startswith("POST")] == []
 
 
 @pytest.mark.parametrize("method", ["GET", "DELETE"])

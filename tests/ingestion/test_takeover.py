@@ -13,7 +13,7 @@ from tests.support.druid.environment import BATCH, KAFKA, IngestionEnvironment, 
 CLICKS = "checkout_clicks"
 
 
-def legacy(env: IngestionEnvironment, id_: str, stored: str) -> Manifest:
+def make_legacy(env: IngestionEnvironment, id_: str, stored: str) -> Manifest:
     """Give the object a status as druid-operator writes it."""
     status = {
         "taskId": id_,
@@ -30,7 +30,7 @@ def legacy(env: IngestionEnvironment, id_: str, stored: str) -> Manifest:
     return status
 
 
-def submitted_by_hand(env: IngestionEnvironment, text: str, id_: str) -> None:
+def submit_by_hand(env: IngestionEnvironment, text: str, id_: str) -> None:
     """Submit a task directly to Druid."""
     document = {**json.loads(text), "id": id_}
     env.druid.tasks.add(id_, "index_parallel", "bike_dock_events", document)
@@ -42,9 +42,9 @@ def as_floats(text: str) -> str:
 
 
 def test_running_druid_operator_task_is_tracked(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make(BATCH)
-    words = legacy(env, "theirs", as_floats(BATCH))
+    words = make_legacy(env, "theirs", as_floats(BATCH))
     env.settle()
     assert env.runs == []
     assert env.condition() == ("Unknown", "TaskRunning")
@@ -57,9 +57,9 @@ def test_running_druid_operator_task_is_tracked(env: IngestionEnvironment) -> No
 
 
 def test_spec_changed_before_takeover_is_applied_as_update(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make(edited(BATCH, "spec", "tuningConfig", "maxRowsInMemory", value=5))
-    legacy(env, "theirs", as_floats(BATCH))
+    make_legacy(env, "theirs", as_floats(BATCH))
     env.settle()
     assert env.druid.tasks["theirs"].state == "FAILED"
     assert len(env.runs) == 1
@@ -72,7 +72,7 @@ def test_druid_operator_supervisor_is_adopted_without_restart(
     env.druid.supervisors.submit(json.loads(KAFKA), skip_unmodified=False)
     env.druid.supervisors.settle()
     env.make(KAFKA, "kafka")
-    legacy(env, CLICKS, as_floats(KAFKA))
+    make_legacy(env, CLICKS, as_floats(KAFKA))
     env.settle()
     assert env.condition() == ("True", "SupervisorRunning")
     assert env.druid.supervisors[CLICKS].restarts == 0
@@ -91,7 +91,7 @@ def test_suspend_ignored_by_druid_operator_is_reported_as_drift(
     env.druid.supervisors.submit(json.loads(KAFKA), skip_unmodified=False)
     env.druid.supervisors.settle()
     env.make(KAFKA, "kafka", suspend=True)
-    legacy(env, CLICKS, as_floats(KAFKA))
+    make_legacy(env, CLICKS, as_floats(KAFKA))
     env.settle()
     assert not env.druid.supervisors[CLICKS].suspended
     assert env.condition() == ("False", "Drifted")
@@ -108,18 +108,19 @@ def test_object_with_druid_operator_finalizer_is_not_reconciled(
 ) -> None:
     env.make(BATCH)
     env.parents["load"]["metadata"]["finalizers"].append(OTHER_FINALIZER)
-    legacy(env, "theirs", as_floats(BATCH))
-    assert env.requests_of(env.settle) == []
+    make_legacy(env, "theirs", as_floats(BATCH))
+    sent = env.requests_of(env.settle)
+    assert sent == []
     assert env.condition("Accepted") == ("False", "OtherController")
     assert env.condition() == ("False", "OtherController")
     assert "take-over" in env.message()
 
 
 def test_take_over_annotation_enables_reconciliation(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make(BATCH)
     env.parents["load"]["metadata"]["finalizers"].append(OTHER_FINALIZER)
-    legacy(env, "theirs", as_floats(BATCH))
+    make_legacy(env, "theirs", as_floats(BATCH))
     env.settle()
     env.annotate("take-over", "true")
     env.settle()
@@ -130,7 +131,7 @@ def test_take_over_annotation_enables_reconciliation(env: IngestionEnvironment) 
 @pytest.mark.parametrize("known", [True, False])
 def test_adopt_id_adopts_task_only_if_it_exists(env: IngestionEnvironment, *, known: bool) -> None:
     if known:
-        submitted_by_hand(env, BATCH, "restored")
+        submit_by_hand(env, BATCH, "restored")
     env.make(BATCH)
     env.annotate("adopt-id", "restored")
     env.settle()
@@ -159,9 +160,9 @@ def test_adopt_id_adopts_supervisor(env: IngestionEnvironment) -> None:
 def test_invalid_spec_at_takeover_keeps_task_id(
     env: IngestionEnvironment,
 ) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make("{")
-    legacy(env, "theirs", as_floats(BATCH))
+    make_legacy(env, "theirs", as_floats(BATCH))
     env.settle()
     assert env.status()["taskId"] == "theirs"
     env.edit(BATCH)
@@ -171,10 +172,10 @@ def test_invalid_spec_at_takeover_keeps_task_id(
 
 
 def test_deletion_without_takeover_keeps_druid_operator_task(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make(BATCH)
     env.parents["load"]["metadata"]["finalizers"].append(OTHER_FINALIZER)
-    legacy(env, "theirs", as_floats(BATCH))
+    make_legacy(env, "theirs", as_floats(BATCH))
     env.settle()
     env.delete()
     env.settle()
@@ -183,9 +184,9 @@ def test_deletion_without_takeover_keeps_druid_operator_task(env: IngestionEnvir
 
 
 def test_deletion_with_invalid_spec_stops_task_by_recorded_id(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.make("{")
-    legacy(env, "theirs", as_floats(BATCH))
+    make_legacy(env, "theirs", as_floats(BATCH))
     env.delete()
     env.settle()
     assert "load" not in env.parents
@@ -196,16 +197,16 @@ def test_druid_operator_rules_removed_from_spec_are_cleared(
     env: IngestionEnvironment,
 ) -> None:
     rules = [{"type": "loadForever"}]
-    submitted_by_hand(env, BATCH, "theirs")
+    submit_by_hand(env, BATCH, "theirs")
     env.druid.coordinator.rules["bike_dock_events"] = rules
     env.make(BATCH)
-    legacy(env, "theirs", as_floats(BATCH))["rules"] = rules
+    make_legacy(env, "theirs", as_floats(BATCH))["rules"] = rules
     env.settle()
     assert env.druid.coordinator.rules["bike_dock_events"] == []
 
 
 def test_leftover_adopt_id_does_not_readopt_after_status_loss(env: IngestionEnvironment) -> None:
-    submitted_by_hand(env, BATCH, "restored")
+    submit_by_hand(env, BATCH, "restored")
     env.make(BATCH)
     env.annotate("adopt-id", "restored")
     env.settle()
@@ -223,7 +224,7 @@ def test_leftover_adopt_id_does_not_readopt_after_status_loss(env: IngestionEnvi
 def test_leftover_adopt_id_does_not_readopt_after_many_edits(
     env: IngestionEnvironment,
 ) -> None:
-    submitted_by_hand(env, BATCH, "restored")
+    submit_by_hand(env, BATCH, "restored")
     env.druid.tasks.succeed("restored")
     env.make(BATCH)
     env.annotate("adopt-id", "restored")

@@ -365,10 +365,10 @@ class IngestionEnvironment:
         """Return the message of the Warning condition; empty if there is none."""
         return manifests.condition(self.parents["load"], "Warning").get("message", "")
 
-    def conditions(self, name: str = "load") -> dict[str, tuple[str, str]]:
+    def conditions(self, name: str = "load") -> dict[str, ConditionState]:
         """Return all conditions."""
         return {
-            entry["type"]: (entry["status"], entry["reason"])
+            entry["type"]: ConditionState(entry["status"], entry["reason"])
             for entry in self.status(name)["conditions"]
         }
 
