@@ -86,11 +86,13 @@ def test_annotation_request_applies_once_and_converges_with_pgo(
     backup = operator.backup(requested)
 
     env.settle()
-    before = (env.cluster.resource_version, operator.reconciles)
+    resource_version = env.cluster.resource_version
+    reconciles = operator.reconciles
     env.runner.resync()
     env.settle(within=3600)
 
-    assert (env.cluster.resource_version, operator.reconciles) == before
+    assert env.cluster.resource_version == resource_version
+    assert operator.reconciles == reconciles
     assert manifests.annotations(env.hippo())[RECORD] == SOURCE
     assert env.state().reason == "Applied"
     assert rows(server) == 1
@@ -113,7 +115,8 @@ def test_demo_applies_script_of_pgo_cluster_saved_without_status(tmp_path: Path)
     config_map["data"]["init.sql"] = INSERT + "GRANT SELECT ON applied TO shop;"
     del request["object"]["status"], request["object"]["metadata"]["annotations"][STATE]
     (tmp_path / "hippo.yaml").write_text(yaml.safe_dump_all([config_map, request["object"]]))
-    assert main(["demo", "--once", str(tmp_path)]) == 0
+    exit_code = main(["demo", "--once", str(tmp_path)])
+    assert exit_code == 0
 
 
 def test_concurrent_status_write_is_preserved(

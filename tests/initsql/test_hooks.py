@@ -157,7 +157,8 @@ def test_sql_changed_after_success_is_reported_and_not_run() -> None:
         "Applied: the SQL was applied and has changed since: to run it again, remove"
         " spec.databaseInitSQL, wait until status.databaseInitSQL is cleared, and set it again"
     )
-    assert (response.annotations, listed(response)) == ({STATE: text}, [("Job", ATTEMPT)])
+    assert response.annotations == {STATE: text}
+    assert listed(response) == [("Job", ATTEMPT)]
 
 
 def test_failure_reports_line_and_sqlstate_during_retry() -> None:
@@ -170,11 +171,9 @@ def test_failure_reports_line_and_sqlstate_during_retry() -> None:
         " docs/operate/troubleshooting-init-sql.md#find-the-error-text"
     )
     late = sync(cluster(), pod(), config_map(), its_pod, ended(JOB, "Failed", at=format_time(NOW)))
-    assert (late.annotations, listed(late), late.recheck) == (
-        {STATE: expected},
-        [("Job", ATTEMPT)],
-        10,
-    )
+    assert late.annotations == {STATE: expected}
+    assert listed(late) == [("Job", ATTEMPT)]
+    assert late.recheck == 10
 
     parent = annotated(cluster(), state=expected)
     failed = ended(JOB, "Failed")
@@ -286,7 +285,8 @@ def test_terminating_job_does_not_count_as_success() -> None:
 )
 def test_inactive_cluster_gets_no_job(changes: dict[str, object], why: str) -> None:
     response = sync(managed(**changes), pod(), config_map())
-    assert (response.annotations, listed(response)) == ({STATE: f"Reconciling: {why}"}, [])
+    assert response.annotations == {STATE: f"Reconciling: {why}"}
+    assert listed(response) == []
 
 
 def test_configmap_is_read_live_only_if_cluster_references_it() -> None:

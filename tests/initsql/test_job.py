@@ -56,7 +56,8 @@ def run(pods: MemoryPods, /, **changes: Manifest | EffectError | None) -> list[s
 
 def test_sql_runs_with_cluster_uid_in_application_name() -> None:
     pods = MemoryPods()
-    assert run(pods) == [f"init-sql-{UID}"]
+    application_names = run(pods)
+    assert application_names == [f"init-sql-{UID}"]
     assert pods.ran == [(NAMESPACE, MEMBER, "database", SQL)]
 
 

@@ -104,7 +104,8 @@ def test_legacy_job_blocks_record_removal_and_reports_remediation(
     label: str,
 ) -> None:
     parent: Manifest = deepcopy(LEFT[label]["cluster"])
-    parent["spec"], notes = {}, parent["metadata"].setdefault("annotations", {})
+    parent["spec"] = {}
+    notes = parent["metadata"].setdefault("annotations", {})
     notes.pop(FROM, None)
     done = ended(LEFT[label]["job"], "Complete")
     response = sync_with_related_job(parent, done)

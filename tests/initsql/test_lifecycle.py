@@ -90,12 +90,14 @@ def test_sql_is_applied_once_and_only_job_remains(
     assert env.state().reason == "Applied"
     assert env.state().message == "the SQL was applied"
     assert [len(env.names_of(kind)) for kind in OURS] == [1, 0, 0, 0]
-    before = (env.cluster.resource_version, env.runner.statistics.writes)
+    resource_version = env.cluster.resource_version
+    writes = env.runner.statistics.writes
 
     env.runner.resync()
     env.settle(within=3600)
 
-    assert (env.cluster.resource_version, env.runner.statistics.writes) == before
+    assert env.cluster.resource_version == resource_version
+    assert env.runner.statistics.writes == writes
     assert rows(server) == 1
 
 
@@ -164,10 +166,14 @@ def test_job_runs_on_new_primary_after_failover(
 
     pod.failover(to=replica)
     env.settle()
-    found = (env.record(), rows(server), rows(standby))
+    record = env.record()
+    rows_on_old_primary = rows(server)
+    rows_on_new_primary = rows(standby)
     server.promote()  # for the next test
 
-    assert found == (SOURCE, 0, 1)
+    assert record == SOURCE
+    assert rows_on_old_primary == 0
+    assert rows_on_new_primary == 1
 
 
 @pytest.mark.exhaustive
@@ -178,10 +184,13 @@ def test_sql_is_retried_after_container_is_killed(
         pod.kill()
     pod.run()
     env.settle()
-    killed = (env.state().reason, env.record(), rows(server))
+
+    assert env.state().reason == "OutcomeUnknown"
+    assert env.record() is None
+    assert rows(server) == 1
+
     env.settle(within=30)
 
-    assert killed == ("OutcomeUnknown", None, 1)
     assert env.record() == SOURCE
     assert rows(server) == 2
 
@@ -296,13 +305,15 @@ def test_each_run_is_one_event(env: InitSqlEnvironment, server: MemberServer) ->
         "InitSQLApplied",
         f"Job {job} applied the SQL of ConfigMap {SOURCE}",
     )
-    assert env.events.take() == [applied]
+    events = env.events.take()
+    assert events == [applied]
     env.change(spec={})
     env.settle(within=120)
     env.change(spec=requested)
     env.settle(within=120)
     assert rows(server) == 2
-    assert env.events.take() == [applied]
+    events = env.events.take()
+    assert events == [applied]
 
 
 @pytest.mark.exhaustive
@@ -316,4 +327,5 @@ def test_stale_or_forged_request_causes_no_event(env: InitSqlEnvironment) -> Non
         services = replace(env.services(Deadline()), events=Events(recorded))
         response = env.hooks.sync(Request(parent, jobs, decorates=True), services)
         assert response.ready["reason"] == "Applied"
-    assert recorded.take() == []
+    events = recorded.take()
+    assert events == []

@@ -60,20 +60,23 @@ def fake() -> FakeCluster:
 
 
 def test_unset_field_clears_status_and_runs_nothing(fake: FakeCluster) -> None:
-    assert fake.reconcile(requesting(None, "seed")) is None
+    recorded = fake.reconcile(requesting(None, "seed"))
+    assert recorded is None
     assert fake.pods.ran == []
 
 
 @pytest.mark.parametrize("status", ["another", ""])
 def test_any_recorded_status_prevents_rerun(fake: FakeCluster, status: str) -> None:
     fake.api = SimulatedApi()
-    assert fake.reconcile(requesting(status=status)) == status
+    recorded = fake.reconcile(requesting(status=status))
+    assert recorded == status
     assert fake.pods.ran == []
 
 
 def test_sql_runs_on_primary_and_records_configmap_name(fake: FakeCluster) -> None:
     instances = ObservedInstances.of([pod("replica", instance="a"), pod(instance="b")])
-    assert fake.reconcile(requesting(), instances) == "seed"
+    recorded = fake.reconcile(requesting(), instances)
+    assert recorded == "seed"
     assert fake.pods.ran == [(NAMESPACE, "b-0", "database", SQL)]
 
 
@@ -161,7 +164,8 @@ def pod_with_status(member: str | None) -> Manifest:
 def test_nothing_runs_without_writable_instance(
     fake: FakeCluster, pods: tuple[Manifest, ...]
 ) -> None:
-    assert fake.reconcile(requesting(), ObservedInstances.of(pods)) is None
+    recorded = fake.reconcile(requesting(), ObservedInstances.of(pods))
+    assert recorded is None
     assert fake.pods.ran == []
 
 
@@ -175,7 +179,8 @@ def test_primary_is_detected_for_patroni_role_variants_and_init_container(
         pod_with_status('{ "role" : "primary" }'),
         beside,
     ):
-        assert fake.reconcile(requesting(), ObservedInstances.of([member])) == "seed"
+        recorded = fake.reconcile(requesting(), ObservedInstances.of([member]))
+        assert recorded == "seed"
 
 
 def test_failure_raises_and_leaves_status_unset_for_retry(fake: FakeCluster) -> None:
@@ -185,7 +190,8 @@ def test_failure_raises_and_leaves_status_unset_for_retry(fake: FakeCluster) -> 
         fake.reconcile(cluster)
     assert cluster.status.database_init_sql is None
     fake.pods.error = None
-    assert fake.reconcile(cluster) == "seed"
+    recorded = fake.reconcile(cluster)
+    assert recorded == "seed"
 
 
 def test_sql_reruns_after_field_is_removed_and_readded(fake: FakeCluster) -> None:

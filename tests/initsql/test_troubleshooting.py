@@ -34,7 +34,7 @@ def server(authority, tmp_path_factory):
         yield started
 
 
-def state_after(server, script):
+def run_and_sync(server, script):
     """Run a script, and return the state that the next sync reports."""
     observed = (cluster(), pod(), config_map(script))
     job, *_ = created_children(sync(*observed))
@@ -58,12 +58,12 @@ def state_after(server, script):
     ],
 )
 def test_common_error_has_a_likely_cause(server, title, script):
-    state = state_after(server, script)
+    state = run_and_sync(server, script)
     assert_shown(PAGE, title, state)
 
 
 def test_missing_file_has_a_likely_cause(server):
-    state = state_after(server, "SELECT pg_read_file('missing.csv');")
+    state = run_and_sync(server, "SELECT pg_read_file('missing.csv');")
     assert "(SQLSTATE 58P01): a likely cause is an extension or file" in state
 
 
