@@ -45,17 +45,13 @@ def container() -> Manifest:
 def keys_with_null(value: Any, path: str = "") -> list[str]:
     """Return the paths with a null value, which indicate an indentation error."""
     items = value.items() if isinstance(value, dict) else enumerate(value)
-    return [
-        found
-        for key, child in items
-        for found in (
-            [f"{path}.{key}"]
-            if child is None
-            else keys_with_null(child, f"{path}.{key}")
-            if isinstance(child, dict | list)
-            else []
-        )
-    ]
+    found = []
+    for key, child in items:
+        if child is None:
+            found.append(f"{path}.{key}")
+        elif isinstance(child, dict | list):
+            found += keys_with_null(child, f"{path}.{key}")
+    return found
 
 
 @pytest.mark.parametrize("path", YAML_FILES, ids=lambda path: str(path.relative_to(ROOT)))

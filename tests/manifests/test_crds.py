@@ -27,7 +27,7 @@ LETS_THROUGH = {"additionalProperties", "x-kubernetes-preserve-unknown-fields", 
 
 def described(node: Manifest, *, required: bool) -> Field:
     """Return a field's type (or format), whether it is required, and its default."""
-    return str(node.get("format", node["type"])), required, node.get("default", NONE)
+    return Field(str(node.get("format", node["type"])), required, node.get("default", NONE))
 
 
 def read(kind: str) -> Contract:

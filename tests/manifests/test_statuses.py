@@ -78,7 +78,8 @@ def run_account(
     def sync(times: int) -> None:
         for _ in range(times):
             if parent := env.cluster.get(kind, NAMESPACE, name):
-                assert generator.problems(parent, env.sync(name, kind=kind).status) == []
+                response = env.sync(name, kind=kind)
+                assert generator.problems(parent, response.status) == []
                 env.project()
 
     try:
@@ -128,7 +129,9 @@ def test_crd_accepts_instance_status(env: TenantEnvironment, seed: int) -> None:
     base = new(INSTANCES, f"generated{seed}", spec)
     first = generator.variant(base, choices, annotations_of(InstanceOptions))
     name = manifests.name(env.cluster.create(first))
-    assert generator.problems(env.get(INSTANCES, name), env.sync_instance(name).status) == []
+    parent = env.get(INSTANCES, name)
+    response = env.sync_instance(name)
+    assert generator.problems(parent, response.status) == []
 
     user = None
     with suppress(ApiError):  # the name is too long for a Tenant
@@ -181,7 +184,8 @@ def test_crd_accepts_ingestion_status(seed: int) -> None:
         def sync() -> None:
             for _ in range(2):
                 if parent := dict(ingestions.parents.get(name, {})):
-                    assert generator.problems(parent, ingestions.sync(name).status) == []
+                    response = ingestions.sync(name)
+                    assert generator.problems(parent, response.status) == []
                     ingestions.wait(90)
 
         sync()

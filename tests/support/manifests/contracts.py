@@ -6,19 +6,25 @@ A field is its type (its format where it has one), whether it is required, and i
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 NONE = "no default"
 
-Field = tuple[str, bool, object]
 READY = '.status.conditions[?(@.type=="Ready")].'
 
 
+class Field(NamedTuple):
+    kind: str
+    is_required: bool
+    default: object
+
+
 def optional(kind: str, default: object = NONE) -> Field:
-    return kind, False, default
+    return Field(kind, is_required=False, default=default)
 
 
 def required(kind: str) -> Field:
-    return kind, True, NONE
+    return Field(kind, is_required=True, default=NONE)
 
 
 TOP = {

@@ -7,7 +7,7 @@ import copy
 import functools
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 from jsonschema import Draft202012Validator
@@ -57,14 +57,20 @@ def schema(kind: str) -> Manifest:
     return found
 
 
-def properties(node: Manifest, path: str = "") -> Iterator[tuple[str, Manifest, bool]]:
-    """Yield (path, schema, is required) for every field of a schema, recursively."""
+class Property(NamedTuple):
+    path: str
+    schema: Manifest
+    is_required: bool
+
+
+def properties(node: Manifest, path: str = "") -> Iterator[Property]:
+    """Yield every field of a schema, recursively."""
     for name, child in node.get("properties", {}).items():
         here = f"{path}.{name}" if path else name
-        yield here, child, name in node.get("required", [])
+        yield Property(here, child, is_required=name in node.get("required", []))
         yield from properties(child, here)
         if "items" in child:
-            yield f"{here}[]", child["items"], False
+            yield Property(f"{here}[]", child["items"], is_required=False)
             yield from properties(child["items"], f"{here}[]")
 
 
