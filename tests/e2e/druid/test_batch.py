@@ -102,7 +102,8 @@ def test_lost_status_is_recovered_without_resubmission(
     env.make(specs.batch(datasource))
     task_id = env.until("TaskSucceeded")["taskId"]
     env.lose_status()
-    assert env.until("TaskSucceeded")["taskId"] == task_id
+    status = env.until("TaskSucceeded")
+    assert status["taskId"] == task_id
     assert server.tasks(datasource) == {task_id: "SUCCESS"}
 
 

@@ -116,7 +116,8 @@ def test_supervisor_that_cannot_start_is_not_ready_until_fixed(
     del properties["security.protocol"]
     kafka.produce(datasource, ROWS)
     env.edit(document)
-    assert env.until("SupervisorRunning")["supervisor"]["detailedState"] == "RUNNING"
+    status = env.until("SupervisorRunning")
+    assert status["supervisor"]["detailedState"] == "RUNNING"
 
 
 def test_update_keeps_supervisor_suspended(
@@ -165,7 +166,8 @@ def test_datasource_overrides_custom_id_before_druid_34(
     env: RealIngestionEnvironment, server: DruidServer, datasource: str, idle: Document
 ) -> None:
     env.make(idle | {"id": f"{datasource}.eu"}, "kafka")
-    assert env.until("Suspended")["taskId"] == datasource
+    status = env.until("Suspended")
+    assert status["taskId"] == datasource
     env.delete()
     env.until_gone()
     assert server.call("GET", SUPERVISORS) == []
@@ -192,7 +194,8 @@ def test_lost_status_is_recovered_without_resubmission(
     env.make(idle, "kafka")
     env.until("Suspended")
     env.lose_status()
-    assert env.until("Suspended")["taskId"] == datasource
+    status = env.until("Suspended")
+    assert status["taskId"] == datasource
     assert versions(server, datasource) == 1
 
 

@@ -85,7 +85,8 @@ def test_running_batch_is_tracked_across_overlord_restart(
     env.sync()
     assert env.condition() == ("Unknown", "TaskRunning")
     held.release()
-    assert env.until("TaskSucceeded")["task"]["rows"]["processed"] == len(ROWS)
+    status = env.until("TaskSucceeded")
+    assert status["task"]["rows"]["processed"] == len(ROWS)
     assert server.tasks(datasource) == {running["taskId"]: "SUCCESS"}
 
 
@@ -98,7 +99,8 @@ def test_supervisor_accepted_after_timeout_is_adopted(
     with server.paused_overlord():
         env.sync()
         assert env.condition() == ("False", "DruidUnavailable")
-    assert env.until("Suspended")["taskId"] == datasource
+    status = env.until("Suspended")
+    assert status["taskId"] == datasource
     assert len(server.call("GET", f"{SUPERVISORS}/{datasource}/history")) == 1
     env.delete()
     env.until_gone()

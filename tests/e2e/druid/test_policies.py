@@ -116,12 +116,14 @@ def create(
     return create
 
 
-def in_druid(server: DruidServer, datasource: str) -> tuple[list[str], list[str]]:
-    """Return the rule types and the compaction offset of a datasource."""
+def rule_types(server: DruidServer, datasource: str) -> list[str]:
     rules = server.call("GET", f"/druid/coordinator/v1/rules/{datasource}")
+    return [rule["type"] for rule in rules]
+
+
+def compaction_offsets(server: DruidServer, datasource: str) -> list[str]:
     configs = server.call("GET", CONFIGS)["compactionConfigs"]
-    offsets = [one["skipOffsetFromLatest"] for one in configs if one["dataSource"] == datasource]
-    return [rule["type"] for rule in rules], offsets
+    return [one["skipOffsetFromLatest"] for one in configs if one["dataSource"] == datasource]
 
 
 def test_shared_rules_are_kept_after_batches_are_deleted(
@@ -132,17 +134,20 @@ def test_shared_rules_are_kept_after_batches_are_deleted(
         env.until("TaskSucceeded", name=name)
     env.delete("april")
     env.until_gone("april")
-    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert rule_types(server, datasource) == ["loadForever"]
+    assert compaction_offsets(server, datasource) == ["P2D"]
 
     server.call("POST", f"/druid/coordinator/v1/rules/{datasource}", [])
     server.call("DELETE", f"{CONFIGS}/{datasource}")
     env.sync("may")
-    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert rule_types(server, datasource) == ["loadForever"]
+    assert compaction_offsets(server, datasource) == ["P2D"]
     assert env.condition(name="may") == ("True", "TaskSucceeded")
 
     env.delete("may")
     env.until_gone("may")
-    assert in_druid(server, datasource) == (["loadForever"], [])
+    assert rule_types(server, datasource) == ["loadForever"]
+    assert compaction_offsets(server, datasource) == []
 
 
 def test_conflicting_policies_report_drift_without_flapping(
@@ -154,14 +159,16 @@ def test_conflicting_policies_report_drift_without_flapping(
     server.call("POST", CONFIGS, {"dataSource": datasource, "skipOffsetFromLatest": "P9D"})
     env.sync("april")
     assert env.condition(name="april") == ("False", "Drifted")
-    assert in_druid(server, datasource) == (["broadcastForever"], ["P9D"])
+    assert rule_types(server, datasource) == ["broadcastForever"]
+    assert compaction_offsets(server, datasource) == ["P9D"]
 
     create("may", rules=[{"type": "dropForever"}])
     for name, reason in (("april", "TaskSucceeded"), ("may", "Drifted")):
         env.edit(name=name, drift="Restore")
         env.until(reason, name=name)
     assert "DruidIngestion april" in env.message(name="may")
-    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert rule_types(server, datasource) == ["loadForever"]
+    assert compaction_offsets(server, datasource) == ["P2D"]
 
 
 def test_documented_permissions_are_sufficient(
@@ -172,14 +179,16 @@ def test_documented_permissions_are_sufficient(
     if restricted:
         env.log_in(users.make_user(server, *users.INGESTS, ("CONFIG", ".*", "WRITE")))
     env.until("TaskSucceeded")
-    assert in_druid(server, datasource) == (["loadForever"], ["P2D"])
+    assert rule_types(server, datasource) == ["loadForever"]
+    assert compaction_offsets(server, datasource) == ["P2D"]
     assert ("CONFIG READ" in env.message("Accepted")) == restricted
 
 
 @pytest.mark.parametrize("rule", RULES)
 def test_normalized_rule_is_not_drift(server: DruidServer, datasource: str, rule: dict) -> None:
     cluster = RealDruid(server).cluster()
-    assert cluster.set_rules(datasource, [rule]).text == ""
+    response = cluster.set_rules(datasource, [rule])
+    assert response.text == ""
     actual = cluster.rules(datasource)
     assert difference("rules", [rule], actual) == "", str(actual)
 

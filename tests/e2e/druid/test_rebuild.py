@@ -36,6 +36,7 @@ def assert_appended_once_per_request(env, server, datasource, document, type_):
     env.until("PreviousRunFound")
     assert f"druid.apache.org/adopt-id={latest}" in env.message()
     env.annotate("adopt-id", latest)
-    assert env.until("TaskSucceeded")["taskId"] == latest
+    status = env.until("TaskSucceeded")
+    assert status["taskId"] == latest
     assert server.tasks(datasource).keys() == tasks.keys()
     assert server.rows(datasource) == 6

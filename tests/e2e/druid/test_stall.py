@@ -53,7 +53,8 @@ def test_task_without_a_slot_warns_until_it_starts(env, server, document, has_re
         await_warning(env, stall.NO_WORKER)
         assert env.condition() == ("True", "SupervisorRunning")
     await_warning(env, "")
-    assert env.events.take_reasons().count("SupervisorStalled") == 1
+    reasons = env.events.take_reasons()
+    assert reasons.count("SupervisorStalled") == 1
 
 
 def test_unparseable_rows_warn_until_one_is_parsed(env, kafka, datasource, document):
@@ -102,5 +103,6 @@ def test_quiet_topic_does_not_warn_through_rollovers(env, server, datasource, do
         lambda: env.sync() and list(server.tasks(datasource).values()).count("SUCCESS") >= 2,
         seconds=400,
     )
-    assert "SupervisorStalled" not in env.events.take_reasons()
+    reasons = env.events.take_reasons()
+    assert "SupervisorStalled" not in reasons
     assert env.warning() == ""

@@ -121,6 +121,7 @@ def test_invalid_compaction_is_not_ready(
         )
     else:
         env.make(specs.batch(datasource), ingestion={"compaction": config})
-    assert "spec is invalid. Reason[MSQ: Context maxNumTasks[1]" in json.dumps(env.until(reason))
+    status = env.until(reason)
+    assert "spec is invalid. Reason[MSQ: Context maxNumTasks[1]" in json.dumps(status)
     env.delete()
     env.until_gone()

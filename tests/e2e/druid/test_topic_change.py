@@ -72,7 +72,6 @@ class Stream:
         self.env.until("SupervisorRunning")
 
     def warning(self):
-        self.env.sync()
         return self.env.message("Accepted")
 
 
@@ -84,17 +83,20 @@ def stream(env, kafka, datasource):
 @pytest.mark.parametrize("field", ["topic", "topicPattern"])
 def test_conflict_is_reported_and_printed_reset_resumes_ingestion(env, server, stream, field):
     stream.edit(**{"topic": None, field: stream.new})
-    until(lambda: repr(stream.old) in stream.warning())
+    until(lambda: env.sync() and repr(stream.old) in stream.warning())
 
     stream.publish(9, "FAILED")
-    assert env.until("OffsetsConflict")["supervisor"]["healthy"] is True
+    status = env.until("OffsetsConflict")
+    assert status["supervisor"]["healthy"] is True
 
     until(stream.reading)  # a reset does not stop a task that the supervisor has only just created
     (request,) = re.findall(r"(POST) (/\S+)", env.message())
     server.call(*request)
     env.until("SupervisorRunning")
+    env.sync()
     assert stream.warning() == NO_WARNING
     stream.publish(9, "SUCCESS")
+    env.sync()
     assert stream.warning() == NO_WARNING
     assert env.condition() == ("True", "SupervisorRunning")
 
@@ -120,6 +122,7 @@ def test_conflict_outlasts_edit_and_task_without_rows_until_return(env, server, 
     kafka.produce(stream.old, [ROWS[0] | {"at": "2026-03-02T06:15:00Z"}])
     stream.edit(topic=stream.old)
     stream.publish(4, "SUCCESS")
+    env.sync()
     assert stream.warning() == NO_WARNING
     assert env.condition() == ("True", "SupervisorRunning")
 
@@ -130,15 +133,17 @@ def test_added_topic_is_reported_until_documented_procedure_stores_its_offsets(
     pattern = f"{stream.datasource}.*"
     stream.edit(topic=None, topicPattern=pattern)
     stream.publish(9, "SUCCESS")
+    env.sync()
     assert repr(stream.new) in stream.warning()
     assert env.condition() == ("True", "SupervisorRunning")
 
     stream.suspend()
     until(lambda: stream.status().get("latestOffsets"))
+    env.sync()
     assert repr(stream.new) in stream.warning()
     latest = stream.status()["latestOffsets"]
     server.call("POST", f"{stream.path}/reset")
-    until(lambda: stream.warning() == NO_WARNING)
+    until(lambda: env.sync() and stream.warning() == NO_WARNING)
     partitions = {"type": "end", "stream": pattern, "partitionOffsetMap": latest}
     server.call("POST", f"{stream.path}/resetOffsets", {"type": "kafka", "partitions": partitions})
     until(lambda: stream.status()["aggregateLag"] == 0)
@@ -148,6 +153,7 @@ def test_added_topic_is_reported_until_documented_procedure_stores_its_offsets(
         stream.resume()
         until(lambda rows=rows: server.rows(stream.datasource) == rows)
         stream.suspend()
+        env.sync()
         assert stream.warning() == NO_WARNING
     assert server.rows(stream.datasource) == 11
 
@@ -161,5 +167,6 @@ def test_documented_procedure_changes_topic_without_conflict(env, server, stream
     env.make(stream.document, "kafka")
     env.until("SupervisorRunning")
     stream.publish(9, "SUCCESS")
+    env.sync()
     assert stream.warning() == NO_WARNING
     assert env.condition() == ("True", "SupervisorRunning")
