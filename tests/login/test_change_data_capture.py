@@ -98,7 +98,8 @@ def test_consumer_resumes_after_each_rotation(env, cdc, tmp_path):
             cdc.next_interval() if number else cdc.start()
             if asked := re.search("have a superuser run (.*REPLICATION)", cdc.condition().message):
                 env.as_superuser(asked[1])
-            assert cdc.reconcile().name == f"{cdc.role}_{suffix}"
+            current = cdc.reconcile()
+            assert current.name == f"{cdc.role}_{suffix}"
             publish(env, event := f"during rotation {number}")
             receive(output, event)
         publish(env, event := f"before restart {number}")

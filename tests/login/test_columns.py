@@ -50,7 +50,8 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
     assert usable(env, "TABLE app.users") == [ID, NAME]
     env.effects.clear()
     idle = env.sync_login()
-    assert idle == env.sync_login()
+    repeated = env.sync_login()
+    assert repeated == idle
     assert env.effects == []
     assert idle.recheck == NAMED_RECHECK
 
@@ -68,7 +69,8 @@ def test_columns_follow_manual_grants_recreation_renaming_and_removal(env, role)
     env.as_owner("ALTER TABLE app.users RENAME name TO old")
     env.settle_login()
     assert_ready_with(env, MISSING)
-    assert env.sync_login().recheck == ABSENT_RECHECK
+    response = env.sync_login()
+    assert response.recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: column "app"."users"."name"')
     assert allowed(env, ID, "SELECT old FROM app.users") == [ID]
 
@@ -85,7 +87,8 @@ def test_rotation_restore_and_deletion(env):
     set_access(env, NO_TABLE, columnGrants=[columns("app", "users", "id")])
     assert_ready_with(env, IN_SYNC)
     reader = Account(env, "reader")
-    assert reader.rotate_twice().name == f"{reader.role}_b"
+    current = reader.rotate_twice()
+    assert current.name == f"{reader.role}_b"
     assert usable(env) == [ID]
     for options in ((), ("--no-acl",)):
         restore(env, older, *options)

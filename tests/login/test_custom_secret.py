@@ -87,7 +87,7 @@ def test_ca_placeholder_is_filled_or_reported(env, authority, monkeypatch, size,
     env.annotate(secret_keys="root.crt: $(ca.crt)\nuser: $(username)")
     env.settle()
     secret = env.secret()
-    (reason, message) = Account(env).condition("Ready")
+    reason, message = Account(env).condition("Ready")
     assert secret["root.crt"] == ("" if problem else bundle)
     assert secret["user"] == env.name
     assert reason == "Ready"
@@ -117,9 +117,9 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
     before = env.secret_of("reader").keys()
     staged = '{{ index . "next-password" }}'
 
-    def metadata():
+    def entry_in(part):
         found = env.get(SECRET, "reader-login", NAMESPACE)["metadata"]
-        return found["labels"].get("a"), found["annotations"].get("a")
+        return found[part].get("a")
 
     account.annotate(
         secret_keys=f"user: $(username){staged}\npass: $(password)",
@@ -131,14 +131,16 @@ def test_invalid_annotation_keeps_last_valid_entries_through_rotation(env):
     secret = env.secret_of("reader")
     assert secret["user"] == f"{account.role}_a{staged}"
     assert secret["pass"] == rotated.password
-    assert metadata() == ("b", staged)
+    assert entry_in("labels") == "b"
+    assert entry_in("annotations") == staged
     reason, message = account.condition("Ready")
     assert reason == "Ready"
     assert "secret-keys is invalid" in message
 
     account.annotate(secret_keys=None, secret_lables=None, secret_annotations="")
     assert env.secret_of("reader").keys() == before
-    assert metadata() == (None, None)
+    assert entry_in("labels") is None
+    assert entry_in("annotations") is None
 
 
 @pytest.mark.exhaustive

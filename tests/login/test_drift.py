@@ -95,7 +95,8 @@ def test_login_credentials_can_terminate_own_sessions(env):
         " WHERE usename = session_user AND pid <> pg_backend_pid()"
     )
     with env.session(env.credentials_of("reader")) as session:
-        assert attempt(env, terminate) == SUCCEEDED
+        outcome = attempt(env, terminate)
+        assert outcome == SUCCEEDED
         assert try_sql(session, "SELECT pg_sleep(5)") != SUCCEEDED
 
 
@@ -135,9 +136,8 @@ def test_lost_privileges_are_granted_only_on_request_and_only_once(env, role):
     )
     env.settle_login()
     ready, message = env.status_of("reader")
-    match = match_reason(env)
     assert ready == "ProvisioningFailed"
-    assert match == "MissingPrivileges"
+    assert match_reason(env) == "MissingPrivileges"
     assert attempt(env, "TABLE app.a") == DENIED
     reapply(env, message)
     env.settle_login()
@@ -185,14 +185,15 @@ def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
     env.as_owner(grants)
     env.settle_login()
     ready, message = env.status_of("reader")
-    match = match_reason(env)
     assert ready == "Ready"
-    assert match == "ExcessPrivileges"
+    assert match_reason(env) == "ExcessPrivileges"
     assert attempt(env, "UPDATE t SET i = 1") == SUCCEEDED
     assert "UPDATE (i) on table public.t" in message
     assert "future tables in schema public" in message
     env.effects.clear()
-    assert env.sync_login() == env.sync_login()
+    first = env.sync_login()
+    second = env.sync_login()
+    assert first == second
     assert env.effects == []
     follow(env, message)
     env.settle_login()
@@ -202,7 +203,8 @@ def test_owner_grants_are_kept_and_reported_until_access_changes(env, role):
     env.as_owner(grants)
     set_access(env, "ReadOnly")
     env.as_owner("CREATE TABLE later ()")
-    assert {attempt(env, "UPDATE t SET i = 1"), attempt(env, "DELETE FROM later")} == {DENIED}
+    assert attempt(env, "UPDATE t SET i = 1") == DENIED
+    assert attempt(env, "DELETE FROM later") == DENIED
 
 
 def test_indirect_privileges_are_reported(env, role):
@@ -214,9 +216,9 @@ def test_indirect_privileges_are_reported(env, role):
         database=env.name,
     )
     env.settle_login()
-    assert env.status_of("reader").message.partition("ReadOnly: ")[2].partition(". A revoke")[
-        0
-    ].split("; ") == [
+    _, _, details = env.status_of("reader").message.partition("ReadOnly: ")
+    excess, _, _ = details.partition(". A revoke")
+    assert excess.split("; ") == [
         "membership in pg_read_all_stats",
         (
             "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC (in database"

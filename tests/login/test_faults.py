@@ -88,4 +88,5 @@ def undisturbed(shared_env: TenantEnvironment) -> list[str]:
 def test_lifecycle_converges_with_fault_at_every_write(
     shared_env: TenantEnvironment, undisturbed: list[str], fault: Fault
 ) -> None:
-    assert run_lifecycle(shared_env, fault) == undisturbed
+    states = run_lifecycle(shared_env, fault)
+    assert states == undisturbed

@@ -78,7 +78,8 @@ def test_name_follows_overloads_recreation_renaming_and_removal(env, role):
     before = env.login_rows()
     env.effects.clear()
     idle = env.sync_login()
-    assert idle == env.sync_login()
+    repeated = env.sync_login()
+    assert repeated == idle
     assert env.effects == []
     assert env.login_rows() == before
     assert idle.recheck == NAMED_RECHECK
@@ -113,7 +114,8 @@ def test_rotation_restore_and_deletion(env):
     set_access(env, NO_TABLE, functionGrants=[functions("api", "other")])
     assert_ready_with(env, IN_SYNC)
     reader = Account(env, "reader")
-    assert reader.rotate_twice().name == f"{reader.role}_b"
+    current = reader.rotate_twice()
+    assert current.name == f"{reader.role}_b"
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
     assert allowed(env, PLACE, OTHER) == [OTHER]
@@ -147,7 +149,8 @@ def test_absent_function_is_named_and_rechecked_sooner(env):
     env.create_ready_login(access="Custom", grants=[entry("public", "f")], functionGrants=listed)
     env.settle_login()
     assert_ready_with(env, MISSING)
-    assert env.sync_login().recheck == ABSENT_RECHECK
+    response = env.sync_login()
+    assert response.recheck == ABSENT_RECHECK
     assert match_of(env).endswith('do not exist: schema "api"; function "public"."f"')
     env.as_owner(API, f"CREATE FUNCTION f() {BODY}")
     env.settle_login()
@@ -298,7 +301,8 @@ def test_absent_name_that_looks_like_sql_or_a_pattern_has_a_hint(env):
     listed = [functions("public", "f(int)", "public.f", "*", "later")]
     env.create_ready_login(access="Custom", grants=[empty_entry("public")], functionGrants=listed)
 
-    assert match_of(env).partition("do not exist: ")[2].split("; ") == [
+    _, _, absent = match_of(env).partition("do not exist: ")
+    assert absent.split("; ") == [
         'function "public"."f(int)" (list the name alone, without arguments)',
         'function "public"."public.f" (list the name alone, without a qualifier)',
         'function "public"."*" (list each name: there are no wildcards)',

@@ -134,7 +134,8 @@ def seen(row: Row | None = OWN, *, server=None, live=UNREAD, **changes) -> Login
 )
 def test_evaluation_stops_at_first_unmet_gate(facts: LoginFacts, gate: str, reason: str) -> None:
     decision = evaluate(facts)
-    assert (decision.gate, getattr(decision.verdict, "reason", "")) == (gate, reason)
+    assert decision.gate == gate
+    assert getattr(decision.verdict, "reason", "") == reason
 
 
 @rows(

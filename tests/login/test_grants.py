@@ -83,7 +83,9 @@ def test_login_of_the_guide_uses_only_what_is_listed_and_then_stays_idle(env):
     env.effects.clear()
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
-    assert env.sync_login() == env.sync_login()
+    first = env.sync_login()
+    second = env.sync_login()
+    assert first == second
     assert env.effects == []
     assert env.login_rows() == before
 
@@ -97,29 +99,34 @@ def test_absent_objects_are_named_and_rechecked_sooner(env):
         "role 'NAME_reader' is waiting for objects in spec.grants that do not exist:"
         ' schema "reporting"; table "public"."outbox"'
     )
-    assert env.sync_login().recheck == ABSENT_RECHECK
+    response = env.sync_login()
+    assert response.recheck == ABSENT_RECHECK
     assert attempt(env, "SELECT") == SUCCEEDED
     env.as_owner(TABLES)
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
     assert attempt(env, "TABLE reporting.daily", "INSERT INTO outbox DEFAULT VALUES") == SUCCEEDED
-    assert env.sync_login().recheck == NAMED_RECHECK
+    response = env.sync_login()
+    assert response.recheck == NAMED_RECHECK
     env.edit_login("reader", grants=[entry("reporting"), empty_entry("public")])
-    assert env.sync_login().recheck > 5 * NAMED_RECHECK
+    response = env.sync_login()
+    assert response.recheck > 5 * NAMED_RECHECK
 
 
 def test_missing_privileges_have_a_condition_that_excess_does_not_hide(env):
-    def reported():
-        env.settle_login()
-        match = match_reason(env)
+    def missing_status():
         found = env.get(LOGINS, "reader", NAMESPACE)
-        return match, manifests.condition(found, "PrivilegesMissing").get("status")
+        return manifests.condition(found, "PrivilegesMissing").get("status")
 
     env.as_owner("CREATE TABLE pay (); GRANT SELECT ON pay TO PUBLIC")
     env.create_ready_login(access="Custom", grants=[entry("public", "outbox")])
-    assert reported() == ("ExcessPrivileges", "True")
+    env.settle_login()
+    assert match_reason(env) == EXCESS
+    assert missing_status() == "True"
     env.as_owner("CREATE TABLE outbox ()")
-    assert reported() == ("ExcessPrivileges", None)
+    env.settle_login()
+    assert match_reason(env) == EXCESS
+    assert missing_status() is None
 
 
 def warning_of(env):
@@ -150,7 +157,8 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     assert re.search('no table of schema "reporting".* set tables: \\[]', warning_of(env))
     reader = Account(env, "reader")
     leaked = reader.credentials()
-    assert reader.works(reader.annotate(rotate_now="leak"))
+    current = reader.annotate(rotate_now="leak")
+    assert reader.works(current)
     assert not reader.works(leaked)
 
     set_access(env, [empty_entry("reporting", "ReadWrite")])
@@ -200,7 +208,8 @@ def test_role_sets_its_search_path_also_with_rotation(env):
         reader.reconcile()
         assert reader.sql("SHOW search_path") == [(schemas,)]
         previous = reader.credentials()
-        assert reader.start() != previous
+        current = reader.start()
+        assert current != previous
         assert reader.sql("SHOW search_path") == [(schemas,)]
 
 
@@ -362,7 +371,8 @@ def test_change_keeps_the_role_and_never_exceeds_both_specs(env, role):
     env.as_owner("CREATE SCHEMA vault CREATE TABLE keys () CREATE TABLE labels ()")
     env.as_superuser(_WATCH.format(env.name), database=env.name)
     identity = "SELECT (oid, rolpassword)::text FROM pg_authid WHERE rolname = %s", role
-    before = env.query_column(*identity), env.credentials_of("reader")
+    identity_before = env.query_column(*identity)
+    credentials = env.credentials_of("reader")
     read = {f"SELECT {each}" for each in ("daily", "outbox", "pay", "keys", "labels")}
     listed = {"SELECT daily", "SELECT outbox", "INSERT outbox"}
     written = {"SELECT pay", "INSERT pay", "SELECT outbox", "INSERT outbox"}
@@ -382,7 +392,8 @@ def test_change_keeps_the_role_and_never_exceeds_both_specs(env, role):
         seen = set(env.query_column("TABLE information_schema.seen", database=env.name))
         assert expected <= seen <= expected | previous
         previous = expected
-    assert (env.query_column(*identity), env.credentials_of("reader")) == before
+    assert env.query_column(*identity) == identity_before
+    assert env.credentials_of("reader") == credentials
 
 
 @pytest.mark.exhaustive
@@ -414,7 +425,8 @@ def test_open_migration_delays_only_a_change_of_default_privileges(env):
         set_access(env, [*GRANTS, entry("public", "pay")])
         assert_ready_with(env, IN_SYNC)
         env.edit_login("reader", grants=[entry("public")])
-        assert "a transaction that creates tables is open" in env.sync_login().ready["message"]
+        response = env.sync_login()
+        assert "a transaction that creates tables is open" in response.ready["message"]
         migration.execute("COMMIT")
     env.settle_login()
     assert_ready_with(env, IN_SYNC)

@@ -31,7 +31,7 @@ def refused(env: TenantEnvironment, login: Credentials, database: str) -> str:
 
 def test_documented_hba_lines_admit_only_intended_roles(guarded: TenantEnvironment) -> None:
     env = guarded
-    (admin, tenants, login) = guarded.documented_hba_rules()[0]
+    admin, tenants, login = env.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, tenants)
@@ -55,7 +55,7 @@ def test_catch_all_hba_line_keeps_unmanaged_role_out_of_tenant_database(
     guarded: TenantEnvironment,
 ) -> None:
     env = guarded
-    (admin, *_) = guarded.documented_hba_rules()[0]
+    admin, *_ = env.documented_hba_rules()[0]
     other_role = Credentials(f"stranger_{env.name}", "a-password")
     env.as_superuser(f"CREATE ROLE {other_role.name} LOGIN PASSWORD '{other_role.password}'")
     env.set_hba_rules(admin, *env.documented_hba_rules()[1])

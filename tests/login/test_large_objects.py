@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 
 import pytest
 
@@ -25,10 +26,18 @@ pytestmark = pytest.mark.matrix
 CREATE = "SELECT lo_from_bytea(0, 'x') FROM generate_series(1, 3)"
 
 
+class Fixes(NamedTuple):
+    """The superuser's statement, and the role and statement that delete the objects."""
+
+    transfer: str
+    role: str
+    delete: str
+
+
 def fixes(env):
-    """Return the superuser's statement, and the role and statement that delete the objects."""
+    """Return the fixes that PrivilegesMatch advises."""
     pattern = r"have a superuser run (.*)\); or delete them \(as role '(\w+)', run (.*)\)$"
-    return re.search(pattern, match_of(env)).groups()
+    return Fixes(*re.search(pattern, match_of(env)).groups())
 
 
 def count(env):
@@ -41,22 +50,25 @@ def test_each_fix_repairs_the_dump_and_the_deletion(env):
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
 
-    assert attempt(env, CREATE) == SUCCEEDED
+    creation = attempt(env, CREATE)
+    assert creation == SUCCEEDED
     assert not owner_can_dump(env)
     env.settle_login()
     assert_ready_with(env, EXCESS)
     _, role, delete = fixes(env)
     assert role == f"{env.name}_reader"
-    assert attempt(env, delete) == SUCCEEDED
+    deletion = attempt(env, delete)
+    assert deletion == SUCCEEDED
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
     assert owner_can_dump(env)
     assert count(env) == 3
 
-    assert attempt(env, CREATE) == SUCCEEDED
+    creation = attempt(env, CREATE)
+    assert creation == SUCCEEDED
     env.settle_login()
     assert_ready_with(env, EXCESS)
-    env.postgres.sql(fixes(env)[0].encode(), database=env.name)
+    env.postgres.sql(fixes(env).transfer.encode(), database=env.name)
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
     assert owner_can_dump(env)
@@ -71,7 +83,7 @@ def test_login_can_read_and_write_but_not_unlink_its_transferred_objects(env):
     attempt(env, "SELECT lo_from_bytea(7, 'x')")
     env.settle_login()
 
-    env.postgres.sql(fixes(env)[0].encode(), database=env.name)
+    env.postgres.sql(fixes(env).transfer.encode(), database=env.name)
     env.settle_login()
 
     assert_ready_with(env, IN_SYNC)
@@ -99,12 +111,14 @@ def test_upgrade_step_gives_back_only_the_transferred_object(env):
 def test_objects_of_a_rotation_slot_are_reported(env):
     env.create_ready_login()
     slot = Account(env, "reader").start()
-    assert attempt(env, "SET ROLE NONE", CREATE) == SUCCEEDED
+    creation = attempt(env, "SET ROLE NONE", CREATE)
+    assert creation == SUCCEEDED
     env.settle_login()
     assert_ready_with(env, EXCESS)
     _, role, delete = fixes(env)
     assert role == slot.name
-    assert attempt(env, delete) == SUCCEEDED
+    deletion = attempt(env, delete)
+    assert deletion == SUCCEEDED
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
 

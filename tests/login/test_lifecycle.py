@@ -47,16 +47,18 @@ def test_idle_sync_writes_nothing_and_repeats_response(env: TenantEnvironment) -
 
 def test_unvalidated_instance_edit_does_not_change_status(env: TenantEnvironment) -> None:
     env.create_ready_login()
-    before = env.tenant(), env.get(LOGINS, "reader", NAMESPACE)
+    tenant_before = env.tenant()
+    login_before = env.login_manifest()
     checked = env.get(INSTANCES, "shared")
     env.cluster.replace(merged(checked, {"spec": {"endpoint": {"sslMode": "require"}}}))
     env.sync()
     env.sync_login()
-    assert (env.tenant(), env.get(LOGINS, "reader", NAMESPACE)) == before
+    assert env.tenant() == tenant_before
+    assert env.login_manifest() == login_before
     env.cluster.replace(merged(env.get(INSTANCES, "shared"), {"spec": checked["spec"]}))
     env.sync_instance()
     env.settle_login()
-    assert env.login_manifest() == before[1]
+    assert env.login_manifest() == login_before
 
 
 def test_access_change_applies_to_existing_credentials(env: TenantEnvironment) -> None:
@@ -234,8 +236,7 @@ def test_existing_role_is_not_taken_over(env: TenantEnvironment, role: str) -> N
         env.as_superuser(f'CREATE ROLE "{role}"')
     env.cluster.load(env.make_login() | {"spec": {"tenantRef": env.name, "loginRole": role}})
     env.settle_login()
-    reason, _ = env.status_of("reader")
-    assert reason in ("Conflict", "InvalidSpec")
+    assert env.status_of("reader").reason in ("Conflict", "InvalidSpec")
     assert env.login_resources() == set()
 
 

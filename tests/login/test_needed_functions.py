@@ -110,7 +110,8 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
         message = match_of(env)
         with monkeypatch.context() as patch:  # as if the login had many tables
             patch.setattr("hooks.clients.postgres.privileges.needs._FEW_RELATIONS", 0)
-            assert env.sync_login().ready["reason"] == "Ready"
+            response = env.sync_login()
+            assert response.ready["reason"] == "Ready"
             assert match_of(env) == message
         advised = advised_functions(message)
         if needing not in statements:
@@ -118,7 +119,7 @@ def test_report_agrees_with_queries_before_and_after_its_advice(env, access, mon
             assert advised is None, name
             continue
         assert not works, name
-        assert advised == [functions("lib", "f")]
+        assert advised == [functions("lib", "f")], name
         set_access(env, grants, functionGrants=advised)
         assert_ready_with(env, IN_SYNC, name)
         assert allowed(env, *statements) == statements, name
@@ -139,7 +140,9 @@ def test_default_is_reported_to_a_writer_and_not_granted(env):
     )
     assert allowed(env, WRITE) == []
     env.effects.clear()
-    assert env.sync_login() == env.sync_login()
+    first = env.sync_login()
+    second = env.sync_login()
+    assert first == second
     assert env.effects == []
 
 

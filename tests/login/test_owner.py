@@ -78,7 +78,7 @@ def test_deleting_login_reports_fix_when_owner_cannot_log_in(
     env.as_superuser(SHUT[how])
     env.request_deletion()
     env.settle_login()
-    _, message = env.status_of("reader")
+    message = env.status_of("reader").message
     assert f"as role '{env.name}', which owns the database" in message
     run_advice(env, message)
     env.wait(60)

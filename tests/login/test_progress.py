@@ -8,10 +8,12 @@ from tests.support.builders import merged
 def test_login_applied_before_tenant_reports_only_progress(shared_env):
     shared_env.reset()
     shared_env.make_login()
-    assert shared_env.sync_login().ready["status"] == "Unknown"
+    response = shared_env.sync_login()
+    assert response.ready["status"] == "Unknown"
     shared_env.make_tenant()
     shared_env.wait(APPLY_SECONDS)
-    assert shared_env.sync_login().ready["status"] == "Unknown"
+    response = shared_env.sync_login()
+    assert response.ready["status"] == "Unknown"
     shared_env.settle()
     shared_env.settle_login()
     assert shared_env.status_of("reader").reason == "Ready"
@@ -28,15 +30,18 @@ def test_persistently_missing_or_failed_dependency_is_failure(shared_env):
     shared_env.make_tenant("invalid", extensions=["nosuch"])
     shared_env.sync("invalid")
     shared_env.make_login(tenantRef="invalid")
-    assert shared_env.sync_login().ready["reason"] == "TenantNotReady"
+    response = shared_env.sync_login()
+    assert response.ready["reason"] == "TenantNotReady"
 
 
 def test_unevaluated_edit_is_not_ready(env):
     instance = env.get(INSTANCES, "shared")
     env.cluster.replace(merged(instance, {"spec": {"endpoint": {"sslMode": "require"}}}))
-    assert env.sync().ready["status"] == "True"
+    response = env.sync()
+    assert response.ready["status"] == "True"
     env.edit(extensions=["pg_trgm"])
-    assert env.sync().ready["status"] == "Unknown"
+    response = env.sync()
+    assert response.ready["status"] == "Unknown"
     env.sync_instance()
     env.settle()
     assert env.status().reason == "Ready"

@@ -88,7 +88,9 @@ def sync_and_compare(env, owner, login, access, history):
 @pytest.mark.exhaustive
 @pytest.mark.matrix
 def test_status_matches_effective_privileges(env, version):
-    rng, access, message = random.Random(version), "ReadWrite", ""  # noqa: S311  reproducible
+    rng = random.Random(version)  # noqa: S311  reproducible
+    access = "ReadWrite"
+    message = ""
     env.as_owner("CREATE TABLE a (i int, j int); CREATE SCHEMA app CREATE TABLE a (i int, j int)")
     role = env.create_ready_login(access=access)["status"]["loginRole"]
     archive = dump(env)
@@ -111,6 +113,7 @@ def test_status_matches_effective_privileges(env, version):
                 restore(env, archive)
             else:
                 step = random_change(rng, role)
-                assert try_sql(owner, step) in (SUCCEEDED, UNDEFINED_TABLE)
+                outcome = try_sql(owner, step)
+                assert outcome in (SUCCEEDED, UNDEFINED_TABLE)
             history.append(step)
             message = sync_and_compare(env, owner, login, access, history)

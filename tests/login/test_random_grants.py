@@ -88,7 +88,8 @@ def compare(owner, login, grants):
     schemas = [name for (name,) in owner.execute(OWN_SCHEMAS)]
     future = [qualified(schema, "future") for schema in (*schemas, "future")]
     created = (CREATE.format(table=table) for table in future)
-    assert try_sql(owner, "CREATE SCHEMA future", *created) == SUCCEEDED
+    outcome = try_sql(owner, "CREATE SCHEMA future", *created)
+    assert outcome == SUCCEEDED
     relations = owner.execute(RELATIONS).fetchall()
     bases = {row[:2]: row[2:] for row in owner.execute(BASES)}
     written = {row[:2] for row in relations if level_of(grants, *row[:2]) == "ReadWrite"}
@@ -105,7 +106,8 @@ def compare(owner, login, grants):
             expected = ON_SEQUENCES[level_of(grants, schema)] | needed
             assert succeeding(login, (LAST, NEXT, SET), oid) == expected, table
     assert not any(succeeding(login, ["CREATE TABLE {}.mine ()"], quote(each)) for each in schemas)
-    assert try_sql(owner, f"DROP TABLE {', '.join(future)}", "DROP SCHEMA future") == SUCCEEDED
+    outcome = try_sql(owner, f"DROP TABLE {', '.join(future)}", "DROP SCHEMA future")
+    assert outcome == SUCCEEDED
     named = {(each["schema"], name) for each in grants for name in each.get("tables") or [None]}
     return named <= {row[:2] for row in relations} | {(schema, None) for schema in schemas}
 
@@ -155,9 +157,8 @@ def empty(owner):
         owner.execute(f"DROP SCHEMA IF EXISTS {quote(schema)} CASCADE")
     for schema, name, is_view in owner.execute(RELATIONS).fetchall():
         kind = "VIEW" if is_view else "TABLE"
-        assert (
-            try_sql(owner, f"DROP {kind} IF EXISTS {qualified(schema, name)} CASCADE") == SUCCEEDED
-        )
+        outcome = try_sql(owner, f"DROP {kind} IF EXISTS {qualified(schema, name)} CASCADE")
+        assert outcome == SUCCEEDED
 
 
 @pytest.mark.exhaustive
@@ -168,12 +169,11 @@ def test_statements_succeed_on_exactly_what_is_listed(env, version):
         for schema in SCHEMAS[:3]:
             pairs = zip((CREATE, CREATE_IDENTITY), rng.sample(NAMES, 2), strict=True)
             tables = (create.format(table=qualified(schema, name)) for create, name in pairs)
-            assert (
-                try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables) == SUCCEEDED
-            )
+            outcome = try_sql(owner, f"CREATE SCHEMA IF NOT EXISTS {quote(schema)}", *tables)
+            assert outcome == SUCCEEDED
         role = env.create_ready_login(access="ReadWrite")["status"]["loginRole"]
         archive = dump(env)
-        (sent, grants) = random_grants(rng)
+        sent, grants = random_grants(rng)
         env.edit_login("reader", access="Custom", grants=sent)
         with env.session(env.credentials_of("reader")) as login:
             for _ in range(STEPS):

@@ -84,7 +84,8 @@ def test_exactly_the_named_objects_are_granted_revoked_and_advised(env):
             expected += [(schema, table, each, "SELECT") for each in members[4:]]
         calls = " + ".join(f"{quoted(schema, each)}()" for each in members)
         statements.append(f"ALTER TABLE pay ALTER a SET DEFAULT {calls}")
-        assert try_sql(owner, *statements) == SUCCEEDED
+        outcome = try_sql(owner, *statements)
+        assert outcome == SUCCEEDED
 
     env.create_ready_login(access="Custom", grants=[empty_entry("public")], **lists)
     assert granted(env) == sorted(expected)

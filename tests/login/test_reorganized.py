@@ -12,7 +12,8 @@ from metalocal.cluster.kinds import ApiKind
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.docs.advice import follow
-from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
+from tests.support.postgres.sqlstates import DENIED, LOCK_NOT_AVAILABLE, SUCCEEDED
+from tests.support.results import Status
 from tests.support.tables import rows
 
 _ADVICE = re.compile(
@@ -34,12 +35,10 @@ CLOSE_SCHEMA = "REVOKE ALL ON SCHEMA public FROM PUBLIC, pg_database_owner"
 PRELOAD = "SET local_preload_libraries = 'nonesuch'"
 
 
-def ready(env: TenantEnvironment, kind: ApiKind, name: str) -> tuple[str, str]:
-    """Reconcile an object, and return the reason and message of Ready."""
-    env.settle(name, kind=kind)
-    found = env.cluster.get(kind, NAMESPACE, name or env.name) or {}
-    condition = manifests.condition(found, "Ready")
-    return (condition["reason"], condition["message"]) if found else ("Deleted", "")
+def ready(env: TenantEnvironment, kind: ApiKind, name: str) -> Status:
+    """Return an object's Ready condition."""
+    condition = manifests.condition(env.get(kind, name, NAMESPACE), "Ready")
+    return Status(condition["reason"], condition["message"])
 
 
 def run_advice(env: TenantEnvironment, message: str) -> None:
@@ -55,13 +54,14 @@ def run_advice(env: TenantEnvironment, message: str) -> None:
             env.as_superuser(advice["sql"], database=env.name)
 
 
-def resolve(env: TenantEnvironment, kind: ApiKind, name: str, *, steps: int = 1) -> str:
-    """Follow the advice of a failing object, and return the reason that it ends with."""
+def resolve(env: TenantEnvironment, kind: ApiKind, name: str, *, steps: int = 1) -> None:
+    """Follow the advice of a failing object, and reconcile it."""
     for _ in range(steps):
+        env.settle(name, kind=kind)
         reason, message = ready(env, kind, name)
         assert reason == "ProvisioningFailed", message
         run_advice(env, message)
-    return ready(env, kind, name)[0]
+    env.settle(name, kind=kind)
 
 
 def access_of_others(env: TenantEnvironment) -> set[object]:
@@ -90,7 +90,8 @@ def test_remediation_unblocks_extension_install(
     before = access_of_others(env)
     env.as_owner(statements)
     env.edit(extensions=["pg_trgm"])
-    assert resolve(env, TENANTS, env.name, steps=steps) == "Ready"
+    resolve(env, TENANTS, env.name, steps=steps)
+    assert env.reason() == "Ready"
     assert env.extensions() == {"pg_trgm"}
     assert access_of_others(env) - before == set()
 
@@ -119,7 +120,8 @@ def test_remediation_makes_new_login_ready(env: TenantEnvironment, change: str) 
     before = access_of_others(env)
     LOCKOUTS[change](env)
     env.make_login()
-    assert resolve(env, LOGINS, "reader") == "Ready"
+    resolve(env, LOGINS, "reader")
+    assert env.status_of("reader").reason == "Ready"
     with env.session(env.credentials_of("reader")) as session:
         assert try_sql(session, "TABLE t") == SUCCEEDED
         assert try_sql(session, "DELETE FROM t") == DENIED
@@ -133,7 +135,8 @@ def test_remediation_completes_downgrade_to_read_only(env: TenantEnvironment, ch
     env.create_ready_login(access="ReadWrite")
     LOCKOUTS[change](env)
     env.edit_login("reader", access="ReadOnly")
-    assert resolve(env, LOGINS, "reader") == "Ready"
+    resolve(env, LOGINS, "reader")
+    assert env.status_of("reader").reason == "Ready"
     with env.session(env.credentials_of("reader")) as session:
         assert try_sql(session, "TABLE u") == SUCCEEDED
         assert try_sql(session, "DELETE FROM u") == DENIED
@@ -146,7 +149,8 @@ def test_remediation_completes_login_deletion(env: TenantEnvironment, change: st
     env.create_ready_login()
     LOCKOUTS[change](env)
     env.request_deletion()
-    assert resolve(env, LOGINS, "reader") == "Deleted"
+    resolve(env, LOGINS, "reader")
+    assert env.is_login_deleted()
     assert env.login_resources() == set()
 
 
@@ -155,7 +159,8 @@ def test_remediation_completes_login_deletion(env: TenantEnvironment, change: st
 def test_remediation_restores_locked_out_login(env: TenantEnvironment, change: str) -> None:
     env.create_ready_login()
     LOCKOUTS[change](env)
-    assert resolve(env, LOGINS, "reader") == "Ready"
+    resolve(env, LOGINS, "reader")
+    assert env.status_of("reader").reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -163,7 +168,8 @@ def test_remediation_grants_on_owner_table_in_superuser_schema(env: TenantEnviro
     env.as_owner("CREATE TABLE t ()")
     env.make_login()
     env.as_superuser(f"{CLOSE_SCHEMA}; ALTER SCHEMA public OWNER TO postgres", database=env.name)
-    assert resolve(env, LOGINS, "reader") == "Ready"
+    resolve(env, LOGINS, "reader")
+    assert env.status_of("reader").reason == "Ready"
     with (
         env.session(env.credentials_of("reader")) as reader,
         env.session(env.owner_credentials()) as owner,
@@ -183,8 +189,10 @@ def test_remediation_unblocks_deletion_with_policy_in_inaccessible_schema(
         CLOSE_SCHEMA,
     )
     env.request_deletion()
-    follow(env.postgres, ready(env, LOGINS, "reader")[1])
-    assert ready(env, LOGINS, "reader")[0] == "Deleted"
+    env.settle_login()
+    follow(env.postgres, env.status_of("reader").message)
+    env.settle_login()
+    assert env.is_login_deleted()
 
 
 @pytest.mark.exhaustive
@@ -195,6 +203,7 @@ def test_table_lock_of_prepared_transaction_is_reported(env: TenantEnvironment) 
     message = manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Ready")["message"]
     env.as_owner("ROLLBACK PREPARED 'migration'")
     assert message.endswith(
-        "find its transaction in pg_locks or pg_prepared_xacts, and end it (55P03)"
+        f"find its transaction in pg_locks or pg_prepared_xacts, and end it ({LOCK_NOT_AVAILABLE})"
     )
-    assert ready(env, LOGINS, "reader")[0] == "Ready"
+    env.settle_login()
+    assert env.status_of("reader").reason == "Ready"

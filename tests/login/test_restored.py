@@ -32,8 +32,10 @@ def accept(env: TenantEnvironment, message: str) -> None:
     for _ in range(3):
         with suppress(Killed):
             run_adoption(env, "restored", injector=FaultInjector("killed after"))
-    assert run_adoption(env, "restored").problems == ()
-    assert not run_adoption(env).required
+    adoption = run_adoption(env, "restored")
+    assert adoption.problems == ()
+    preview = run_adoption(env)
+    assert not preview.required
 
 
 @pytest.mark.rotated
@@ -44,7 +46,8 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
 ) -> None:
     env.as_owner("CREATE TABLE rows (a int)")
     env.create_ready_login()
-    before = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
+    secret_uid = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE))
+    credentials = env.credentials_of("reader")
     restore()
     env.settle()
     accept(env, env.status().message.replace("NAME", env.name))
@@ -55,8 +58,8 @@ def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env.as_owner("CREATE TABLE later (a int)")
     with env.session(env.credentials_of("reader")) as reader:
         assert try_sql(reader, "TABLE rows", "TABLE later") == SUCCEEDED
-    after = manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)), env.credentials_of("reader")
-    assert after == before
+    assert manifests.uid(env.get(SECRET, "reader-login", NAMESPACE)) == secret_uid
+    assert env.credentials_of("reader") == credentials
 
 
 @pytest.mark.exhaustive
@@ -87,7 +90,7 @@ def test_login_names_adopt_command_after_legacy_tenant_adoption(
     env.settle()
     assert env.status().reason == "Ready"
     env.settle_login()
-    _, message = env.status_of("reader")
+    message = env.status_of("reader").message
     found = env.get(LOGINS, "reader", NAMESPACE)
     preview = f"kubectl hooks adopt pgtenant/{env.name} -n team-a\n"
     assert preview in text(
@@ -136,9 +139,11 @@ def test_adopt_unblocks_deletion_of_login_without_tenant(
 def test_logins_of_another_namespace_are_not_adopted(env: TenantEnvironment) -> None:
     env.create_ready_login()
     env.as_superuser("UPDATE tenant_registry.login SET role_oid = 1")
-    assert run_adoption(env).required == {"restored"}
+    preview = run_adoption(env)
+    assert preview.required == {"restored"}
     env.as_superuser("UPDATE tenant_registry.login SET namespace = 'team-b'")
-    assert not run_adoption(env).required
+    preview = run_adoption(env)
+    assert not preview.required
 
 
 @pytest.mark.parametrize("installed", [True, False])

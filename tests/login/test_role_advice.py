@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.accounts.privileges import (
-    follow,
-)
+from tests.support.accounts.privileges import follow
 
 pytestmark = pytest.mark.matrix
 

@@ -68,7 +68,8 @@ TOO_MANY = "n" * (MAX_NAMES + 1)
 )
 def test_invalid_grants_are_refused_by_both(spec, path):
     found = login(spec=spec)
-    assert parse(found, CONFIG)[0].partition(": ")[0] == path
+    problems = parse(found, CONFIG)
+    assert problems[0].startswith(f"{path}: ")
     assert SCHEMA.problems(found)
 
 
@@ -79,7 +80,8 @@ def test_misspelt_tables_does_not_grant_the_schema():
 
 def test_name_that_postgresql_cannot_hold_is_refused():
     found = login(spec=with_columns(columns("app", "t", "a\0b")))
-    assert parse(found, CONFIG)[0].startswith(f"{COLUMNS}.0.columns.0: ")
+    problems = parse(found, CONFIG)
+    assert problems[0].startswith(f"{COLUMNS}.0.columns.0: ")
 
 
 def applied(*grants):
@@ -130,13 +132,14 @@ def test_tables_of_an_entry_also_after_local_admission(fields, annotation, expec
 
 def test_null_is_kept_by_an_update_in_the_simulated_api_server():
     cluster = objects.new_cluster(NOW, [annotated({"tables": ["t"]}, None)])
-    assert resolved(cluster.apply(annotated({"tables": None}, None))) == EMPTY
+    updated = cluster.apply(annotated({"tables": None}, None))
+    assert resolved(updated) == EMPTY
 
 
 def test_null_for_all_tables_is_refused_by_the_crd_and_covers_no_table():
     found = annotated({"allTables": None}, None)
     SCHEMA.prepare(found)
-    assert len(SCHEMA.problems(found)) > 0
+    assert SCHEMA.problems(found)
     assert resolved(found) == EMPTY
 
 
@@ -187,8 +190,6 @@ def test_names_are_taken_literally():
         }
         found = login(spec=custom(entry("app")) | lists)
         access = parse(found, CONFIG).access
-        assert (access.functions, access.columns, SCHEMA.problems(found)) == (
-            (FunctionEntry(schema, tuple(tables)),),
-            (ColumnEntry(schema, schema, tuple(tables)),),
-            [],
-        )
+        assert access.functions == (FunctionEntry(schema, tuple(tables)),)
+        assert access.columns == (ColumnEntry(schema, schema, tuple(tables)),)
+        assert SCHEMA.problems(found) == []

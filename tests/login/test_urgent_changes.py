@@ -8,10 +8,7 @@ import pytest
 from hooks_demo.servers.openbao import MOUNT
 from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import try_sql
-from tests.support.accounts.privileges import (
-    attempt,
-    follow,
-)
+from tests.support.accounts.privileges import attempt, follow
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 PASSWORD = "a-new-password"
@@ -58,7 +55,7 @@ def test_tenant_password_change_applies_despite_reported_problem(env, problem):
     env.put(username=env.name, password=PASSWORD)
     env.settle()
     assert env.status() == reported
-    assert reported[0] != "Ready"
+    assert reported.reason != "Ready"
     assert_new_password_works(env)
 
 

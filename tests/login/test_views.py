@@ -169,7 +169,8 @@ def compare_with_queries(env, cases, access, statements):
         needs = message.partition("its views without ")[2]
         reported = re.findall(r"([A-Z, ]+) on \w+ hidden\.(\S+) for ", needs)
         found = [f"{privileges.strip()} {used}" for privileges, used in reported]
-        assert (name, found, is_denied(env, statements)) == (name, expected, bool(expected))
+        assert found == expected, name
+        assert is_denied(env, statements) == bool(expected), name
         if expected:
             set_access(
                 env,
@@ -213,7 +214,9 @@ def test_base_table_is_reported_and_not_granted(env):
         " access: ReadOnly})"
     )
     env.effects.clear()
-    assert env.sync_login() == env.sync_login()
+    first = env.sync_login()
+    second = env.sync_login()
+    assert first == second
     assert env.effects == []
     set_access(env, [entry("app"), *advised_entries(match_of(env))])
     assert_ready_with(env, IN_SYNC)
@@ -255,7 +258,8 @@ def test_no_entry_is_advised_for_a_system_catalog_or_a_listed_table(env):
     env.as_superuser("CREATE TABLE theirs ()", database=env.name)
     env.as_owner(f"CREATE VIEW v {INVOKER} SELECT pg_ls_dir('.') FROM pg_authid, theirs")
     env.create_ready_login(access="Custom", grants=[entry("public")])
-    assert match_of(env).partition("its views without ")[2] == (
+    _, _, needs = match_of(env).partition("its views without ")
+    assert needs == (
         "SELECT on table pg_catalog.pg_authid for view public.v; EXECUTE on routine"
         " pg_catalog.pg_ls_dir(pg_catalog.text) for view public.v; SELECT on table public.theirs"
         " for view public.v"

@@ -22,7 +22,7 @@ def open_schema(env: TenantEnvironment) -> None:
 
 def close_schema(env: TenantEnvironment) -> None:
     env.settle_login()
-    _, message = env.status_of("reader")
+    message = env.status_of("reader").message
     follow(env.postgres, message)
 
 
@@ -69,7 +69,8 @@ def recreate_without_finalizing(env: TenantEnvironment) -> None:
 def adopt_role(env: TenantEnvironment) -> None:
     env.settle_login()
     steps = env.status_of("reader").message.partition(" --apply ")[2]
-    assert adopt(env, "--apply", steps).code == 0
+    adoption = adopt(env, "--apply", steps)
+    assert adoption.code == 0
 
 
 Step = Callable[[TenantEnvironment], None]
