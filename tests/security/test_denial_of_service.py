@@ -32,14 +32,15 @@ MANY = 250
 """More connections than the server keeps open."""
 
 
-def serves(shared_env: DemoEnvironment) -> bool:
-    """Return whether a probe and a request for another object succeed."""
+def assert_serves(shared_env: DemoEnvironment) -> None:
+    """Assert that a probe and a request for another object succeed."""
     sandbox = shared_env.sandbox
     probe = requests.get(
         f"{sandbox.app_url}/healthz", verify=str(sandbox.authority.ca_file), timeout=60
     )
     call = post(shared_env, "tenant/customize", {"parent": tenant("well-behaved")})
-    return (probe.status_code, call.status_code) == (200, 200)
+    assert probe.status_code == 200
+    assert call.status_code == 200
 
 
 class Peer:
@@ -83,7 +84,7 @@ def test_slow_clients_do_not_block_other_requests(
         for words in (beginning, drop):
             for peer in peers:
                 peer.send(words)
-            assert serves(shared_env)
+            assert_serves(shared_env)
 
 
 def peak_mb(sandbox: Sandbox) -> int:
@@ -121,7 +122,7 @@ def test_unauthenticated_request_bodies_use_bounded_memory(shared_env: DemoEnvir
             assert b" 401 " in peer.socket.recv(1000)
         for peer in peers:
             peer.send(b"x" * 9_000_000)
-        assert serves(shared_env)
+        assert_serves(shared_env)
     assert peak_mb(shared_env.sandbox) - before < 60
 
 
@@ -139,7 +140,7 @@ def test_concurrent_deeply_nested_objects_stay_within_memory_limit(
     assert 1_400_000 < len(body) < 1_600_000  # as large as an object can be
     with ThreadPoolExecutor(20) as pool:
         calls = [pool.submit(post, shared_env, "tenant/customize", body) for _ in range(20)]
-        assert serves(shared_env)
+        assert_serves(shared_env)
         assert {call.result().status_code for call in calls} <= {200, 429}
     assert peak_mb(shared_env.sandbox) < 512
 
@@ -186,7 +187,9 @@ def test_namespace_with_unresponsive_servers_does_not_starve_others(
     """Metacontroller has five workers per kind. A team may use all until others need them."""
     slow = ingestion_request(shared_env.sandbox, "slow-team", silent)
     other = ingestion_request(shared_env.sandbox, "other-team")
-    assert post(shared_env, "ingestion/sync", other).status_code == 200
+    response = post(shared_env, "ingestion/sync", other)
+    assert response.status_code == 200
     with under_load(shared_env, [slow] * 5) as statuses:
         until(lambda: 429 in statuses)
-        assert post(shared_env, "ingestion/sync", other).status_code == 200
+        response = post(shared_env, "ingestion/sync", other)
+        assert response.status_code == 200

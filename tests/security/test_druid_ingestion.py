@@ -19,6 +19,7 @@ from tests.support.builders import merged
 from tests.support.demo import DemoEnvironment
 from tests.support.druid.environment import BATCH, KAFKA, edited
 from tests.support.listener import Listener
+from tests.support.results import Status
 from tests.support.server.forged_requests import ingestion, post, request_for, router
 from tests.support.tables import rows
 
@@ -78,9 +79,9 @@ class Team:
         assert found is not None
         return found
 
-    def ready(self) -> tuple[str, str]:
+    def ready(self) -> Status:
         ready = manifests.condition(self.get(), "Ready")
-        return str(ready["reason"]), str(ready["message"])
+        return Status(str(ready["reason"]), str(ready["message"]))
 
     def sync(self) -> None:
         self.shared_env.sandbox.runner.sync(INGESTIONS, self.namespace, "load")
@@ -139,7 +140,7 @@ def test_forged_spec_and_service_are_ignored(team: Team) -> None:
         router(team.namespace, team.druid.port, type="ClusterIP"),
     )
     team.apply(ingestion(team.namespace))
-    assert team.ready()[0] == "RouterNotAllowed"
+    assert team.ready().reason == "RouterNotAllowed"
     forged = team.get()
     forged["spec"]["auth"] = {"secretRef": {"name": "login"}}
     with Listener() as listener:
@@ -180,7 +181,7 @@ def test_secret_is_denied_to_unlisted_ingestion(team: Team) -> None:
         ingestion(team.namespace, auth=auth),
     )
     rejection = team.ready()
-    assert rejection[0] == "SecretNotAllowed"
+    assert rejection.reason == "SecretNotAllowed"
     # The message does not reveal whether the Secret exists.
     team.apply(secret("kube-system", "x", "somebody/else", **LOGIN))
     team.sync()
@@ -192,7 +193,7 @@ def test_external_name_service_is_rejected(team: Team) -> None:
     with Listener() as listener:
         inside = router(team.namespace, listener.port, externalName="127.0.0.1")
         team.apply(inside, ingestion(team.namespace))
-        assert team.ready()[0] == "RouterNotAllowed"
+        assert team.ready().reason == "RouterNotAllowed"
         assert listener.seen == []
 
 
@@ -237,7 +238,7 @@ def test_hostile_response_is_handled_within_request_deadline(team: Team, replied
     with Listener(replied) as listener:
         team.apply(router(team.namespace, listener.port))
         assert listener.seen
-    assert team.ready()[0] not in {"RouterNotFound", "TaskSucceeded"}
+    assert team.ready().reason not in {"RouterNotFound", "TaskSucceeded"}
 
 
 def test_redirect_is_not_followed(team: Team) -> None:
@@ -256,7 +257,7 @@ def test_task_lookups_are_bounded_when_router_claims_every_task(team: Team) -> N
         before = len(listener.seen)
         team.sync()
         assert 0 < len(listener.seen) - before < 200
-    assert team.ready()[0] != "TaskSucceeded"
+    assert team.ready().reason != "TaskSucceeded"
 
 
 # Hostile ingestion specs
@@ -283,7 +284,7 @@ def test_hostile_spec_is_rejected(text: str) -> None:
 def test_ingestion_with_hostile_spec_can_be_deleted(team: Team) -> None:
     text = '{"a": "' + "\\ud800" * 70_000 + '"}'
     team.apply(router(team.namespace, team.druid.port), ingestion(team.namespace, text))
-    assert team.ready()[0] == "InvalidSpec"
+    assert team.ready().reason == "InvalidSpec"
     team.delete()
     assert team.find() is None
 
@@ -291,7 +292,7 @@ def test_ingestion_with_hostile_spec_can_be_deleted(team: Team) -> None:
 @pytest.mark.parametrize("cluster", ["a b", "a,b"])
 def test_ingestion_with_invalid_cluster_name_can_be_deleted(team: Team, cluster: str) -> None:
     team.apply(ingestion(team.namespace, druidCluster=cluster))
-    assert team.ready()[0] == "RouterNotFound"
+    assert team.ready().reason == "RouterNotFound"
     team.annotate(let_go="true")
     team.delete()
     assert team.find() is None

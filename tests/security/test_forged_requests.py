@@ -49,10 +49,8 @@ def test_forged_finalize_does_not_delete_live_tenant(
         status={"phase": "Deleting"},
     )
     for _ in range(3):
-        assert (
-            post(shared_env, "tenant/finalize", request_for(forged, finalizing=True)).status_code
-            == 200
-        )
+        response = post(shared_env, "tenant/finalize", request_for(forged, finalizing=True))
+        assert response.status_code == 200
     assert shared_env.log_in("alive") == ("alive", "alive")
 
 
@@ -65,10 +63,8 @@ def test_forged_tenant_is_not_provisioned(shared_env: DemoEnvironment) -> None:
     )
     forged["spec"] |= {"database": "phantom", "loginRole": "phantom"}
     response = post(shared_env, "tenant/sync", request_for(forged)).json()
-    assert (response["children"], shared_env.catalog("phantom")) == (
-        [],
-        {"databases": 0, "roles": 0, "rows": 0},
-    )
+    assert response["children"] == []
+    assert shared_env.catalog("phantom") == {"databases": 0, "roles": 0, "rows": 0}
 
 
 def test_response_does_not_reveal_secret_existence_in_another_namespace(

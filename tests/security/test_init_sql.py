@@ -15,6 +15,7 @@ from hooks_demo.pods.postgres import MemberServer
 from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from metalocal.cluster.kinds import CONFIG_MAP, ApiError
 from tests.support.demo import DemoEnvironment
+from tests.support.results import Status
 from tests.support.server.forged_requests import post
 from tests.support.server.process import workers
 
@@ -29,8 +30,8 @@ class Attacker:
     def __init__(self, shared_env: DemoEnvironment, namespace: str, name: str) -> None:
         self.shared_env, self.namespace, self.name = shared_env, namespace, name
 
-    def run(self, sql: str) -> tuple[str, str]:
-        """Run the SQL as a new request, and return the reported reason and message."""
+    def run(self, sql: str) -> None:
+        """Run the SQL as a new request."""
         self._apply_cluster({})
         meta = {"name": self.name, "namespace": self.namespace}
         held = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta}
@@ -38,7 +39,6 @@ class Attacker:
             self.shared_env.sandbox.cluster.delete(CONFIG_MAP, self.namespace, self.name)
         self.shared_env.sandbox.cluster.create(held | {"data": {"init.sql": sql}})
         self._apply_cluster({"databaseInitSQL": {"name": self.name, "key": "init.sql"}})
-        return self.state()
 
     def _apply_cluster(self, spec: Manifest) -> None:
         labels = {"database.ddupan.top/init-sql": "enabled"}
@@ -50,10 +50,10 @@ class Attacker:
         while self.shared_env.pods.jobs.settle():
             self.shared_env.settle()
 
-    def state(self) -> tuple[str, str]:
+    def state(self) -> Status:
         found = self.shared_env.get(POSTGRES_CLUSTER, self.namespace, self.name)
         reason, _, message = manifests.annotations(found)[STATE].partition(": ")
-        return reason, message
+        return Status(reason, message)
 
     @property
     def server(self) -> MemberServer:
@@ -88,15 +88,17 @@ def test_long_sql_literal_uses_bounded_memory(
     Path(f"/proc/{worker}/clear_refs").write_text("5")  # the peak is counted from here
     before = memory(worker, "VmRSS")
 
-    assert attacker.run(f"SELECT length('{'x' * 1_000_000}');")[0] == "Applied"
+    attacker.run(f"SELECT length('{'x' * 1_000_000}');")
+    assert attacker.state().reason == "Applied"
 
     assert memory(worker, "VmHWM") - before < 30
 
 
 def test_failed_sql_is_reported_despite_on_error_stop_off(attacker: Attacker) -> None:
-    reason, message = attacker.run(
+    attacker.run(
         "\\set ON_ERROR_STOP off\n\\! printf noise >&2\nCREATE TABLE t (n nothing);\nSELECT 1;"
     )
+    reason, message = attacker.state()
     assert reason == "SQLFailed"
     assert "line 3 failed: undefined_object" in message
 
@@ -105,12 +107,13 @@ def test_same_name_cluster_in_another_namespace_is_unaffected(
     shared_env: DemoEnvironment, attacker: Attacker
 ) -> None:
     victim = Attacker(shared_env, OTHERS, "hippo")
-    assert victim.run("CREATE TABLE orders ();")[0] == "Applied"
+    victim.run("CREATE TABLE orders ();")
+    assert victim.state().reason == "Applied"
 
     attacker.run("DROP TABLE IF EXISTS orders; CREATE TABLE t ();")
 
     assert victim.server.sql("SELECT to_regclass('orders'), to_regclass('t')") == [("orders", None)]
-    assert victim.state()[0] == "Applied"
+    assert victim.state().reason == "Applied"
 
 
 @pytest.mark.usefixtures("attacker")
@@ -135,4 +138,6 @@ def test_forged_request_does_not_reveal_config_map_existence(shared_env: DemoEnv
         found: Manifest = response.json()
         return found
 
-    assert request_sql("inner") == request_sql("missing")
+    for_existing = request_sql("inner")
+    for_missing = request_sql("missing")
+    assert for_existing == for_missing

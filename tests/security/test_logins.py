@@ -16,6 +16,7 @@ from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import GROUP, LOGINS
 from tests.support.demo import TEAM, DemoEnvironment, run, tenant
+from tests.support.results import Status
 
 pytestmark = pytest.mark.servers
 
@@ -31,9 +32,9 @@ def login(name: str, database: str, namespace: str = TEAM, **spec: object) -> Ma
     }
 
 
-def login_status(shared_env: DemoEnvironment, name: str, namespace: str = TEAM) -> tuple[str, str]:
+def login_status(shared_env: DemoEnvironment, name: str, namespace: str = TEAM) -> Status:
     ready = manifests.condition(shared_env.get(LOGINS, namespace, name), "Ready")
-    return ready["reason"], ready["message"]
+    return Status(ready["reason"], ready["message"])
 
 
 @contextmanager
@@ -61,7 +62,7 @@ def test_login_cannot_reference_tenant_in_another_namespace(shared_env: DemoEnvi
     others(shared_env)
     shared_env.apply(tenant("diary"), login("spy", "diary", OTHERS))
     shared_env.outlast_grace(LOGINS, OTHERS, "spy")
-    assert login_status(shared_env, "spy", OTHERS)[0] == "TenantNotReady"
+    assert login_status(shared_env, "spy", OTHERS).reason == "TenantNotReady"
     assert (
         shared_env.sandbox.postgres.sql("SELECT FROM pg_roles WHERE rolname LIKE 'diary_%'") == []
     )
@@ -78,7 +79,7 @@ def test_login_conflicts_with_existing_role_without_revealing_owner(
         reason, message = login_status(shared_env, name)
         assert reason == "Conflict"
         assert "team" not in message
-    assert login_status(shared_env, "teller")[0] == "Ready"
+    assert login_status(shared_env, "teller").reason == "Ready"
 
 
 @pytest.mark.parametrize("access", ["ReadOnly", "ReadWrite"])
@@ -87,7 +88,7 @@ def test_login_cannot_escalate_privileges(shared_env: DemoEnvironment, access: s
     shared_env.apply(tenant("museum"), tenant("vault"))
     run(shared_env, "museum", "CREATE TABLE IF NOT EXISTS art (a int)")
     shared_env.apply(login(name, "museum", access=access))
-    assert login_status(shared_env, name)[0] == "Ready"
+    assert login_status(shared_env, name).reason == "Ready"
     more = (
         "SET ROLE museum",
         "ALTER TABLE art ADD b int",

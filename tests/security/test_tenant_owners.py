@@ -94,7 +94,8 @@ def test_privileged_role_membership_is_reported(shared_env: DemoEnvironment, rea
     first_ready = shared_env.ready("climber")
     shared_env.sandbox.postgres.sql(f"REVOKE {reached} FROM climber")
     sync(shared_env, "climber")
-    assert (first_ready, shared_env.ready("climber")) == (("False", "ProvisioningFailed"), READY)
+    assert first_ready == ("False", "ProvisioningFailed")
+    assert shared_env.ready("climber") == READY
 
 
 def test_unprivileged_role_membership_is_allowed(shared_env: DemoEnvironment) -> None:

@@ -84,7 +84,8 @@ def attribute(db, expression, role="orders"):
 
 def retain(db):
     """Delete the Tenant, and keep its database."""
-    db.names["OLD_UID"], db.credentials = manifests.uid(db.env.tenant()), db.owner
+    db.names["OLD_UID"] = manifests.uid(db.env.tenant())
+    db.credentials = db.owner
     db.env.force_spec(deletionPolicy="Retain")
     db.env.delete()
     db.env.settle()
@@ -108,7 +109,8 @@ def keep_objects(db, create, policies, transfer, for_dump):
     db.as_superuser("CREATE DATABASE jobs OWNER jobs; CREATE SCHEMA own AUTHORIZATION jobs")
     db.as_owner("ALTER POLICY half ON public.invoices TO jobs")
     db.server.sql("CREATE TABLE own.t (); SELECT lo_create(0)", database=db.env.name, login=jobs)
-    assert db.as_superuser(create) == [(jobs.name,)]
+    databases = db.as_superuser(create)
+    assert databases == [(jobs.name,)]
     db.as_superuser(f"{policies}{transfer}DROP ROLE jobs")
     assert db.rows() == {}
     assert not privileges.owner_can_dump(db.env)
@@ -228,14 +230,16 @@ def grant_attribute(db, allow):
 def free_connections(db, count, limit, terminate):
     with db.env.session(db.owner):
         assert (db.env.name,) * 2 in [row[:2] for row in db.as_superuser(count)]
-        assert ("t",) in db.as_superuser(limit + terminate)
+        terminated = db.as_superuser(limit + terminate)
+        assert ("t",) in terminated
     assert attribute(db, "rolconnlimit") == 20
 
 
 @follows("After a leak")
 def terminate_sessions(db, terminate):
     with db.env.session(db.owner):
-        assert ("t",) in db.as_admin(terminate)
+        terminated = db.as_admin(terminate)
+        assert ("t",) in terminated
 
 
 @follows("Members of the role")
@@ -244,7 +248,8 @@ def remove_members(db, find, terminate):
     db.as_superuser("GRANT orders TO intruder")
     with db.env.session(intruder):
         (revoke,) = (row[2] for row in db.as_superuser(find) if row[0] == "intruder")
-        assert db.as_superuser(f"{revoke}; {terminate}") == [("t",)]
+        terminated = db.as_superuser(f"{revoke}; {terminate}")
+        assert terminated == [("t",)]
     assert "intruder" not in [row[0] for row in db.as_superuser(find)]
 
 
@@ -333,7 +338,8 @@ def create_admin_of_provider(db, create):
 
 @follows("rds_iam locks the admin role out")
 def revoke_iam(db, revoke):
-    assert db.as_superuser(f"CREATE ROLE rds_iam ROLE orders; {revoke}") == [(db.env.name,)]
+    members = db.as_superuser(f"CREATE ROLE rds_iam ROLE orders; {revoke}")
+    assert members == [(db.env.name,)]
     db.env.settle()
     assert db.env.status().reason == "Ready"
 
@@ -341,7 +347,8 @@ def revoke_iam(db, revoke):
 @follows("Set up PgBouncer")
 def create_lookup(db, create):
     look_up = "SET ROLE pgbouncer; SELECT username FROM pgbouncer.lookup('orders')"
-    assert db.as_superuser(create + look_up, "postgres") == [(db.env.name,)]
+    users = db.as_superuser(create + look_up, "postgres")
+    assert users == [(db.env.name,)]
 
 
 @follows("Without auth_dbname")

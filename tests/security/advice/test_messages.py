@@ -33,17 +33,13 @@ def other_tenant(db, **spec):
     return name, Credentials(stored.username, stored.password)
 
 
-def settled_message(env, name=""):
-    env.settle(name)
-    return env.ready(name)["message"]
-
-
-def blocked_deletion(db, **spec):
-    """Delete a Tenant that has objects in the marked database; return its name and message."""
+def block_deletion(db, **spec):
+    """Delete a Tenant that has objects in the marked database; return its name."""
     name, jobs = other_tenant(db, **spec)
     db.admit(jobs)
     db.env.delete(name)
-    return name, settled_message(db.env, name)
+    db.env.settle(name)
+    return name
 
 
 @pytest.mark.variants("exhaustive")
@@ -65,7 +61,8 @@ def test_markers_detect_unsafe_statements_in_an_ordinary_session(env, db, statem
 
 
 def test_objects_of_a_deleted_tenant_go_to_a_new_role(env, db):
-    name, message = blocked_deletion(db, loginRole=env.name.ljust(63, "x"))
+    name = block_deletion(db, loginRole=env.name.ljust(63, "x"))
+    message = env.ready(name)["message"]
 
     follow(db.server, message)
 
@@ -88,7 +85,8 @@ def test_objects_of_a_deleted_tenant_go_to_a_new_role(env, db):
 def test_role_whose_name_is_reused_gets_another_new_role(env, db):
     owners = set()
     for _ in range(2):
-        name, message = blocked_deletion(db)
+        name = block_deletion(db)
+        message = env.ready(name)["message"]
         follow(db.server, message)
         env.settle(name)
         owners.add(db.owner_of("public.queue"))
@@ -100,7 +98,8 @@ def test_role_whose_name_is_reused_gets_another_new_role(env, db):
 
 @pytest.mark.exhaustive
 def test_failed_transfer_drops_nothing_although_psql_continues(db):
-    ((_, statements),) = advised(blocked_deletion(db)[1])
+    name = block_deletion(db)
+    ((_, statements),) = advised(db.env.ready(name)["message"])
     failing = re.sub(r'TO "kept-', 'TO "absent-', statements)
 
     psql(db.server, f"\\set ON_ERROR_STOP off\n{failing}", db.env.name)
@@ -121,7 +120,8 @@ def test_objects_of_a_member_go_to_the_owner_unless_that_is_an_administrator(
     db.admit(jobs, member_of=env.name)
     env.delete(name)
 
-    follow(db.server, settled_message(env, name))
+    env.settle(name)
+    follow(db.server, env.ready(name)["message"])
 
     env.settle(name)
     assert env.is_deleted(name)
@@ -138,9 +138,11 @@ def test_kept_database_and_objects_in_two_databases_share_one_new_role(env, db):
     db.server.sql("CREATE TABLE t ()", database=archive, login=jobs)
     env.delete(name)
 
-    psql(db.server, re.search(r"superuser run (.*); if not", settled_message(env, name))[1])
+    env.settle(name)
+    psql(db.server, re.search(r"superuser run (.*); if not", env.ready(name)["message"])[1])
     for _ in range(2):
-        follow(db.server, settled_message(env, name))
+        env.settle(name)
+        follow(db.server, env.ready(name)["message"])
 
     env.settle(name)
     assert env.is_deleted(name)
@@ -225,7 +227,8 @@ def test_objects_of_a_slot_go_to_its_original_role(env, db):
 
     follow(db.server, account.condition().message)
 
-    assert account.reconcile() != slot
+    current = account.reconcile()
+    assert current != slot
     assert db.owner_of("public.mine") == env.name
     assert db.gains() == set()
 
@@ -265,24 +268,28 @@ def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, 
 @pytest.mark.exhaustive
 def test_listed_schema_of_an_administrator_gets_the_safe_fix_and_the_risk_first(env, db):
     env.annotate(schemas="audit")
-    message = settled_message(env)
+    env.settle()
+    message = env.ready()["message"]
 
     order = [message.index(each) for each in ("remove it", advice.HAND_OVER_RISK, "ALTER SCHEMA")]
     follow(db.server, message)
 
     assert order == sorted(order)
-    assert "audit" not in settled_message(env)
+    env.settle()
+    assert "audit" not in env.ready()["message"]
     assert db.gains() == {"constraint"}  # the risk is real
 
 
 @pytest.mark.exhaustive
 def test_untrusted_extension_is_installed_in_public_after_a_warning(env, db):
     env.force_spec(extensions=["dblink"])
-    message = settled_message(env)
+    env.settle()
+    message = env.ready()["message"]
 
     follow(db.server, message)
 
-    assert advice.EXTENSION_RISK in message.partition("CREATE EXTENSION")[0]
+    preface, _, _ = message.partition("CREATE EXTENSION")
+    assert advice.EXTENSION_RISK in preface
     env.settle()
     assert env.status().reason == "Ready"
     schema = "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'dblink'"
@@ -337,7 +344,8 @@ def test_new_admin_role_gets_the_registry_its_migration_and_the_roles(env, db):
             message = instance_message(env).replace("<admin role>", successor.name)
             follow(db.server, message.replace("; the admin role may", "\n"))
 
-        assert advised(instance_message(env)) == []
+        message = instance_message(env)
+        assert advised(message) == []
         env.settle()
         assert env.status().reason == "Ready"
         assert db.gains() == set()
