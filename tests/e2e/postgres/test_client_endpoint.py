@@ -48,11 +48,22 @@ def pooler(env, authority, request):
 
 
 def point_to(env, address):
-    """Set the client endpoint; return the Secret's port and the Ready reason."""
+    """Set the client endpoint, and reconcile the Tenant."""
     env.annotate("shared", kind=INSTANCES, client_endpoint=address)
     env.sync()
     Account(env).reconcile()
-    return int(env.secret()["port"]), env.reason()
+
+
+def point_to_until(env, address, condition):
+    def attempt():
+        point_to(env, address)
+        return condition()
+
+    until(attempt)
+
+
+def secret_port(env):
+    return int(env.secret()["port"])
 
 
 def current_user(connection):
@@ -75,7 +86,9 @@ both_modes = pytest.mark.parametrize(
 @both_modes
 def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, pooler):
     direct = env.secret()
-    assert point_to(env, pooler.address) == (pooler.port, "Ready"), env.status()
+    point_to(env, pooler.address)
+    assert secret_port(env) == pooler.port, env.status()
+    assert env.reason() == "Ready", env.status()
     assert all(pooler.address in env.secret()[key] for key in ("uri", "jdbc-uri", "pgpass"))
     env.annotate(
         secret_keys="DIRECT: $(direct-uri) $(direct-jdbc-uri) $(direct-host):$(direct-port)"
@@ -85,7 +98,9 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
     env.annotate(secret_keys=None)
     Account(env).reconcile()
     env.effects.clear()
-    assert env.sync() == env.sync()
+    first = env.sync()
+    second = env.sync()
+    assert first == second
     assert env.effects == []
     env.create_ready_login()
     uri = env.secret_of("reader")["uri"]
@@ -116,7 +131,9 @@ def test_secrets_follow_the_annotation_and_deletion_ends_pooled_sessions(env, po
     indirect=["pooler"],
 )
 def test_misconfigured_pooler_does_not_replace_secret(env, pooler, cause):
-    assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
+    point_to(env, pooler.address)
+    assert secret_port(env) == env.postgres.port
+    assert env.reason() == "Ready"
     assert cause in env.status().message
 
 
@@ -130,7 +147,9 @@ def test_troubleshooting_shows_a_rejected_login(env, pooler):
 
 def test_untrusted_pooler_does_not_replace_secret(env, tmp_path):
     with Pooler(env.postgres, Authority(tmp_path / "other")) as pooler:
-        assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
+        point_to(env, pooler.address)
+        assert secret_port(env) == env.postgres.port
+        assert env.reason() == "Ready"
     assert "not signed by the configured CA" in env.status().message
 
 
@@ -138,12 +157,16 @@ def test_bad_endpoint_keeps_address_and_allows_password_changes(env, pooler):
     with dead_address() as dead:
         mistakes = {dead: "does not respond", ":": "is invalid"}
         for address, cause in mistakes.items():
-            assert point_to(env, address) == (env.postgres.port, "Ready")
+            point_to(env, address)
+            assert secret_port(env) == env.postgres.port
+            assert env.reason() == "Ready"
             assert cause in env.status().message
         point_to(env, pooler.address)
         for address, cause in mistakes.items():
             env.put(username=env.name, password=cause)
-            assert point_to(env, address) == (pooler.port, "DependencyUnavailable")
+            point_to(env, address)
+            assert secret_port(env) == pooler.port
+            assert env.reason() == "DependencyUnavailable"
             assert env.secret()["password"] == cause
             assert works(pooler, env, env.owner_credentials())
 
@@ -151,7 +174,9 @@ def test_bad_endpoint_keeps_address_and_allows_password_changes(env, pooler):
 def test_ready_follows_an_outage_of_the_pooler(env, pooler):
     point_to(env, pooler.address)
     pooler.console(f"DISABLE {env.name}")
-    assert point_to(env, pooler.address) == (pooler.port, "DependencyUnavailable")
+    point_to(env, pooler.address)
+    assert secret_port(env) == pooler.port
+    assert env.reason() == "DependencyUnavailable"
     assert env.ready()["status"] == "False"
     env.make_login("new")
     env.settle_login("new")
@@ -176,7 +201,8 @@ def test_rotation_waits_for_idle_connections_and_reuses_slots(env, pooler):
     point_to(env, pooler.address)
     account = Account(env)
     history = [account.credentials(), account.start()]
-    assert account.next_interval() == history[-1]
+    current = account.next_interval()
+    assert current == history[-1]
     assert "still has connections" in account.condition().message
     for command in (f"RECONNECT {env.name}", "SET server_idle_timeout = 1"):
         pooler.console(command)
@@ -191,9 +217,13 @@ def test_credential_rejected_by_pooler_is_not_published(env, authority):
     (verifier,) = env.query_column("SELECT rolpassword FROM pg_authid WHERE rolname = %s", env.name)
     only_original = query.format(f"'{verifier}'", env.name)
     with Pooler(env.postgres, authority, auth_query=only_original) as pooler:
-        assert point_to(env, pooler.address) == (pooler.port, "Ready")
+        point_to(env, pooler.address)
+        assert secret_port(env) == pooler.port
+        assert env.reason() == "Ready"
         account = Account(env)
-        assert account.credentials() == account.start()
+        published = account.credentials()
+        current = account.start()
+        assert current == published
     assert "the pooler rejected the login" in account.condition().message
     assert env.reason() == "Ready"
 
@@ -216,7 +246,8 @@ def move_tenant(env):
     env.settle()
     env.name = f"{database}-next"
     env.make_tenant(database=database, loginRole=database)
-    assert f"KILL {database};" in adopt(env, "--apply=moved").output
+    adoption = adopt(env, "--apply=moved")
+    assert f"KILL {database};" in adoption.output
     env.settle()
     assert env.status().reason == "Ready"
 
@@ -234,7 +265,7 @@ def test_idle_pooler_client_outlives_its_password_until_it_is_killed(env, pooler
     point_to(env, pooler.address)
     if is_login:
         env.create_ready_login()
-    credentials = (lambda: env.credentials_of("reader")) if is_login else env.login
+    credentials = (lambda: env.credentials_of("reader")) if is_login else env.owner_credentials
     old = credentials()
     with closing(pooler.connect(old, database)) as client:
         current_user(client)
@@ -278,21 +309,32 @@ POSTPONED = {"Ready": "Ready", "ClientEndpointVerified": "Postponed"}
 
 def test_postponed_login_keeps_ready_and_secret_and_becomes_a_warning(env, pooler):
     with busy(env):
-        assert point_to(env, pooler.address) == (env.postgres.port, "Ready")
+        point_to(env, pooler.address)
+        assert secret_port(env) == env.postgres.port
+        assert env.reason() == "Ready"
         assert conditions(env) == POSTPONED
-        assert env.sync() == env.sync()
-        assert env.sync().recheck < 60
+        first = env.sync()
+        second = env.sync()
+        assert first == second
+        response = env.sync()
+        assert response.recheck < 60
         env.wait(1800)
         env.sync()
         assert conditions(env) == POSTPONED | {"Warning": "NeedsAttention"}
-    until(lambda: point_to(env, pooler.address) == (pooler.port, "Ready"))
+    point_to_until(
+        env, pooler.address, lambda: secret_port(env) == pooler.port and env.reason() == "Ready"
+    )
     assert conditions(env) == {"Ready": "Ready"}
     pooler.console(f"DISABLE {env.name}")
     with busy(env):
-        assert point_to(env, pooler.address) == (pooler.port, "Ready")
-    until(lambda: point_to(env, pooler.address)[1] == "DependencyUnavailable")
+        point_to(env, pooler.address)
+        assert secret_port(env) == pooler.port
+        assert env.reason() == "Ready"
+    point_to_until(env, pooler.address, lambda: env.reason() == "DependencyUnavailable")
     with busy(env):
-        assert point_to(env, pooler.address) == (pooler.port, "DependencyUnavailable")
+        point_to(env, pooler.address)
+        assert secret_port(env) == pooler.port
+        assert env.reason() == "DependencyUnavailable"
 
 
 def test_scheduled_rotation_waits_for_a_postponed_login(env, pooler):
@@ -300,7 +342,8 @@ def test_scheduled_rotation_waits_for_a_postponed_login(env, pooler):
     account = Account(env)
     published = env.owner_credentials()
     with busy(env):
-        assert account.start() == published
+        current = account.start()
+        assert current == published
         assert "waits for the client endpoint" in account.condition().message
     until(lambda: account.reconcile() != published)
 
@@ -312,7 +355,8 @@ def test_revocation_and_turning_rotation_off_do_not_wait(env, pooler, is_retired
     point_to(env, pooler.address)
     with busy(env):
         original = account.annotate(rotate_every=None)
-        assert (original.name, conditions(env)["Ready"]) == (env.name, "Ready")
+        assert original.name == env.name
+        assert conditions(env)["Ready"] == "Ready"
         current = account.annotate(rotate_now="leak")
         assert current != original
         assert conditions(env)["Ready"] == "Ready"
@@ -326,14 +370,15 @@ def test_new_account_gets_its_secret_at_once_and_is_ready_after_its_login(env, p
         rebuild(env)
         env.settle()
         assert env.status().reason == "Conflict"
-        assert adopt(env, "--apply=retained,instance").code == 0
+        adoption = adopt(env, "--apply=retained,instance")
+        assert adoption.code == 0
     else:
         env.reset()
         env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
         env.make_tenant()
     with busy(env):
         env.settle()
-        assert int(env.secret()["port"]) == pooler.port
+        assert secret_port(env) == pooler.port
         assert conditions(env) == {"Ready": "Reconciling", "ClientEndpointVerified": "NotVerified"}
         assert "postponed" in env.status().message
     settle_until_ready(env)
@@ -371,7 +416,8 @@ def test_secret_without_external_secret_does_not_move_to_a_dead_pooler(env, acci
     with dead_address() as address, busy(env) if is_busy else nullcontext():
         point_to(env, address)
         accident(env)
-        assert point_to(env, address)[1] == "Ready"
+        point_to(env, address)
+        assert env.reason() == "Ready"
         assert env.secret() == before
 
 
@@ -391,7 +437,9 @@ def test_previous_password_in_a_restored_secret_keeps_its_address(env):
     restore_without_status(env)
     env.change_secret(**before)
     with dead_address() as address:
-        assert point_to(env, address) == (env.postgres.port, "Ready")
+        point_to(env, address)
+        assert secret_port(env) == env.postgres.port
+        assert env.reason() == "Ready"
 
 
 @pytest.mark.parametrize(
@@ -410,8 +458,11 @@ def test_controller_does_not_connect_to_the_address_in_a_secret(env):
     with dead_address() as address, socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         env.change_secret(host="127.0.0.1", port=str(port))
-        assert point_to(env, address) == (port, "DependencyUnavailable")
-        assert select.select([listener], [], [], 0)[0] == []
+        point_to(env, address)
+        assert secret_port(env) == port
+        assert env.reason() == "DependencyUnavailable"
+        readable, _, _ = select.select([listener], [], [], 0)
+        assert readable == []
 
 
 def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, authority, tmp_path):
@@ -429,7 +480,7 @@ def test_idle_sessions_of_the_controller_do_not_make_a_server_busy(openbao, auth
         env.annotate("shared", kind=INSTANCES, client_endpoint=pooler.address)
         env.make_tenant()
         settle_until_ready(env)
-        assert int(env.secret()["port"]) == pooler.port
+        assert secret_port(env) == pooler.port
         for replica in replicas:  # each replaces the sessions that were closed
             with replica.bind(Deadline(120)).administer(endpoint, verified) as session:
                 assert session.limits.has_spare_connections()

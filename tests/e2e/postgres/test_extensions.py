@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+from typing import NamedTuple
 
 import psycopg
 import pytest
@@ -31,12 +32,21 @@ def shared_env(request, openbao, authority, tmp_path_factory):
         yield env
 
 
+class DatabaseState(NamedTuple):
+    """What installing extensions changes in a database."""
+
+    settings: list[str]
+    extensions: list[tuple[str, str]]
+
+
 def state(env, database):
     query = "SELECT extname, extnamespace::regnamespace::text FROM pg_extension ORDER BY 1"
-    return database_settings(env, database), env.postgres.sql(query, database=database)
+    return DatabaseState(
+        database_settings(env, database), env.postgres.sql(query, database=database)
+    )
 
 
-def by_hand(env, extensions):
+def install_by_hand(env, extensions):
     """Return the state after a superuser's installation; None if that fails."""
     env.as_superuser("CREATE DATABASE by_hand")
     try:
@@ -50,7 +60,7 @@ def by_hand(env, extensions):
         env.as_superuser("DROP DATABASE by_hand WITH (FORCE)")
 
 
-def by_tenant(env, extensions):
+def install_by_tenant(env, extensions):
     env.reset()
     env.create_ready_tenant(extensions=extensions)
     result = state(env, env.name)
@@ -72,13 +82,15 @@ def run_with_ordinary_path(env, statement):
 
 
 def test_postgis_list_equals_an_installation_by_hand(env):
-    assert by_tenant(env, POSTGIS) == by_hand(env, POSTGIS)
+    actual = install_by_tenant(env, POSTGIS)
+    expected = install_by_hand(env, POSTGIS)
+    assert actual == expected
 
 
 def test_each_extension_equals_an_installation_by_hand(env):
     names = env.query_column("SELECT name FROM pg_available_extensions")
-    expected = {name: result for name in names if (result := by_hand(env, [name]))}
-    actual = {name: by_tenant(env, [name]) for name in expected}
+    expected = {name: result for name in names if (result := install_by_hand(env, [name]))}
+    actual = {name: install_by_tenant(env, [name]) for name in expected}
     assert expected.keys() >= set(POSTGIS)
     assert actual == expected
 
@@ -97,7 +109,9 @@ def test_postgis_is_added_later_by_following_the_messages(env):
 
     assert CONNECT_FOR_POSTGIS in message
     assert env.reason() == "Ready"
-    assert state(env, env.name) == by_hand(env, POSTGIS)
+    actual = state(env, env.name)
+    expected = install_by_hand(env, POSTGIS)
+    assert actual == expected
 
 
 def test_owner_creates_a_topology_after_the_documented_grants(env):

@@ -87,7 +87,8 @@ def test_interrupted_import_causes_no_failed_logins(
                     assert env.status().reason == "Conflict"
                     with pytest.raises(Killed):
                         adopt(env, *IMPORT, injector=FaultInjector("killed after", at=write))
-                assert adopt(env, *IMPORT).code == 0
+                adoption = adopt(env, *IMPORT)
+                assert adoption.code == 0
                 env.settle()
                 assert env.status().reason == "Ready"
         assert all(logins[client] > 1 for client in clients)

@@ -25,7 +25,8 @@ class UpgradableServer(PostgresServer):
         """Run pg_upgrade, and start the new cluster with the old one's configuration."""
         self._halt(signal.SIGINT)
         old_programs, old_data = self.programs, self._data
-        self.programs, self._data = programs(f"postgresql={RELEASES[version]}"), self._home / "new"
+        self.programs = programs(f"postgresql={RELEASES[version]}")
+        self._data = self._home / "new"
         self._create_cluster()
         hba = old_data / "pg_hba.conf"
         hba.write_text(f"local all postgres trust\n{hba.read_text()}")

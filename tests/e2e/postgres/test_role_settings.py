@@ -42,8 +42,10 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
             return session.execute(query).fetchone()
 
     account = create(env, "{search_path: app, timezone: Asia/Tokyo}")
-    assert (env.secret()["port"], shown()) == (str(pooler.port), ("app", "Asia/Tokyo"))
-    assert account.start().name == f"{env.name}_a"
+    assert env.secret()["port"] == str(pooler.port)
+    assert shown() == ("app", "Asia/Tokyo")
+    current = account.start()
+    assert current.name == f"{env.name}_a"
     assert shown() == ("app", "Asia/Tokyo")
     account.annotate(role_settings="timezone: Europe/Berlin")
     assert shown() == ("app", "Asia/Tokyo")
@@ -53,7 +55,8 @@ def test_pooled_sessions_get_the_settings_and_a_change_after_reconnect(env, pool
 
 def test_hostile_values_do_not_fail_the_login_through_the_pooler(env, pooler, monkeypatch):
     account = create(env, most_hostile(env))
-    assert account.start().name == f"{env.name}_a"
+    current = account.start()
+    assert current.name == f"{env.name}_a"
     assert other_warnings(account) is None
     monkeypatch.setattr(pooler_login, "_SESSION", "SELECT pg_catalog.pg_sleep(2)")  # a slow server
     account.reconcile()

@@ -1,6 +1,7 @@
 """Earlier releases, as a replica or after a rollback, leave what they do not know as it is."""
 
 import json
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -8,12 +9,13 @@ import yaml
 from hooks.clients.postgres.values import REGISTRY_VERSION
 from hooks.login.grants import KUBECTL_APPLIED
 from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.servers.postgres import Credentials
 from metalocal.schema.validation import ObjectSchema
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.privileges import (
-    attempt,
+    allowed,
     empty_entry,
     entry,
     set_access,
@@ -23,13 +25,19 @@ from tests.support.accounts.role_settings import stored, warning
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.builders import login, merged
 from tests.support.docs.pages import ROOT, sql_blocks
-from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 
 @pytest.fixture
 def account(env):
     env.create_ready_tenant()
     return Account(env)
+
+
+class TenantResponse(NamedTuple):
+    """The reason of Ready and the ExternalSecret's spec in a release's response."""
+
+    reason: str
+    child_spec: Manifest
 
 
 def release(env, commit, directory):
@@ -40,7 +48,8 @@ def release(env, commit, directory):
         before = env.snapshot()
         response = call("sync", "tenant", env.tenant(), env.child())
         assert env.snapshot() == before
-        return manifests.condition(response, "Ready")["reason"], response["children"][0]["spec"]
+        reason = manifests.condition(response, "Ready")["reason"]
+        return TenantResponse(reason, response["children"][0]["spec"])
 
     return sync
 
@@ -56,23 +65,30 @@ def test_first_release_leaves_rotated_credential_unchanged(env, account, tmp_pat
     env.sync()
     env.project()
     assert env.credential().staged
-    assert sync()[0] == "Ready"
+    response = sync()
+    assert response.reason == "Ready"
 
     account.reconcile()
     current = account.next_interval()
-    assert sync() == ("Conflict", env.child()["spec"])
+    response = sync()
+    assert response.reason == "Conflict"
+    assert response.child_spec == env.child()["spec"]
     assert account.works(current)
 
     account.annotate(rotate_every=None)
-    assert sync()[0] == "Ready"
+    response = sync()
+    assert response.reason == "Ready"
 
 
 def test_documented_sql_rolls_back_to_0_2_0_and_upgrades_again(env, account, tmp_path):
     sync = release(env, "379ca2a", tmp_path)
     current = account.rotate_twice()
-    assert sync() == ("ProvisioningFailed", env.child()["spec"])
+    response = sync()
+    assert response.reason == "ProvisioningFailed"
+    assert response.child_spec == env.child()["spec"]
     run_as_admin(env, *sql_blocks("To 0.2.0"))
-    assert sync()[0] == "Ready"
+    response = sync()
+    assert response.reason == "Ready"
     assert account.works(current)
 
     account.next_interval()
@@ -82,7 +98,8 @@ def test_documented_sql_rolls_back_to_0_2_0_and_upgrades_again(env, account, tmp
     assert (env.name,) in run_as_admin(env, listing)
     run_as_admin(env, enabling)
     account.sql("ALTER ROLE CURRENT_USER PASSWORD 'chosen'")
-    assert account.works(account.next_interval())
+    rotated = account.next_interval()
+    assert account.works(rotated)
     assert env.reason() == "Ready"
     assert account.attribute("rolcanlogin") is True
     assert not account.works(Credentials(env.name, "chosen"))
@@ -99,6 +116,8 @@ def test_turning_off_enables_role_that_0_2_0_retired(env, account):
 
 GRANTS = [entry("public", "outbox", access="ReadWrite")]
 CUSTOM = {"access": "Custom", "grants": GRANTS}
+WRITE_OUTBOX = "DELETE FROM outbox"
+READ_PAY = "TABLE pay"
 
 
 @pytest.fixture
@@ -112,14 +131,14 @@ def sync_with_0_4_0(env, tmp_path):
 
 
 def abilities(env):
-    return attempt(env, "DELETE FROM outbox"), attempt(env, "TABLE pay")
+    return allowed(env, WRITE_OUTBOX, READ_PAY)
 
 
 def test_0_3_0_grants_nothing_to_a_custom_login(env, sync_with_0_3_0):
     env.make_login(**CUSTOM)
-    reason, response = sync_with_0_3_0()
-    assert reason == "InvalidSpec"
-    assert response["children"] == []
+    response = sync_with_0_3_0()
+    assert response.reason == "InvalidSpec"
+    assert response.body["children"] == []
     assert env.login_resources() == set()
 
 
@@ -136,8 +155,9 @@ def test_crd_of_0_3_0_rejects_custom_and_its_pruning_grants_nothing(env, sync_wi
     env.cluster.load(pruned)
     env.settle_login()
     assert env.status_of("reader").reason == "InvalidSpec"
-    assert sync_with_0_3_0()[0] == "InvalidSpec"
-    assert abilities(env) == (SUCCEEDED, DENIED)
+    response = sync_with_0_3_0()
+    assert response.reason == "InvalidSpec"
+    assert abilities(env) == [WRITE_OUTBOX]
 
 
 def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_with_0_3_0):
@@ -147,28 +167,30 @@ def test_custom_login_is_frozen_by_a_rollback_and_resumes_after_it(env, sync_wit
     rows = env.login_rows()
     env.annotate("reader", kind=LOGINS, rotate_every="30d", rotate_now="leak")
     env.edit_login("reader", grants=[entry("public", "pay")])
-    reason, response = sync_with_0_3_0()
+    response = sync_with_0_3_0()
     child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
-    assert reason == "InvalidSpec"
-    assert response["children"][0]["spec"] == child["spec"]
-    assert abilities(env) == (SUCCEEDED, DENIED)
+    assert response.reason == "InvalidSpec"
+    assert response.body["children"][0]["spec"] == child["spec"]
+    assert abilities(env) == [WRITE_OUTBOX]
     assert reader.works(credentials)
     assert env.login_rows() == rows
 
     reader.reconcile()
-    assert abilities(env) == (DENIED, SUCCEEDED)
+    assert abilities(env) == [READ_PAY]
     assert not reader.works(credentials)
 
 
 def test_0_3_0_can_change_a_custom_login_to_a_level_and_delete_one(env, sync_with_0_3_0):
     env.create_ready_login(**CUSTOM)
     env.edit_login("reader", access="ReadOnly", grants=None)
-    assert sync_with_0_3_0()[0] == "Ready"
-    assert abilities(env) == (DENIED, SUCCEEDED)
+    response = sync_with_0_3_0()
+    assert response.reason == "Ready"
+    assert abilities(env) == [READ_PAY]
     set_access(env, [entry("public")])
     assert env.status_of("reader").reason == "Ready"
     env.request_deletion()
-    assert any(sync_with_0_3_0()[1].get("finalized") for _ in range(4))
+    is_finalized = any(sync_with_0_3_0().body.get("finalized") for _ in range(4))
+    assert is_finalized
     assert env.login_resources() == set()
 
 
@@ -177,45 +199,51 @@ def test_0_4_0_grants_the_schema_for_an_applied_null_but_not_for_an_empty_list(
 ):
     omitted = {"schema": "public", "access": "ReadWrite"}
     env.create_ready_login(access="Custom", grants=[omitted | {"tables": None}])
-    assert sync_with_0_4_0()[0] == "InvalidSpec"
-    assert abilities(env) == (DENIED, DENIED)
+    response = sync_with_0_4_0()
+    assert response.reason == "InvalidSpec"
+    assert abilities(env) == []
 
     applied = json.dumps({"spec": {"grants": [omitted | {"tables": None}]}})
     notes = {"metadata": {"annotations": {KUBECTL_APPLIED: applied}}}
     env.cluster.replace(merged(env.get(LOGINS, "reader", NAMESPACE), notes))
     set_access(env, [empty_entry("public", "ReadWrite")])
     assert env.status_of("reader").reason == "Ready"
-    assert sync_with_0_4_0()[0] == "InvalidSpec"
-    assert abilities(env) == (DENIED, DENIED)
+    response = sync_with_0_4_0()
+    assert response.reason == "InvalidSpec"
+    assert abilities(env) == []
 
     set_access(env, [omitted])
     assert env.status_of("reader").reason == "Ready"
-    assert abilities(env) == (DENIED, DENIED)
-    assert sync_with_0_4_0()[0] == "Ready"
-    assert abilities(env) == (SUCCEEDED, SUCCEEDED)
+    assert abilities(env) == []
+    response = sync_with_0_4_0()
+    assert response.reason == "Ready"
+    assert abilities(env) == [WRITE_OUTBOX, READ_PAY]
 
 
 def test_0_4_0_maintains_a_whole_schema_once_all_tables_is_removed(env, sync_with_0_4_0):
     env.create_ready_login(access="Custom", grants=[entry("public")])
-    assert sync_with_0_4_0()[0] == "InvalidSpec"
-    assert abilities(env) == (DENIED, SUCCEEDED)
+    response = sync_with_0_4_0()
+    assert response.reason == "InvalidSpec"
+    assert abilities(env) == [READ_PAY]
     set_access(env, [{"schema": "public"}])
     assert env.status_of("reader").reason == "Ready"
-    assert sync_with_0_4_0()[0] == "Ready"
-    assert abilities(env) == (DENIED, SUCCEEDED)
+    response = sync_with_0_4_0()
+    assert response.reason == "Ready"
+    assert abilities(env) == [READ_PAY]
 
 
 def test_0_5_0_leaves_role_settings_in_effect_and_they_are_reset_after_it(env, account, tmp_path):
     call = hooks_of(env, "30f816c0", tmp_path)
     account.annotate(role_settings="{search_path: app, work_mem: 5MB, jit: off}")
-    before = stored(account), account.credentials()
+    settings = stored(account)
+    leaked = account.credentials()
 
     env.annotate(role_settings="search_path: app", rotate_now="leak")
     response = call("sync", "tenant", env.tenant(), env.child())
     assert manifests.condition(response, "Ready")["status"] != "False"
-    assert stored(account) == before[0]
+    assert stored(account) == settings
     assert account.works(env.owner_credentials())
-    assert not account.works(before[1])  # it has written the row
+    assert not account.works(leaked)  # it has written the row
 
     env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '9MB'")
     account.reconcile()
@@ -234,7 +262,8 @@ def test_0_5_0_provisions_on_the_migrated_registry(env, tmp_path):
         ("tenant", env.tenant()),
         ("login", env.get(LOGINS, "reader", NAMESPACE)),
     ):
-        assert len(call("sync", resource, parent, None)["children"]) == 1
+        response = call("sync", resource, parent, None)
+        assert len(response["children"]) == 1
     assert env.query_column("SELECT schema_version FROM tenant_registry.meta") == [REGISTRY_VERSION]
 
     env.settle()
@@ -288,10 +317,10 @@ def test_release_leaves_a_rotated_tenant_unchanged(env, account, commit, tmp_pat
     # With the release's settings: unlike those of `env`, they add ca.crt to the Secret.
     (child,) = hooks_in(env, ROOT)("sync", "tenant", env.tenant(), env.child())["children"]
 
-    reason, child_spec = sync()
+    response = sync()
 
-    assert reason == "Ready"
-    assert child_spec == child["spec"]
+    assert response.reason == "Ready"
+    assert response.child_spec == child["spec"]
     assert account.works(current)
 
 
@@ -301,8 +330,8 @@ def test_release_leaves_a_custom_login_unchanged(env, commit, tmp_path):
     env.create_ready_login(**CUSTOM)
     rows = env.login_rows()
 
-    reason, _ = sync()
+    response = sync()
 
-    assert reason == "Ready"
+    assert response.reason == "Ready"
     assert env.login_rows() == rows
-    assert abilities(env) == (SUCCEEDED, DENIED)
+    assert abilities(env) == [WRITE_OUTBOX]

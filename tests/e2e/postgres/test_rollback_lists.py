@@ -71,18 +71,19 @@ def test_login_stays_ready_and_rotates_now(env, sync_with_0_6_0, tmp_path, crd):
     assert usable(env) == [CALL, READ]
     if crd == "old":
         prune(env, tmp_path)
-    assert sync_with_0_6_0()[0] == "Ready"
+    response = sync_with_0_6_0()
+    assert response.reason == "Ready"
     assert usable(env) == [CALL]
 
     reader = Account(env, "reader")
     leaked = reader.credentials()
     env.annotate("reader", kind=LOGINS, rotate_now="leak")
     for _ in range(2):
-        reason, response = sync_with_0_6_0()
+        response = sync_with_0_6_0()
         child = env.get(EXTERNAL_SECRET, "reader-login", NAMESPACE)
-        env.cluster.replace(merged(child, response["children"][0]))
+        env.cluster.replace(merged(child, response.body["children"][0]))
         env.project()
-    assert reason == "Ready"
+    assert response.reason == "Ready"
     assert reader.handled_token() == "leak"
     assert not reader.works(leaked)
     assert usable(env) == [CALL]
@@ -96,7 +97,8 @@ def test_login_stays_ready_and_rotates_now(env, sync_with_0_6_0, tmp_path, crd):
 def test_release_deletes_a_login_with_both_lists(env, sync_with_0_6_0):
     env.create_ready_login(access="Custom", grants=GRANTS, **LISTS)
     env.request_deletion()
-    assert any(sync_with_0_6_0()[1].get("finalized") for _ in range(4))
+    is_finalized = any(sync_with_0_6_0().body.get("finalized") for _ in range(4))
+    assert is_finalized
     assert env.login_resources() == set()
 
 
@@ -107,7 +109,8 @@ def test_upgrade_keeps_the_manual_grants_of_a_login_that_the_release_created(env
     env.create_ready_tenant()
     env.as_owner(OBJECTS, "CREATE TABLE pay ()")
     env.make_login(access="Custom", grants=GRANTS)
-    assert len(call("sync", "login", env.get(LOGINS, "reader", NAMESPACE), None)["children"]) == 1
+    response = call("sync", "login", env.get(LOGINS, "reader", NAMESPACE), None)
+    assert len(response["children"]) == 1
     env.as_owner(f"GRANT EXECUTE ON ROUTINE api.g TO {env.name}_reader")
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
@@ -129,6 +132,8 @@ def test_resync_without_the_lists_has_at_most_one_further_statement(env, tmp_pat
     log = env.postgres.log_text
     env.as_owner("ALTER TABLE users ALTER id SET DEFAULT api.f()")
     env.create_ready_login()
-    assert further() == 0
+    extra = further()
+    assert extra == 0
     set_access(env, [entry("public", access="ReadWrite")])
-    assert further() == 1
+    extra = further()
+    assert extra == 1

@@ -3,12 +3,21 @@
 import json
 import subprocess
 import sys
+from typing import NamedTuple
 
 from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from tests.support.accounts.controller import FINALIZERS, LOGINS, NAMESPACE
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import ROOT
+
+
+class LoginResponse(NamedTuple):
+    """A release's response for a login, and the reason of its Ready condition."""
+
+    reason: str
+    body: Manifest
 
 
 def hooks_of(env, commit, directory):
@@ -55,6 +64,6 @@ def login_release(env, commit, directory):
         env.cluster.replace_status(parent | {"status": response["status"]})
         if child and not response["children"]:
             env.remove(EXTERNAL_SECRET, child)
-        return manifests.condition(response, "Ready")["reason"], response
+        return LoginResponse(manifests.condition(response, "Ready")["reason"], response)
 
     return sync
