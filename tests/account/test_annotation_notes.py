@@ -23,7 +23,8 @@ def warning(found):
 def test_only_annotations_that_recreate_an_object_are_reported(key, value):
     options = TenantOptions.of(annotated({key: value}))
     expected = [key] if (key, value) in RECREATING else []
-    assert [each.split()[1] for each in options.warnings] == expected
+    reported_keys = [each.split()[1] for each in options.warnings]
+    assert reported_keys == expected
     assert options.invalid == set()
 
 
@@ -41,18 +42,24 @@ def test_label_that_recreates_an_object_is_reported():
     ],
 )
 def test_new_objects_are_ready_with_a_warning_until_it_is_removed(env, key, value, message):
-    for make, settle in ((env.make_tenant, env.settle), (env.make_login, env.settle_login)):
+    for make, settle, read in (
+        (env.make_tenant, env.settle, env.tenant),
+        (env.make_login, env.settle_login, env.login_manifest),
+    ):
         env.cluster.replace(merged(make(), annotated({key: value})))
-        found = settle()
+        settle()
+        found = read()
         assert manifests.condition(found, "Ready")["status"] == "True"
         assert warning(found).startswith(f"annotation {key} {message}")
         env.cluster.replace(merged(found, annotated({key: None})))
-        assert warning(settle()) is None
+        settle()
+        assert warning(read()) is None
 
 
 def test_instance_reports_an_option_without_its_prefix(env):
     env.cluster.replace(merged(env.get(INSTANCES, "shared"), annotated({"max-logins": "2"})))
-    assert warning({"status": env.sync_instance().status}) == (
+    response = env.sync_instance()
+    assert warning({"status": response.status}) == (
         f"annotation max-logins has no effect: rename it to {PREFIX}max-logins"
     )
 

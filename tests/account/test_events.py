@@ -123,7 +123,7 @@ def test_rotation_and_revocation_are_recorded_without_a_warning(ready):
     account.rotate_twice()
     account.annotate(rotate_now="leak")
     account.annotate(rotate_every=None, rotate_now=None)
-    assert [event[1:] for event in env.events.take()] == [
+    assert [(reason, message) for _, reason, message in env.events.take()] == [
         ("PasswordRotated", f"Published the credentials of role '{name}_a'"),
         ("PasswordRetired", f"Retired the previous password, that of role '{name}'"),
         ("PasswordRotated", f"Published the credentials of role '{name}_b'"),
@@ -200,11 +200,14 @@ def test_adoption_is_recorded_for_each_object_unless_it_is_a_dry_run(ready):
     for path in (env.path, url.partition("/data/")[2]):
         env.kv.delete_metadata_and_all_versions(path, mount_point=env.config.mount)
     env.events.take()
-    assert adopt(env).code == 0
+    dry_run = adopt(env)
+    assert dry_run.code == 0
     assert env.events.take() == []
-    assert adopt(env, "--apply", "moved").code == 1
+    adoption = adopt(env, "--apply", "moved")
+    assert adoption.code == 1
     assert env.events.take() == []
-    assert adopt(env, "--apply", "refill").code == 0
+    adoption = adopt(env, "--apply", "refill")
+    assert adoption.code == 0
     assert env.events.take() == [
         (name, "Adopted", "Adopted with --apply refill") for name in (env.name, "reader")
     ]

@@ -1,5 +1,7 @@
 """Another server takes over the address: a lagging standby, or a logical subscriber."""
 
+from typing import NamedTuple
+
 import psycopg
 import pytest
 import yaml
@@ -49,9 +51,14 @@ def switch(env, address, server):
     env.events.take()
 
 
+class StartTimes(NamedTuple):
+    instance: str
+    tenant: str
+
+
 def start_times(env):
     found = env.get(INSTANCES, "shared"), env.tenant()
-    return [each["status"]["serverStartTime"] for each in found]
+    return StartTimes(*(each["status"]["serverStartTime"] for each in found))
 
 
 @pytest.mark.exhaustive
@@ -59,16 +66,19 @@ def test_failover_changes_both_statuses_and_their_syncs_repair_the_passwords(
     env, primary, address, tmp_path
 ):
     accounts = Account(env), Account(env, "reader")
-    assert start_times(env) == [start_time(primary)] * 2
+    assert start_times(env).instance == start_time(primary)
+    assert start_times(env).tenant == start_time(primary)
     with Copy(primary, tmp_path / "standby.log") as standby:
         standby.fall_behind()
         current = [accounts[0].start(), accounts[1].annotate(rotate_now="leak")]
         standby.promote()
         switch(env, address, standby)
         assert not any(map(Account.works, accounts, current))
-        assert start_times(env) == [start_time(standby), start_time(primary)]
+        assert start_times(env).instance == start_time(standby)
+        assert start_times(env).tenant == start_time(primary)
         env.sync()
-        assert start_times(env) == [start_time(standby)] * 2
+        assert start_times(env).instance == start_time(standby)
+        assert start_times(env).tenant == start_time(standby)
         env.sync_login()
         assert all(map(Account.works, accounts, current))
 
@@ -98,12 +108,16 @@ def test_documented_statement_ends_a_leaked_session_on_a_replica(env, primary, t
 
 @pytest.mark.exhaustive
 def test_start_time_stays_while_the_server_runs_or_cannot_be_read(env, primary):
-    before = env.get(INSTANCES, "shared"), env.tenant(), start_times(env)
+    instance = env.get(INSTANCES, "shared")
+    tenant = env.tenant()
+    before = start_times(env)
     env.effects.clear()
     env.wait(3600)
     env.sync_instance()
     env.sync()
-    assert (env.get(INSTANCES, "shared"), env.tenant(), env.effects) == (*before[:2], [])
+    assert env.get(INSTANCES, "shared") == instance
+    assert env.tenant() == tenant
+    assert env.effects == []
 
     primary.restart()
     env.sync_instance()
@@ -112,7 +126,8 @@ def test_start_time_stays_while_the_server_runs_or_cannot_be_read(env, primary):
     env.sync()
     env.sync_instance()
     assert env.reason() == "InstanceNotReady"
-    assert start_times(env) == [seen, before[2][1]]
+    assert start_times(env).instance == seen
+    assert start_times(env).tenant == before.tenant
 
 
 @pytest.mark.exhaustive
@@ -150,7 +165,8 @@ def test_revoked_password_is_refused_one_sync_after_a_switchover(
 
         env.effects.clear()
         env.sync(account.name, kind=account.kind)
-        assert (env.effects, env.events.take()) == ([], [])
+        assert env.effects == []
+        assert env.events.take() == []
 
 
 @pytest.mark.exhaustive
@@ -167,7 +183,8 @@ def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary,
         owner.next_interval()
         green.unsubscribe("postgres")
         switch(env, address, green)
-        assert owner.works(owner.reconcile())
+        published = owner.reconcile()
+        assert owner.works(published)
         assert env.reason() == "Ready"
         assert owner.works(leaked)
         assert [reader.sql("TABLE pay", each) for each in deleted] == [[(1,)]] * 2
@@ -183,7 +200,8 @@ def test_documented_procedure_closes_what_the_registry_cannot_show(env, primary,
 
         ((*account, revoked),) = green.sql(revocations, login=green.admin)
         assert account == ["pgtenant", "team-a", env.name]
-        assert manifests.timestamp(revoked.split()[1]) is not None
+        revoked_at = revoked.split()[1]
+        assert manifests.timestamp(revoked_at) is not None
         current = owner.annotate(rotate_now="switchover")
         assert not owner.works(leaked)
         assert owner.works(current)

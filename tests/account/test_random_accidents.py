@@ -163,4 +163,4 @@ def test_random_events_never_break_a_working_secret(shared_env, steps):
         accidents.settle()
         accidents.recover()
         assert shared_env.reason() == "Ready"
-        assert accidents.logs_in() is True
+        assert accidents.logs_in()

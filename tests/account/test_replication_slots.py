@@ -41,7 +41,6 @@ def listed(env):
 
 
 def warning(env, instance="shared"):
-    env.sync_instance(instance)
     return manifests.condition(env.get(INSTANCES, instance), "Warning").get("message", "")
 
 
@@ -73,15 +72,19 @@ def test_only_inactive_slots_of_tenants_are_reported(env):
     env.query_column(CREATE, f"{env.name}_elsewhere")
     with consuming(env):
         assert listed(env) == {}
+        env.sync_instance()
         assert warning(env) == ""
 
     statement = f"SELECT pg_catalog.pg_drop_replication_slot('{env.name}')"
     row = rf"\n{env.name} +{env.name} +[\d.]+\w+ +{re.escape(statement)}\n"
-    assert re.search(row, run_cli(env, "list").output)
+    listing = run_cli(env, "list")
+    assert re.search(row, listing.output)
     assert list(listed(env)) == [env.name]
+    env.sync_instance()
     assert warning(env).endswith(f"have a superuser run {statement}")
     env.postgres.sql(statement)
     assert listed(env) == {}
+    env.sync_instance()
     assert warning(env) == ""
 
 
@@ -95,10 +98,12 @@ def test_warning_is_bounded_and_only_on_the_instance_of_a_retained_database(env)
     env.settle()
     assert env.is_deleted()
     assert len(listed(env)) == 4
+    env.sync_instance()
     message = warning(env)
     assert re.findall(rf"_slot\('{env.name}_(\d)'\)", message) == ["0", "1", "2"]
     assert message.endswith("further replication slots retain as much: see kubectl hooks list")
     other = env.make_instance(name=env.name)
+    env.sync_instance(env.name)
     assert warning(env, env.name) == ""
     env.remove(INSTANCES, other)
 
@@ -138,9 +143,11 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         env.create_ready_tenant()
         env.query_column(CREATE, env.name, database=env.name)
         switch_segments(63)
+        env.sync_instance()
         assert warning(env) == ""
         assert listed(env)[env.name]["retainedBytes"] >> 29 == 1
         switch_segments(3)
+        env.sync_instance()
         assert warning(env).replace(env.name, "NAME") == (
             "replication slot 'NAME' in database 'NAME' is inactive and retains over 1 GiB of WAL:"
             " start its consumer; or, if it is no longer needed, have a superuser run"
@@ -148,10 +155,12 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         )
         before = env.sync_instance()
         switch_segments(1)
-        assert env.sync_instance() == before
+        response = env.sync_instance()
+        assert response == before
 
         env.as_superuser("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
         server.restart()
         env.as_superuser("CHECKPOINT")
+        env.sync_instance()
         assert warning(env) == ""
         assert listed(env)[env.name]["retainedBytes"] == 0

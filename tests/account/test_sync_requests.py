@@ -23,24 +23,28 @@ def handled(response):
 def test_each_kind_repeats_the_request(env):
     env.create_ready_tenant()
     env.create_ready_login()
-    syncs = (env.sync_instance, env.sync, env.sync_login)
-    assert [handled(sync()) for sync in syncs[1:]] == [None, None]
+    responses = [env.sync(), env.sync_login()]
+    assert [handled(each) for each in responses] == [None, None]
     for kind, name in ((INSTANCES, "shared"), (TENANTS, ""), (LOGINS, "reader")):
         request(env, f"for {kind.kind}", kind, name)
-    assert [handled(sync()) for sync in syncs] == [
+    responses = [env.sync_instance(), env.sync(), env.sync_login()]
+    assert [handled(each) for each in responses] == [
         f"for {kind.kind}" for kind in (INSTANCES, TENANTS, LOGINS)
     ]
     request(env, "x" * 254)
-    assert handled(env.sync()) == "for PostgreSQLTenant"
+    response = env.sync()
+    assert handled(response) == "for PostgreSQLTenant"
 
 
 def test_request_waits_for_the_secret(env):
     env.create_ready_tenant()
     env.put(username=env.name, password="another")
     request(env, "1")
-    assert handled(env.sync()) is None
+    response = env.sync()
+    assert handled(response) is None
     env.project()
-    assert handled(env.sync()) == "1"
+    response = env.sync()
+    assert handled(response) == "1"
     assert env.secret()["password"] == "another"
 
 
@@ -61,7 +65,8 @@ def test_request_waits_until_the_credential_can_be_read(env):
 
     env.sync()
     env.project()
-    assert handled(env.sync()) == "2"
+    response = env.sync()
+    assert handled(response) == "2"
     assert env.secret()["password"] == "another"
 
 
@@ -102,5 +107,6 @@ def test_failure_is_a_result(env, spec):
 def test_new_tenant_that_waits_for_its_instance_has_no_result(env):
     env.make_tenant(instanceRef="later")
     request(env, "1")
-    assert handled(env.sync()) is None
+    response = env.sync()
+    assert handled(response) is None
     assert env.reason() == "Reconciling"

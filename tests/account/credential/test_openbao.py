@@ -92,7 +92,8 @@ def test_adopt_recreates_lost_credential_on_vault(env: TenantEnvironment) -> Non
     tenant = (NAMESPACE, env.name)
     words = frozenset({"credential"})
     with behind_proxy(env, Fault(path="/never", status=500), health=VAULT) as wrap:
-        assert adopt(wrap(env.services()), env.config, tenant, words).problems == ()
+        adoption = adopt(wrap(env.services()), env.config, tenant, words)
+        assert adoption.problems == ()
     env.settle()
     assert env.status().reason == "Ready"
 
@@ -120,11 +121,13 @@ def test_stale_credential_read_changes_nothing(env: TenantEnvironment) -> None:
     old = Fault(status=200, body=read_response(env), path="/data/", times=9)
     env.put(username=env.name, password="a-new-one")
     env.settle()
-    held = env.snapshot(), env.child()
+    held = env.snapshot()
+    child = env.child()
     with behind_proxy(env, old) as wrap:
         env.sync(wrap=wrap)
     assert env.reason() == "Ready"
-    assert (env.snapshot(), env.child()) == held
+    assert env.snapshot() == held
+    assert env.child() == child
 
 
 @pytest.mark.variants("exhaustive")

@@ -1,5 +1,7 @@
 """A restored OpenBao sets no password on a role without approval, and revives no revoked one."""
 
+from typing import NamedTuple
+
 import pytest
 
 from hooks.account.credential.refill import check_version
@@ -29,6 +31,11 @@ def account(env):
     return Account(env)
 
 
+class PasswordChange(NamedTuple):
+    old: Credentials
+    current: Credentials
+
+
 def restore_before_a_change(account):
     """Change the password and restore OpenBao; return the old and the current credentials."""
     env = account.env
@@ -37,7 +44,7 @@ def restore_before_a_change(account):
     env.put(username=env.name, password="changed-by-hand")
     current = account.reconcile()
     backup.restore()
-    return old, current
+    return PasswordChange(old, current)
 
 
 def follow_advice(env):
@@ -55,10 +62,13 @@ def test_rollback_after_a_refill_does_not_revive_a_revoked_password(env, account
     account.start()
     current = account.annotate(rotate_now="leak")
     backup.restore()
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "Conflict"
-    assert adopt(env, "--apply=refill").code == 0
-    assert account.reconcile() == current
+    adoption = adopt(env, "--apply=refill")
+    assert adoption.code == 0
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "Ready"
 
     env.openbao.run("kv", "rollback", "-mount=secret", "-version=1", env.path)
@@ -72,12 +82,15 @@ def test_replaced_external_secret_does_not_approve_a_restored_password(env, acco
     old, current = restore_before_a_change(account)
     account.reconcile()
     env.orphan_secret()
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "Conflict"
     assert account.works(current)
     assert not account.works(old)
-    assert adopt(env, "--apply=refill").code == 0
-    assert account.reconcile() == current
+    adoption = adopt(env, "--apply=refill")
+    assert adoption.code == 0
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "Ready"
     assert account.works(current)
 
@@ -91,10 +104,13 @@ def test_restore_is_recognized_for_a_login(env):
     current = reader.annotate(rotate_now="leak")
     backup.restore()
     env.orphan_secret("reader-login")
-    assert reader.reconcile() == current
+    published = reader.reconcile()
+    assert published == current
     assert reader.condition("Ready").reason == "Conflict"
-    assert adopt(env, "--apply=refill").code == 0
-    assert reader.reconcile() == current
+    adoption = adopt(env, "--apply=refill")
+    assert adoption.code == 0
+    published = reader.reconcile()
+    assert published == current
     assert reader.condition("Ready").reason == "Ready"
 
 
@@ -109,11 +125,14 @@ def test_advised_approval_sets_the_restored_password(env, account, lost):
     assert env.status().reason == "Conflict"
     assert account.works(current)
     follow_advice(env)
-    assert account.reconcile() == old
+    published = account.reconcile()
+    assert published == old
     assert env.reason() == "Ready"
     assert account.works(old)
     env.effects.clear()
-    assert env.sync() == env.sync()
+    first = env.sync()
+    second = env.sync()
+    assert first == second
     assert env.effects == []
 
 
@@ -141,7 +160,8 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
     current = [each.reconcile() for each in accounts]
     backup.restore()
     env.settle(f"{name}other")
-    assert [each.reconcile() for each in accounts] == current
+    published = [each.reconcile() for each in accounts]
+    assert published == current
     for secret in (env.target, "reader-login", f"shared-{name}other-postgresql"):
         lose_secret(env, secret)
 
@@ -150,13 +170,17 @@ def test_revert_is_previewed_and_changes_only_the_named_tenant(env):
     assert code == 0
     assert injector.writes == []
     assert output.count("lacks revert)") == 2
-    assert run_cli(env, "adopt", "pginstance/shared", "--apply=refill").code == 1
+    refill = run_cli(env, "adopt", "pginstance/shared", "--apply=refill")
+    assert refill.code == 1
     assert [each.works(new) for each, new in zip(accounts, current, strict=True)] == [True] * 2
 
-    assert adopt(env, "--apply=revert").code == 0
-    assert [each.reconcile() for each in accounts] == old
+    adoption = adopt(env, "--apply=revert")
+    assert adoption.code == 0
+    published = [each.reconcile() for each in accounts]
+    assert published == old
     assert [each.works(was) for each, was in zip(accounts, old, strict=True)] == [True] * 2
-    assert "revert" not in adopt(env).output
+    dry_run = adopt(env)
+    assert "revert" not in dry_run.output
     env.settle(f"{name}other")
     assert env.reason(f"{name}other") == "Conflict"
 
@@ -168,32 +192,37 @@ def test_revert_does_not_revive_a_revoked_password(env, account):
     backup.restore()
     env.sync()
     lose_secret(env, env.target)
-    assert adopt(env, "--apply=revert").code == 0
-    assert account.works(account.reconcile())
+    adoption = adopt(env, "--apply=revert")
+    assert adoption.code == 0
+    published = account.reconcile()
+    assert account.works(published)
     assert not account.works(leaked)
 
 
 @pytest.mark.exhaustive
 def test_removing_the_annotation_approves_the_restored_password(env, account):
-    old, _ = restore_before_a_change(account)
+    old = restore_before_a_change(account).old
     env.sync()
     approval = (
         f"kubectl -n {NAMESPACE} annotate externalsecret -l database.ddupan.top/tenant=orders"
     )
     Manual(env, env.directory).follow(f"{approval} force-sync-")
-    assert account.reconcile() == old
+    published = account.reconcile()
+    assert published == old
     assert env.reason() == "Ready"
     assert account.works(old)
 
 
 @pytest.mark.exhaustive
 def test_version_written_after_a_restore_needs_no_approval(env, account):
-    _, current = restore_before_a_change(account)
+    current = restore_before_a_change(account).current
     env.put(username=env.name, password="unusable\n")  # has the number of the lost version
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "ProvisioningFailed"
     env.put(username=env.name, password="usable")
-    assert account.reconcile() == Credentials(env.name, "usable")
+    published = account.reconcile()
+    assert published == Credentials(env.name, "usable")
     assert env.reason() == "Ready"
 
 
@@ -215,7 +244,8 @@ def test_forged_stamp_does_not_delay_a_revocation(env, account, is_recorded):
     env.annotate(rotate_now="leak")
     env.sync()
     assert not account.works(leaked)
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
     assert env.reason() == "Ready"
 
 
@@ -245,7 +275,7 @@ def test_pin_avoids_a_number_that_another_version_has(version, year, is_pinned_b
 
 @pytest.mark.exhaustive
 def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account):
-    _, current = restore_before_a_change(account)
+    current = restore_before_a_change(account).current
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.settle()
     assert "to keep the Secret's password, check that NOLOGIN" in env.status().message
@@ -255,5 +285,6 @@ def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account)
     env.as_superuser("ALTER ROLE {me} LOGIN")
     env.settle()
     follow_advice(env)
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert env.reason() == "Ready"

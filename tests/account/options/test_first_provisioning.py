@@ -153,7 +153,8 @@ def test_recovery_is_not_held(env, losses):
     assert env.status_of("reader").reason != "InvalidSpec"
     for _ in range(2):  # the logins of a lost database are adopted once it exists again
         steps = ("retained", "instance", "restored", "refill", "credential", "lost")
-        assert run_adoption(env, *steps).problems == ()
+        adoption = run_adoption(env, *steps)
+        assert adoption.problems == ()
         env.settle()
     env.settle()
     env.settle_login()
@@ -162,7 +163,7 @@ def test_recovery_is_not_held(env, losses):
         assert "secret-keys is invalid" in message, message
 
 
-def reasons_while_writes_fail(env, name, kind):
+def sync_while_writes_fail(env, name, kind):
     """Let each sync make one more write, and return the reasons that it reports meanwhile."""
     reasons = set()
     for at in (0, 1, 1, 1, 1, 2):
@@ -187,9 +188,11 @@ def test_recovery_is_not_held_after_a_failed_sync(env, is_registry_lost):
         rebuild(env)
     env.settle()
     assert env.status().reason == "Conflict"
-    for name, kind in (("", TENANTS), ("reader", LOGINS)):
-        assert run_adoption(env, "retained", "instance", "restored", "lost").problems == ()
-        assert "InvalidSpec" not in reasons_while_writes_fail(env, name, kind)
+    for name, kind in ((env.name, TENANTS), ("reader", LOGINS)):
+        adoption = run_adoption(env, "retained", "instance", "restored", "lost")
+        assert adoption.problems == ()
+        reasons = sync_while_writes_fail(env, name, kind)
+        assert "InvalidSpec" not in reasons
         env.settle(name, kind=kind)
         assert manifests.condition(env.get(kind, name, NAMESPACE), "Ready")["reason"] == "Ready"
 
@@ -199,6 +202,7 @@ def test_import_is_not_held(env):
     env.annotate(**MISTAKE)
     env.settle()
     assert env.status().reason == "Conflict"
-    assert adopt(env, *IMPORT).code == 0
+    adoption = adopt(env, *IMPORT)
+    assert adoption.code == 0
     env.settle()
     assert env.status().reason == "Ready"

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.accounts.adoption import IMPORT, adopt, create_unmanaged
-from tests.support.accounts.rotation import Account, blocked
+from tests.support.accounts.rotation import Account, attempt_blocked_rotation
 from tests.support.builders import merged
 
 
@@ -13,7 +13,7 @@ def test_role_with_slot_name_is_reported_and_untouched(env, slot):
     account = Account(env)
     name = f"{env.name}_{slot}"
     env.as_superuser(f"CREATE ROLE {name} LOGIN")
-    message = blocked(account)
+    message = attempt_blocked_rotation(account)
     assert f"role '{name}' exists" in message
     assert "drop" not in message
     env.delete()
@@ -34,7 +34,8 @@ def test_new_account_cannot_take_slot_name(env):
     assert refusal in env.ready("other")["message"]
     env.settle_login("b")
     assert refusal in env.status_of("b").message
-    assert account.next_interval().name == name
+    published = account.next_interval()
+    assert published.name == name
 
 
 @pytest.mark.exhaustive
@@ -45,7 +46,8 @@ def test_import_grants_access_to_original_role_not_to_slots(env):
     env.name = imported = f"i{rotating[1:]}"
     create_unmanaged(env)
     with env.session(account.credentials()):
-        assert adopt(env, *IMPORT).code == 0
+        adoption = adopt(env, *IMPORT)
+        assert adoption.code == 0
     (acl,) = env.query_column("SELECT datacl::text FROM pg_database WHERE datname = %s", imported)
     assert f",{rotating}=" in acl
     assert f"{rotating}_" not in acl
@@ -62,12 +64,15 @@ def test_manual_entry_in_external_secret_is_ignored_or_reported(env, key):
     entry = {"secretKey": key, "remoteRef": {"key": env.path, "property": "password"}}
     env.cluster.replace(merged(env.child(), {"spec": {"data": [entry]}}))
     if key == "password":
-        assert account.next_interval().name == f"{env.name}_a"
+        published = account.next_interval()
+        assert published.name == f"{env.name}_a"
         assert account.condition().reason == "RotationOverdue"
         env.cluster.replace(merged(env.child(), {"spec": {"data": None}}))
-        assert account.reconcile().name == f"{env.name}_b"
+        published = account.reconcile()
+        assert published.name == f"{env.name}_b"
     else:
-        assert account.next_interval().name == f"{env.name}_b"
+        published = account.next_interval()
+        assert published.name == f"{env.name}_b"
 
 
 @pytest.mark.variants("exhaustive")
@@ -76,12 +81,14 @@ def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations)
     account = Account(env)
     current = account.start() if rotations == 1 else account.rotate_twice()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert account.works(current)
     assert env.reason() == "Ready"
     lock, _, unlock = account.condition("Warning").message.partition("; otherwise, run ")
     env.postgres.sql(unlock, login=env.postgres.admin)
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert account.condition("Warning").reason is None
     assert account.condition("Warning").message is None
     env.postgres.sql(lock.partition(", run ")[2], login=env.postgres.admin)

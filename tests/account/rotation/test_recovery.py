@@ -1,9 +1,11 @@
 """A rotating account after a restore or an adoption."""
 
 import json
+from typing import NamedTuple
 
 import pytest
 
+from hooks_demo.servers.postgres import Credentials
 from tests.support.accounts.environment import try_sql
 from tests.support.accounts.restore import run_adoption
 from tests.support.accounts.rotation import Account
@@ -25,7 +27,8 @@ def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
     run_adoption(env, "restored")
     for account, credentials in zip(accounts, before, strict=True):
         assert account.works(credentials)
-        assert account.next_interval().name == f"{account.role}_b"
+        published = account.next_interval()
+        assert published.name == f"{account.role}_b"
 
 
 def test_slot_is_recreated_after_restore_from_before_rotation(env):
@@ -46,7 +49,8 @@ def test_vault_restore_reenables_retired_role(env):
     account.start()
     account.next_interval()
     env.put(username=first.name, password=first.password)
-    assert account.reconcile() == first
+    published = account.reconcile()
+    assert published == first
     assert account.works(first)
     assert env.reason() == "Ready"
 
@@ -59,11 +63,17 @@ def test_revoked_password_from_vault_backup_is_revoked_again(env):
     env.query_column(
         "UPDATE tenant_registry.tenant SET rotation = %s WHERE name = %s", state, env.name
     )
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
     assert not account.works(leaked)
 
 
-def retained(env):
+class Retained(NamedTuple):
+    account: Account
+    credentials: Credentials
+
+
+def rotate_and_retain(env):
     account = Account(env)
     account.start()
     current = account.next_interval()
@@ -72,22 +82,24 @@ def retained(env):
     env.settle()
     assert env.is_deleted()
     assert account.works(current)
-    return account, current
+    return Retained(account, current)
 
 
 @pytest.mark.exhaustive
 def test_retained_database_keeps_credential_and_rotates_after_adoption(env):
-    account, current = retained(env)
+    account, current = rotate_and_retain(env)
     env.make_tenant()
     env.annotate(rotate_every="30d")
     run_adoption(env, "retained")
-    assert account.reconcile() == current
-    assert account.next_interval().name == f"{env.name}_a"
+    published = account.reconcile()
+    assert published == current
+    published = account.next_interval()
+    assert published.name == f"{env.name}_a"
 
 
 @pytest.mark.exhaustive
 def test_adoption_without_the_annotation_turns_rotation_off_and_keeps_the_slot_valid(env):
-    account, current = retained(env)
+    account, current = rotate_and_retain(env)
     env.make_tenant()
     run_adoption(env, "retained")
     original = account.reconcile()
@@ -99,7 +111,7 @@ def test_adoption_without_the_annotation_turns_rotation_off_and_keeps_the_slot_v
 
 
 def test_moved_database_rejects_slots_of_previous_tenant(env):
-    account, current = retained(env)
+    account, current = rotate_and_retain(env)
     database = env.name
     env.name = f"{env.name}heir"
     env.make_tenant(database=database, loginRole=database)
@@ -112,7 +124,7 @@ def test_moved_database_rejects_slots_of_previous_tenant(env):
 
 @pytest.mark.exhaustive
 def test_moved_database_keeps_lock_of_administrator(env):
-    account, _ = retained(env)
+    account = rotate_and_retain(env).account
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.name = f"{account.role}heir"
     env.make_tenant(database=account.role, loginRole=account.role)
@@ -123,7 +135,7 @@ def test_moved_database_keeps_lock_of_administrator(env):
 
 @pytest.mark.exhaustive
 def test_documented_sql_removes_retained_database_with_slots(env):
-    account, current = retained(env)
+    account, current = rotate_and_retain(env)
     (uid,) = env.query_column(
         "SELECT uid::text FROM tenant_registry.tenant WHERE name = %s", env.name
     )

@@ -31,31 +31,36 @@ def test_expiry_of_administrator_is_restored(env):
     account.rotate_twice()
     assert account.attribute("rolvaliduntil < now()")
     account.annotate(rotate_now="leak")
-    assert account.works(account.annotate(rotate_every=None))
+    published = account.annotate(rotate_every=None)
+    assert account.works(published)
     assert account.attribute("rolvaliduntil = '2999-01-01 00:00+00'")
 
 
 @pytest.mark.exhaustive
 def test_previous_password_survives_correction_of_a_clock_that_was_behind(env, monkeypatch):
-    account, correct = Account(env), datetime.now(UTC)  # noqa: TID251  the servers' time
+    account = Account(env)
+    correct = datetime.now(UTC)  # noqa: TID251  the servers' time
     monkeypatch.setattr(env, "now", correct - timedelta(days=365))
     previous = account.annotate(rotate_every="30d")
     current = account.next_interval()
     assert current.name == f"{env.name}_a"
     env.now = correct + timedelta(days=29)
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert account.works(previous)
-    assert account.next_interval().name == f"{env.name}_b"
+    published = account.next_interval()
+    assert published.name == f"{env.name}_b"
     assert not account.works(previous)
 
 
-def assert_worker_survives(account, has_progressed):
+def assert_worker_survives(account, publish_row):
     """Rotate and revoke, while a background worker of the original role runs."""
-    assert account.rotate_twice().name == f"{account.role}_b"
-    until(has_progressed())
+    published = account.rotate_twice()
+    assert published.name == f"{account.role}_b"
+    until(publish_row())
     account.annotate(rotate_now="leak")
     assert account.handled_token() == "leak"
-    until(has_progressed())
+    until(publish_row())
 
 
 @pytest.mark.exhaustive
@@ -78,14 +83,15 @@ def test_subscription_keeps_replicating(env):
         " PUBLICATION p WITH (create_slot = false, copy_data = false)",
     )
 
-    def has_progressed():
+    def publish_row():
+        """Insert a row at the source, and return a check of whether it has arrived."""
         env.as_superuser("INSERT INTO t VALUES (1)", database=source)
         return lambda: account.sql("TABLE t") == server.sql("TABLE t", database=source)
 
-    until(has_progressed())
+    until(publish_row())
     workers = "SELECT pid FROM pg_stat_subscription WHERE subname = %s"
     worker = env.query_column(workers, source)
-    assert_worker_survives(account, has_progressed)
+    assert_worker_survives(account, publish_row)
     assert env.query_column(workers, source) == worker
     env.as_superuser("DROP SUBSCRIPTION {aside}", database=env.name)
 
@@ -107,7 +113,8 @@ def test_pg_cron_job_keeps_running(openbao, authority, tmp_path):
         schedule = "SELECT cron.schedule_in_database('j', '* * * * *', %s, %s, %s)"
         env.query_column(schedule, "INSERT INTO t VALUES (1)", env.name, env.name)
         account = Account(env)
-        assert account.rotate_twice().name == f"{env.name}_b"
+        published = account.rotate_twice()
+        assert published.name == f"{env.name}_b"
         env.as_superuser("DELETE FROM cron.job_run_details")
         account.sql("DELETE FROM t")
         until(

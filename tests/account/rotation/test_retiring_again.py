@@ -47,7 +47,9 @@ def test_outdated_record_does_not_shorten_the_overlap_of_the_role_in_use(env):
     outdated = "UPDATE tenant_registry.tenant SET rotation = jsonb_set(rotation, '{retired}', %s)"
     env.query_column(f"{outdated} WHERE name = %s", f'["{current.name}"]', env.name)
     with env.session(current) as session:
-        assert account.reconcile() == current
+        published = account.reconcile()
+        assert published == current
         assert session.execute("SELECT 1").fetchall() == [(1,)]
-    assert account.next_interval().name == f"{env.name}_b"
+    published = account.next_interval()
+    assert published.name == f"{env.name}_b"
     assert account.works(current)

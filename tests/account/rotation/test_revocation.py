@@ -22,7 +22,9 @@ def test_unscheduled_revocation_keeps_role_and_handles_token_once(env):
     assert account.condition().reason == "Revoked"
     second = account.annotate(rotate_now="two")
     env.lose_status()
-    assert account.annotate(rotate_now="one") == second != first
+    published = account.annotate(rotate_now="one")
+    assert published == second
+    assert second != first
     assert account.handled_token() is None
     assert "handled before" in account.condition().message
 
@@ -39,7 +41,8 @@ def test_interrupted_revocation_is_completed(env, write):
         with pytest.raises(Killed):
             env.sync(wrap=FaultInjector("killed after", write).services)
         current = account.reconcile()
-        assert SUCCEEDED not in (try_sql(old, "SELECT 1"), try_sql(new, "SELECT 1"))
+        assert try_sql(old, "SELECT 1") != SUCCEEDED
+        assert try_sql(new, "SELECT 1") != SUCCEEDED
     assert [account.works(each) for each in (previous, leaked, current)] == [False, False, True]
     assert env.credential().version == version + 1
 
@@ -62,7 +65,8 @@ def test_revocation_keeps_disabled_role_disabled(env):
     assert "is set to NOLOGIN" in env.status().message
     env.as_superuser("ALTER ROLE {me} LOGIN")
     assert not account.works(leaked)
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
 
 
 @pytest.mark.exhaustive
@@ -101,10 +105,12 @@ def test_unhandled_token_is_not_reported_as_revoked(env, obstacle):
     else:
         env.postgres.kill()
     account.annotate(rotate_now="two")
-    reported = account.condition().reason, account.handled_token()
+    reported_reason = account.condition().reason
+    reported_token = account.handled_token()
     env.force_spec(extensions=[])
     env.postgres.restart()
-    assert reported == ("RotationOverdue", "one")
+    assert reported_reason == "RotationOverdue"
+    assert reported_token == "one"
     account.reconcile()
     assert account.condition().reason == "Revoked"
     assert account.handled_token() == "two"
@@ -125,7 +131,8 @@ def test_rollback_to_revoked_password_is_revoked_again(env, token):
     roll_back(env, 1)
     env.sync(wrap=FaultInjector("refused", at=0).services)
     assert not account.works(leaked)
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
     assert not account.works(leaked)
 
 
@@ -134,7 +141,9 @@ def test_other_rollback_and_manual_change_work_after_revocation(env):
     account = Account(env)
     current = account.annotate(rotate_now="leak")
     env.put(username=env.name, password="chosen-by-hand")
-    assert account.reconcile().password == "chosen-by-hand"
+    published = account.reconcile()
+    assert published.password == "chosen-by-hand"
     roll_back(env, 2)
-    assert account.reconcile() == current
+    published = account.reconcile()
+    assert published == current
     assert account.works(current)

@@ -11,7 +11,7 @@ from tests.support.accounts.rotation import (
     INTERVAL,
     Account,
     assert_lifecycle_of_both_kinds,
-    blocked,
+    attempt_blocked_rotation,
 )
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
@@ -29,12 +29,16 @@ def test_sync_between_rotations_writes_nothing_and_repeats_response(env):
     injector = FaultInjector()
     env.wait(INTERVAL - 1)
     later = env.sync(wrap=injector.services)
-    (before,), (after,) = first.children, later.children
+    (before,) = first.children
+    (after,) = later.children
     # Only the request for the periodic refresh differs.
     refresh = {"metadata": {"annotations": {STALE_REFRESH: env.child()["status"]["refreshTime"]}}}
     assert after == merged(before, refresh)
     assert injector.writes == []
-    assert (later.status, later.recheck, env.sync()) == (first.status, first.recheck, later)
+    assert later.status == first.status
+    assert later.recheck == first.recheck
+    repeated = env.sync()
+    assert repeated == later
 
 
 def test_username_and_password_are_read_together_before_the_username_changes(env):
@@ -55,7 +59,8 @@ def test_previous_password_lasts_one_interval_after_secret_update(env):
     for _ in range(3):  # External Secrets is down
         env.wait(INTERVAL)
         env.sync()
-    assert account.reconcile() != previous
+    published = account.reconcile()
+    assert published != previous
     assert account.works(previous)
 
 
@@ -90,16 +95,19 @@ def test_connections_of_the_previous_role_delay_the_rotation(env):
     account = Account(env)
     with env.session(account.credentials()) as session:
         current = account.start()
-        assert account.next_interval() == current
+        published = account.next_interval()
+        assert published == current
         assert try_sql(session, "SELECT 1") == SUCCEEDED
         assert account.condition().reason == "RotationOverdue"
         assert env.reason() == "Ready"
-        assert env.sync().logged == {"rotation": "RotationOverdue"}
+        response = env.sync()
+        assert response.logged == {"rotation": "RotationOverdue"}
         found = env.tenant()
         shown = why.text(why.TENANT, found, env.tenants.explain(found, env.services()), "x")
     assert f"Credential age: 30d\nNext rotation: {env.now:%Y-%m-%dT%H:%M:%SZ}\n" in shown
     assert f"Delayed by: the previous role '{env.name}' still has connections" in shown
-    assert account.reconcile().name == f"{env.name}_b"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_b"
 
 
 @pytest.mark.exhaustive
@@ -108,9 +116,11 @@ def test_pg_hba_must_admit_the_slots(env):
     admin = "host postgres all 127.0.0.1/32 scram-sha-256"
     try:
         env.set_hba_rules(admin, "host sameuser all 127.0.0.1/32 scram-sha-256")
-        assert f"allow +{env.name} to connect to database {env.name}" in blocked(account)
+        message = attempt_blocked_rotation(account)
+        assert f"allow +{env.name} to connect to database {env.name}" in message
         env.set_hba_rules(admin, f"host {env.name} +{env.name} 127.0.0.1/32 scram-sha-256")
-        assert account.reconcile().name == f"{env.name}_a"
+        published = account.reconcile()
+        assert published.name == f"{env.name}_a"
     finally:
         env.set_hba_rules("host all all 127.0.0.1/32 scram-sha-256")
 
@@ -121,7 +131,8 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
     env.as_superuser("ALTER ROLE {me} IN DATABASE {me} SET work_mem = '7MB'")
     shown = "SELECT current_setting('search_path'), current_setting('work_mem')"
     expected = account.sql(shown)
-    assert account.start().name == f"{env.name}_a"
+    published = account.start()
+    assert published.name == f"{env.name}_a"
     assert account.sql(shown) == expected
     env.as_superuser("ALTER ROLE {me} RESET ALL", "ALTER ROLE {me} CONNECTION LIMIT 9")
     account.reconcile()
@@ -133,27 +144,31 @@ def test_settings_and_the_connection_limit_follow_the_original_role(env):
 def test_superuser_only_setting_is_reported_without_its_value(env):
     account = Account(env)
     env.as_superuser("ALTER ROLE {me} SET app.key = 'confidential'")
-    message = blocked(account)
+    message = attempt_blocked_rotation(account)
     assert "confidential" not in message
     statement = message.partition("have a superuser run ")[2].partition("<")[0]
     env.as_superuser(f"{statement} 'confidential'")
-    assert account.reconcile().name == f"{env.name}_a"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_a"
 
 
 def test_slot_owned_objects_delay_rotation_until_reassigned(env):
     account = Account(env)
     current = account.start()
     account.sql("SET ROLE NONE; CREATE TABLE stray ()")
-    assert account.next_interval() == current
+    published = account.next_interval()
+    assert published == current
     account.sql(account.condition().message.partition(" run ")[2])
-    assert account.reconcile().name == f"{env.name}_b"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_b"
 
 
 def test_slot_without_default_role_is_repaired(env):
     account = Account(env)
     account.start()
     account.sql("SET ROLE NONE; ALTER ROLE CURRENT_USER RESET ALL")
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
 
 
 @pytest.mark.variants("exhaustive")
@@ -164,10 +179,12 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     account = Account(env)
     current = account.start()
     env.as_superuser(change % current.name)
-    assert account.next_interval() == current
+    published = account.next_interval()
+    assert published == current
     assert env.reason() == "ProvisioningFailed"
     env.as_superuser(env.ready()["message"].partition(" run ")[2])
-    assert account.reconcile().name == f"{env.name}_b"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_b"
     assert env.reason() == "Ready"
 
 
@@ -176,8 +193,10 @@ def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
     owner = Account(env)
     reader = Account(env, "reader")
-    assert owner.start().name == f"{owner.role}_a"
-    assert reader.start().name == f"{reader.role}_a"
+    published = owner.start()
+    assert published.name == f"{owner.role}_a"
+    published = reader.start()
+    assert published.name == f"{reader.role}_a"
     owner.sql("CREATE TABLE t AS SELECT 1")
     owner.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
     owner.sql(f"CREATE POLICY report ON t TO {reader.role} USING (true)")
@@ -212,7 +231,8 @@ def test_invalid_annotation_keeps_schedule(env, options):
     account.start()
     account.annotate(**options)
     assert "database.ddupan.top/rotate-every" in env.ready()["message"]
-    assert account.next_interval().name == f"{env.name}_b"
+    published = account.next_interval()
+    assert published.name == f"{env.name}_b"
     assert env.reason() == "Ready"
 
 
@@ -221,7 +241,8 @@ def test_retirement_keeps_transaction_of_current_slot(env):
     account = Account(env)
     with env.session(account.start()) as session:
         session.execute("BEGIN; CREATE TEMP TABLE scratch ()")
-        assert account.next_interval().name == f"{env.name}_b"
+        published = account.next_interval()
+        assert published.name == f"{env.name}_b"
         assert try_sql(session, "COMMIT") == SUCCEEDED
 
 
@@ -235,7 +256,8 @@ def test_retirement_waits_for_transaction_that_alters_role(env):
         env.sync()
         assert "another session holds a lock" in account.condition().message
         assert try_sql(session, "COMMIT") == SUCCEEDED
-    assert account.reconcile().name == f"{env.name}_b"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_b"
 
 
 def test_uncopyable_setting_does_not_stop_others(env):
@@ -253,11 +275,13 @@ def test_other_default_role_blocks_first_rotation(env, target):
     account = Account(env)
     env.as_superuser("CREATE ROLE {aside} ROLE {me}", f"ALTER {target} SET role = {{aside}}")
     before = account.credentials()
-    assert account.start() == before
+    published = account.start()
+    assert published == before
     assert account.condition().reason == "RotationOverdue"
     assert f"start as role 'aside_{env.name}'" in account.condition().message
     env.as_superuser(f"ALTER {target} RESET role")
-    assert account.reconcile().name == f"{env.name}_a"
+    published = account.reconcile()
+    assert published.name == f"{env.name}_a"
 
 
 @pytest.mark.exhaustive

@@ -15,9 +15,11 @@ def test_original_password_is_republished_at_once(env):
     first = account.credentials()
     slot = account.start()
     with env.session(first) as session:
-        assert account.annotate(rotate_every=None) == first
+        published = account.annotate(rotate_every=None)
+        assert published == first
         assert account.works(slot)
-        assert account.next_interval() == first
+        published = account.next_interval()
+        assert published == first
         assert not account.works(slot)
         assert account.roles() == [env.name]
         assert try_sql(session, "SELECT 1") == SUCCEEDED
@@ -39,7 +41,8 @@ def test_return_waits_for_interval_without_usable_password(env, change, cause):
     with env.session(account.credentials()) as session:
         slot = account.start()
         change(env)
-        assert account.annotate(rotate_every=None) == slot
+        published = account.annotate(rotate_every=None)
+        assert published == slot
         assert account.condition().message.endswith(f"because its previous password {cause}")
         current = account.next_interval()
         assert current.name == env.name
@@ -57,7 +60,8 @@ def test_revoked_password_is_not_republished(env):
     # If the registry listed it as retired, it would be retired again.
     forget = "UPDATE tenant_registry.tenant SET rotation = rotation - 'retired' WHERE name = %s"
     env.query_column(forget, env.name)
-    assert account.annotate(rotate_every=None).name == f"{env.name}_a"
+    published = account.annotate(rotate_every=None)
+    assert published.name == f"{env.name}_a"
     assert account.condition().message.endswith("because its previous password was revoked")
 
 
@@ -68,12 +72,14 @@ def test_lock_of_original_role_is_reported_and_kept(env, rotations):
     current = account.start() if rotations == 1 else account.rotate_twice()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     account.annotate(rotate_every=None)
-    assert account.next_interval() == current
+    published = account.next_interval()
+    assert published == current
     assert account.attribute("rolcanlogin") is False
     assert account.condition().reason == "RotationOverdue"
     assert env.reason() == "Ready"
     env.as_superuser(account.condition().message.partition(" run ")[2])
-    assert account.works(account.reconcile())
+    published = account.reconcile()
+    assert account.works(published)
     assert account.credentials().name == env.name
 
 
@@ -83,10 +89,12 @@ def test_lock_of_previous_slot_is_reported_and_kept(env):
     slot = f"{env.name}_a"
     current = account.rotate_twice()
     env.as_superuser(f"ALTER ROLE {slot} NOLOGIN")
-    assert account.next_interval() == current
+    published = account.next_interval()
+    assert published == current
     assert account.attribute("rolcanlogin", slot) is False
     env.as_superuser(account.condition().message.partition(" run ")[2])
-    assert account.reconcile().name == slot
+    published = account.reconcile()
+    assert published.name == slot
 
 
 @pytest.mark.exhaustive
@@ -107,9 +115,11 @@ def test_slot_used_in_another_database_stays_disabled(env):
     used = f"{env.name}_a"
     account.start()
     env.as_superuser(f"CREATE TABLE {{aside}} (); GRANT SELECT ON {{aside}} TO {used}")
-    assert account.next_interval().name == f"{env.name}_b"
+    published = account.next_interval()
+    assert published.name == f"{env.name}_b"
     account.annotate(rotate_every=None)
-    assert account.works(account.next_interval())
+    published = account.next_interval()
+    assert account.works(published)
     assert account.roles() == [env.name, used]
     assert account.attribute("rolcanlogin", used) is False
     assert account.condition().reason == "RotationBlocked"
@@ -132,7 +142,8 @@ def test_grant_to_a_slot_delays_only_its_removal(env, rotations):
     original = account.annotate(rotate_every=None)
     assert original.name == env.name
     assert account.works(original)
-    assert account.next_interval() == original
+    published = account.next_interval()
+    assert published == original
     assert not account.works(slot)
     assert account.condition().reason == "RotationBlocked"
     assert f"name role {slot.name!r}" in account.condition().message
@@ -154,4 +165,5 @@ def test_original_password_returns_once_pg_hba_admits_the_role(env):
         assert "pg_hba.conf" in account.condition().message
     finally:
         env.set_hba_rules(*HBA)
-    assert account.reconcile() == original
+    published = account.reconcile()
+    assert published == original

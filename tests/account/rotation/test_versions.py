@@ -5,7 +5,11 @@ import pytest
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
 from tests.support.accounts.environment import TenantEnvironment, try_sql
-from tests.support.accounts.rotation import Account, assert_lifecycle_of_both_kinds, blocked
+from tests.support.accounts.rotation import (
+    Account,
+    assert_lifecycle_of_both_kinds,
+    attempt_blocked_rotation,
+)
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 
@@ -37,4 +41,5 @@ def test_rotation_is_blocked_on_server_with_discard_all_bug(openbao, authority, 
         env.make_instance()
         env.reset()
         env.create_ready_tenant()
-        assert "upgrade to the latest minor version" in blocked(Account(env))
+        message = attempt_blocked_rotation(Account(env))
+        assert "upgrade to the latest minor version" in message

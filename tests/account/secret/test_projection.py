@@ -33,7 +33,7 @@ from tests.support.faults import FaultInjector
 KINDS = pytest.mark.parametrize("kind", [SECRET, EXTERNAL_SECRET], ids=lambda kind: kind.kind)
 
 
-def foreign(env: TenantEnvironment, kind: ApiKind) -> Manifest:
+def create_foreign(env: TenantEnvironment, kind: ApiKind) -> Manifest:
     """Create an unmanaged object with the name that the Tenant needs."""
     manifest: Manifest = {"apiVersion": kind.api_version, "kind": kind.kind}
     manifest["metadata"] = {"name": env.target, "namespace": NAMESPACE}
@@ -46,9 +46,10 @@ def foreign(env: TenantEnvironment, kind: ApiKind) -> Manifest:
 def test_unmanaged_object_causes_conflict_before_provisioning(
     env: TenantEnvironment, kind: ApiKind
 ) -> None:
-    theirs = foreign(env, kind)
+    theirs = create_foreign(env, kind)
     env.make_tenant()
-    assert env.sync().children == ()
+    response = env.sync()
+    assert response.children == ()
     assert env.reason() == "Conflict"
     assert env.snapshot() == NOTHING
     assert env.get(kind, env.target, NAMESPACE) == theirs
@@ -65,10 +66,11 @@ def test_unmanaged_object_created_mid_sync_blocks_external_secret(
 
     def appear(write: str) -> None:
         if write == "open":  # the last write
-            theirs.append(foreign(env, kind))
+            theirs.append(create_foreign(env, kind))
 
     env.make_tenant()
-    assert env.sync(wrap=FaultInjector(before=appear).services).children == ()
+    response = env.sync(wrap=FaultInjector(before=appear).services)
+    assert response.children == ()
     assert env.reason() == "Conflict"
     assert [env.get(kind, env.target, NAMESPACE)] == theirs
 
@@ -228,7 +230,8 @@ def test_projection_works_when_mount_name_equals_base_path(
 
 
 def test_status_reports_credential_location(env: TenantEnvironment) -> None:
-    assert env.create_ready_tenant()["status"]["credential"] == {
+    created = env.create_ready_tenant()
+    assert created["status"]["credential"] == {
         "secretRef": {"name": env.target},
         "openBaoURL": f"{env.openbao.address}/v1/secret/data/{env.path}",
     }
@@ -248,9 +251,8 @@ def test_edited_secret_is_reported_after_one_minute_and_repaired(
     env.wait(61)
     env.sync()
     assert env.status().reason == "CredentialProjectionFailed"
-    assert (
-        env.status().message
-        == "Secret shared-NAME-postgresql does not hold the current credential: waiting for a refresh"
+    assert env.status().message == (
+        "Secret shared-NAME-postgresql does not hold the current credential: waiting for a refresh"
     )
     env.project()
     env.settle()

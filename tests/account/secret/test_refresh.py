@@ -46,14 +46,16 @@ def test_sync_requests_one_refresh_per_interval(env):
         env.project()
         assert refreshed_at(env) == last
         request = env.sync()
-        assert env.sync() == request
+        response = env.sync()
+        assert response == request
         assert request.ready["status"] == "True"
         env.project()
         assert refreshed_at(env) > last
 
         child = env.child()
         env.wait(3500)
-        assert env.sync() == request
+        response = env.sync()
+        assert response == request
         assert env.child() == child
     assert secret(env) == before
 
@@ -164,10 +166,8 @@ def test_edited_request_is_not_sent_back(env):
     ],
 )
 def test_interval_is_a_minimum(interval, age, is_requested):
-    child, observed = (
-        {"metadata": {"annotations": {}}},
-        {"status": {"refreshTime": "1971-01-01T00:00:00Z"}},
-    )
+    child = {"metadata": {"annotations": {}}}
+    observed = {"status": {"refreshTime": "1971-01-01T00:00:00Z"}}
     result = with_periodic_refresh(
         child, observed, durations.go_seconds(interval), 365 * 86400 + age
     )

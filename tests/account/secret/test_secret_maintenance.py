@@ -9,13 +9,14 @@ from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE
 from tests.support.accounts.rotation import INTERVAL, Account
 from tests.support.builders import merged
+from tests.support.results import ConditionState
 
 REFRESH_SECONDS = 3601
 
 
 def projection(env):
     found = manifests.condition(env.tenant(), "CredentialProjected")
-    return found.get("status"), found.get("reason")
+    return ConditionState(found["status"], found["reason"]) if found else None
 
 
 def delete_child(env, name=""):
@@ -66,7 +67,7 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
     UNUSABLE[case](env)
     env.settle()
     assert env.status().reason in {"Conflict", "ProvisioningFailed"}
-    assert projection(env) == ("False", "VersionPinned")
+    assert projection(env) == ConditionState("False", "VersionPinned")
     refresh(env)
     assert env.secret() == before
 
@@ -79,7 +80,7 @@ def test_unusable_version_does_not_reach_the_secret(env, case):
     env.settle()
     assert env.status().reason == "Ready"
     assert env.secret()["password"] == "a-valid-one"
-    assert projection(env) == (None, None)
+    assert projection(env) is None
 
 
 @pytest.mark.exhaustive
@@ -107,7 +108,7 @@ def test_deleted_external_secret_is_not_restored_with_an_unusable_version(env):
     delete_child(env)
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
-    assert projection(env) == ("Unknown", "NotVerified")
+    assert projection(env) == ConditionState("Unknown", "NotVerified")
     assert env.resources().isdisjoint({"ExternalSecret", "Secret"})
 
 
@@ -136,7 +137,7 @@ def test_new_password_is_held_back_until_it_can_be_set(env, endpoint, obstacle):
     assert env.status().reason != "Ready"
     refresh(env)
     assert env.secret() == before
-    assert projection(env) == ("False", "VersionPinned")
+    assert projection(env) == ConditionState("False", "VersionPinned")
     unblock()
     env.settle()
     assert env.status().reason == "Ready"
@@ -166,25 +167,27 @@ UNRELATED = {
 def test_secret_is_maintained_despite_an_unrelated_problem(env, endpoint, problem):
     env.create_ready_tenant(extensions=["citext"])
     before = env.secret()
-    (cause, reason) = UNRELATED[problem]
+    cause, reason = UNRELATED[problem]
     cause(env)
     env.settle()
     assert env.status().reason == reason
     delete_child(env)
     env.sync()
-    assert projection(env) == ("Unknown", "Reconciling")
+    assert projection(env) == ConditionState("Unknown", "Reconciling")
     env.settle()
     assert env.status().reason == reason
     assert env.secret() == before
-    assert projection(env) == ("True", "Ready")
+    assert projection(env) == ConditionState("True", "Ready")
 
     set_endpoint(env, host=f"new.{endpoint['host']}", sslMode="verify-ca")
     env.settle()
     assert env.status().reason == reason
     assert env.secret()["host"] == "new.localhost"
-    assert projection(env) == ("True", "Ready")
+    assert projection(env) == ConditionState("True", "Ready")
     env.effects.clear()
-    assert env.sync() == env.sync()
+    first = env.sync()
+    second = env.sync()
+    assert first == second
     assert env.effects == []
 
 
@@ -211,7 +214,7 @@ def test_secret_is_not_restored_without_ownership(env):
     delete_child(env)
     env.settle()
     assert env.status().reason == "InvalidSpec"
-    assert projection(env) == ("Unknown", "NotVerified")
+    assert projection(env) == ConditionState("Unknown", "NotVerified")
     assert "ExternalSecret" not in env.resources()
 
 
@@ -223,7 +226,7 @@ def test_tenant_that_was_never_ready_gets_no_secret(env):
     assert env.status().reason == "ProvisioningFailed"
     assert env.resources() >= {"login", "database"}
     assert "ExternalSecret" not in env.resources()
-    assert projection(env) == (None, None)
+    assert projection(env) is None
 
 
 @pytest.mark.exhaustive

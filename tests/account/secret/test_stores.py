@@ -34,7 +34,7 @@ def use(env: TenantEnvironment, store: str) -> None:
     env.tenants = TenantHooks(env.config, lambda *_: None)
 
 
-def stored(env: TenantEnvironment, *names: str) -> None:
+def create_stores(env: TenantEnvironment, *names: str) -> None:
     for name in names:
         metadata = {"name": name, "namespace": NAMESPACE}
         kind = {"apiVersion": SECRET_STORE.api_version, "kind": SECRET_STORE.kind}
@@ -56,7 +56,7 @@ def named(env: TenantEnvironment) -> str:
 def test_new_tenant_uses_secret_store_of_its_namespace(
     env: TenantEnvironment, existing: tuple[str, ...], expected: str
 ) -> None:
-    stored(env, *existing)
+    create_stores(env, *existing)
     env.create_ready_tenant()
     assert named(env) == expected
 
@@ -66,7 +66,7 @@ def test_tenant_keeps_legacy_store_until_another_is_configured(
 ) -> None:
     use(env, "openbao")
     env.create_ready_tenant()
-    stored(env, "database-hooks")
+    create_stores(env, "database-hooks")
     use(env, "")
     env.settle()
     assert env.reason() == "Ready"

@@ -36,9 +36,10 @@ def other_warnings(account):
 
 def assert_idle(account):
     """Assert that a sync takes no transaction ID, which any write or row lock would."""
-    env, query = account.env, "SELECT txid_snapshot_xmax(txid_current_snapshot())"
+    env = account.env
+    query = "SELECT txid_snapshot_xmax(txid_current_snapshot())"
     before = env.query_column(query)
-    _ = env.effects.clear()
+    env.effects.clear()
     first, second = (env.sync(account.name, kind=account.kind) for _ in range(2))
     assert first == second
     assert env.effects == []

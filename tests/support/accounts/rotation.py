@@ -104,11 +104,13 @@ def assert_lifecycle(account):
     assert last.name == role
     assert account.works(last)
     assert account.works(revoked)
-    assert account.next_interval() == last
+    published = account.next_interval()
+    assert published == last
     assert account.roles() == [role]
     assert account.condition().reason is None
     assert account.condition().message is None
-    assert account.start().name == f"{role}_a"
+    published = account.start()
+    assert published.name == f"{role}_a"
     assert account.condition("Ready").reason == "Ready"
 
 
@@ -133,10 +135,11 @@ def assert_lifecycle_of_both_kinds(env):
     assert reader.roles() == []
 
 
-def blocked(account):
-    """Return the message of a first rotation that must leave the credential alone."""
+def attempt_blocked_rotation(account):
+    """Attempt a first rotation that must leave the credential alone, and return its message."""
     before = account.credentials()
-    assert account.start() == before
+    published = account.start()
+    assert published == before
     assert account.works(before)
     assert account.condition().reason == "RotationOverdue"
     assert account.env.reason() == "Ready"

@@ -6,7 +6,7 @@ import pytest
 
 from hooks_demo.servers.postgres import Credentials, PostgresServer
 from tests.support.accounts.connections import exhaust_connections
-from tests.support.accounts.environment import TenantEnvironment, instance_message, set_policy
+from tests.support.accounts.environment import TenantEnvironment, set_policy
 from tests.support.accounts.troubleshooting import assert_status_shown, status_of
 from tests.support.docs.pages import sql_blocks
 
@@ -28,10 +28,13 @@ def test_connection_limit_protects_other_tenants_from_leak(env):
     env.create_ready_tenant()
     leaking = env.name
     with ExitStack() as sessions:
-        assert exhaust_connections(env, env.owner_credentials(), sessions) == 5
-        assert exhaust_connections(env, env.owner_credentials(), sessions, "postgres") == 0
+        opened = exhaust_connections(env, env.owner_credentials(), sessions)
+        assert opened == 5
+        opened_elsewhere = exhaust_connections(env, env.owner_credentials(), sessions, "postgres")
+        assert opened_elsewhere == 0
         env.restart()
-        assert instance_message(env).startswith("the server is reachable")
+        response = env.sync_instance()
+        assert response.ready["message"].startswith("the server is reachable")
         env.settle()
         assert env.status().reason == "Ready"
         env.name = f"{leaking}other"
@@ -44,7 +47,8 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
     env.create_ready_tenant()
     env.restart()
     with ExitStack() as sessions:
-        assert exhaust_connections(env, env.owner_credentials(), sessions) > 10
+        opened = exhaust_connections(env, env.owner_credentials(), sessions)
+        assert opened > 10
         response = env.sync_instance()
         assert_status_shown("The server is full", status_of(response))
         env.settle()
@@ -53,13 +57,16 @@ def test_full_server_reports_top_tenant_and_runbook_frees_connections(env):
         find, limit, terminate = (
             block.replace("orders", env.name) for block in sql_blocks("The server is full")
         )
-        assert env.postgres.sql(find)[0][0] == env.name
+        top_role, *_ = env.postgres.sql(find)[0]
+        assert top_role == env.name
         set_policy(env, connection_limit="5")
         env.sync_instance()
         env.postgres.sql(terminate)
-        assert 0 < exhaust_connections(env, env.owner_credentials(), sessions) <= 5
+        opened = exhaust_connections(env, env.owner_credentials(), sessions)
+        assert 0 < opened <= 5
         env.postgres.sql(limit)
-        assert instance_message(env).startswith("the server is reachable")
+        response = env.sync_instance()
+        assert response.ready["message"].startswith("the server is reachable")
         env.settle()
         assert env.status().reason == "Ready"
 
@@ -71,4 +78,5 @@ def test_full_server_reports_unmanaged_role_after_restart(env):
     env.as_superuser("CREATE ROLE analyst LOGIN PASSWORD 'analyst'")
     with ExitStack() as sessions:
         exhaust_connections(env, Credentials("analyst", "analyst"), sessions, "postgres")
-        assert "the unmanaged role 'analyst' has the most" in instance_message(env)
+        response = env.sync_instance()
+        assert "the unmanaged role 'analyst' has the most" in response.ready["message"]

@@ -6,7 +6,7 @@ import pytest
 from hooks.core.instance_options import InstanceOptions
 from hooks.core.options import MAX_UNKNOWN, PREFIX
 from tests.support.accounts.controller import INSTANCES, LOGINS
-from tests.support.accounts.environment import instance_message, major_version, set_policy
+from tests.support.accounts.environment import major_version, set_policy
 from tests.support.accounts.privileges import close_public_schema
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector
@@ -113,7 +113,8 @@ def test_replaced_role_is_not_limited(env):
 @pytest.mark.parametrize("option", ["connection_limit", "conection_limit", "database_defaults"])
 def test_new_role_waits_for_valid_policy(env, option):
     set_policy(env, **{option: "many"})
-    assert option.replace("_", "-") in instance_message(env)
+    response = env.sync_instance()
+    assert option.replace("_", "-") in response.ready["message"]
     env.make_tenant()
     env.settle()
     assert env.status().reason == "InstanceNotReady"
@@ -158,7 +159,9 @@ def test_max_logins_rejects_only_new_logins(env):
 def test_default_timeouts_are_set_once(env):
     set_policy(env, database_defaults="statement_timeout=5min, transaction_timeout=1h")
     create_with_login(env)
-    assert ("has no transaction_timeout" in instance_message(env)) == (major_version(env) < 17)
+    response = env.sync_instance()
+    is_reported = "has no transaction_timeout" in response.ready["message"]
+    assert is_reported == (major_version(env) < 17)
     for expected in ("5min", "0"):
         with env.session(env.credentials_of("reader")) as session:
             assert session.execute("SHOW statement_timeout").fetchall() == [(expected,)]
@@ -193,7 +196,8 @@ def test_replication_role_gets_limit_or_superuser_statement(env):
         statement = f'ALTER ROLE "{env.name}" CONNECTION LIMIT 7'
         env.settle()
         assert env.ready()["message"].endswith(f"have a superuser run {statement}")
-        assert statement in instance_message(env)
+        response = env.sync_instance()
+        assert statement in response.ready["message"]
         env.as_superuser(statement)
     env.settle()
     assert env.status().reason == "Ready"
@@ -220,7 +224,8 @@ def test_invalid_allowed_namespaces_blocks_only_new_tenants(env, key, value):
         instance["metadata"]["annotations"] = annotations
         instance = env.cluster.replace(instance)
         assert "allowed_namespaces" in InstanceOptions.of(instance).invalid
-    assert f"annotation {key} is " in instance_message(env)
+    response = env.sync_instance()
+    assert f"annotation {key} is " in response.ready["message"]
     env.settle()
     assert env.status().reason == "Ready"
 

@@ -2,6 +2,7 @@
 
 from contextlib import closing
 from dataclasses import replace
+from typing import NamedTuple
 
 import pytest
 
@@ -23,7 +24,7 @@ from tests.support.accounts.role_settings import (
     stored,
     warning,
 )
-from tests.support.accounts.rotation import Account, blocked
+from tests.support.accounts.rotation import Account, attempt_blocked_rotation
 from tests.support.docs.examples import examples
 from tests.support.docs.pages import DOCS
 
@@ -107,7 +108,8 @@ def test_documented_example_applies(env):
         each["metadata"].get("annotations", {}) for each in examples(DOCS / "guides/databases.md")
     )
     (text,) = filter(None, (each.get(f"{PREFIX}role-settings") for each in found))
-    assert stored(create(env, "tenant", text)) == STORED
+    account = create(env, "tenant", text)
+    assert stored(account) == STORED
 
 
 def refused_by(env):
@@ -162,7 +164,7 @@ def test_settings_hold_through_rotation(env, kind):
         assert shown(account, "search_path", credentials=credentials) == ("app, public",)
     # Rotation copies settings only while the account is Ready, which it is not without its Secret.
     env.annotate(account.name, kind=account.kind, role_settings="work_mem: 5MB")
-    env.remove(*secret_of(account))
+    env.remove(SECRET, secret_of(account))
     env.sync(account.name, kind=account.kind)
     assert [stored(account, role) for role in account.roles()] == [{"work_mem=5MB"}] * 3
     assert shown(account, "work_mem", credentials=previous) == ("5MB",)
@@ -173,24 +175,30 @@ def test_settings_hold_through_rotation(env, kind):
 
 def secret_of(account):
     name = account.manifest()["status"]["credential"]["secretRef"]["name"]
-    return SECRET, account.env.get(SECRET, name, NAMESPACE)
+    return account.env.get(SECRET, name, NAMESPACE)
 
 
-def both_accounts(env):
+class Accounts(NamedTuple):
+    owner: Account
+    reader: Account
+
+
+def create_both_accounts(env):
     reader = create(env, "login")
     reader.reconcile()
     owner = Account(env)
     owner.annotate(role_settings=DECLARED)
-    return owner, reader
+    return Accounts(owner, reader)
 
 
 @pytest.mark.exhaustive
 def test_adoption_keeps_the_record_even_with_a_refused_value(env):
-    accounts = both_accounts(env)
+    accounts = create_both_accounts(env)
     for each in accounts:
         env.annotate(each.name, kind=each.kind, role_settings="timezone: Mars/Olympus")
     rebuild(env)
-    assert run_adoption(env, "retained", "instance").problems == ()
+    adoption = run_adoption(env, "retained", "instance")
+    assert adoption.problems == ()
     for each in accounts:
         each.reconcile()
         assert "Mars/Olympus" in warning(each)
@@ -201,13 +209,14 @@ def test_adoption_keeps_the_record_even_with_a_refused_value(env):
 
 @pytest.mark.exhaustive
 def test_settings_hold_through_the_restore_of_a_dump(env, restore):
-    accounts = both_accounts(env)
+    accounts = create_both_accounts(env)
     for each in accounts:
         each.start()
     restore()
-    for role in accounts[1].roles():  # as if its database had been dumped without --create
+    for role in accounts.reader.roles():  # as if its database had been dumped without --create
         env.as_superuser(f"ALTER ROLE {role} IN DATABASE {{me}} RESET ALL")
-    assert run_adoption(env, "restored").problems == ()
+    adoption = run_adoption(env, "restored")
+    assert adoption.problems == ()
     for each in accounts:
         each.reconcile()
         assert warning(each) is None
@@ -257,7 +266,8 @@ def test_value_in_another_encoding_does_not_block_a_revocation(env):
     current = account.annotate(rotate_now="leak")
     assert not account.works(leaked)
     assert account.works(current)
-    assert "reset some of them" in blocked(account)
+    message = attempt_blocked_rotation(account)
+    assert "reset some of them" in message
 
 
 def test_no_allowed_parameter_reaches_the_controllers_sessions(env):
@@ -268,7 +278,8 @@ def test_no_allowed_parameter_reaches_the_controllers_sessions(env):
     opened = env.services().postgres._open(endpoint, login, require_auth="scram-sha-256")  # noqa: SLF001
     with closing(opened) as session:
         sources = dict(session.rows(query, [list(ALLOWED)]))
-    assert sources == {entry.partition("=")[0]: "client" for entry in stored(account)}
+    parameters = [entry.partition("=")[0] for entry in stored(account)]
+    assert sources == dict.fromkeys(parameters, "client")
 
 
 @pytest.mark.exhaustive
@@ -283,7 +294,8 @@ def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
         database=env.name,
     )
     owner = Account(env)
-    assert owner.rotate_twice().name == f"{env.name}_b"
+    published = owner.rotate_twice()
+    assert published.name == f"{env.name}_b"
 
     env.edit(extensions=["citext", "hstore"])
     owner.annotate(schemas="trap, audit")
@@ -295,12 +307,15 @@ def test_syncs_that_write_succeed_with_the_most_hostile_values(env):
     env.annotate("reader", kind=LOGINS, role_settings=most_hostile(env))
     env.settle_login()
     reader = Account(env, "reader")
-    assert reader.rotate_twice().name == f"{reader.role}_b"
+    published = reader.rotate_twice()
+    assert published.name == f"{reader.role}_b"
     may_insert = "SELECT has_table_privilege(%s, 'public.orders', 'INSERT')"
     assert env.query_column(may_insert, reader.role, database=env.name) == [True]
     env.edit_login("reader", access="ReadOnly")
     for each in (reader, owner):
-        assert each.credentials() != each.annotate(rotate_now="leak")
+        leaked = each.credentials()
+        published = each.annotate(rotate_now="leak")
+        assert published != leaked
         assert other_warnings(each) is None
         assert stored(each, f"{each.role}_b") == stored(owner)
     assert env.query_column(may_insert, reader.role, database=env.name) == [False]

@@ -40,16 +40,19 @@ def offsets(postgres):
 def test_warning_has_the_offset_that_the_server_gives(offsets, name, hours, form):
     zone = form.format(name, hours)
     (warning,) = warnings(TimeZone=zone)
-    assert f"the offset {int(offsets(zone)[0]):+03}," in warning
+    in_january, _ = offsets(zone)
+    assert f"the offset {int(in_january):+03}," in warning
 
 
 def test_advised_names_have_their_offset_all_year_and_no_warning(offsets):
     for hours in range(1, 15):
         (warning,) = warnings(TimeZone=f"UTC{hours}")
         advised = re.findall(r"(\S+) for ([-+]\d\d)", warning)
-        assert advised[0][1] == f"{hours:+03}"
+        _, first_offset = advised[0]
+        assert first_offset == f"{hours:+03}"
         for name, offset in advised:
-            assert (offsets(name), warnings(TimeZone=name)) == ([int(offset)] * 2, [])
+            assert offsets(name) == [int(offset)] * 2
+            assert warnings(TimeZone=name) == []
 
 
 def test_only_the_inverted_names_of_the_server_have_a_warning(postgres):
