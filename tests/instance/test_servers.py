@@ -27,10 +27,11 @@ from tests.support.accounts.troubleshooting import assert_status_shown
 from tests.support.builders import merged, tenant
 from tests.support.dns import Names
 from tests.support.postgres.relay import Relay
+from tests.support.results import Status
 from tests.support.stored import Stored
 from tests.support.tables import rows
 
-READY = ("Ready", "the server is reachable and its registry is usable")
+READY = Status("Ready", "the server is reachable and its registry is usable")
 
 
 @pytest.fixture
@@ -62,12 +63,10 @@ def test_instance_waits_for_admin_secret(env: InstanceEnvironment) -> None:
     before = env.status()
     env.make_admin()
     assert_status_shown("The admin Secret is missing", before)
-    assert before == (
-        "DependencyUnavailable",
-        (
-            f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin credentials does not"
-            " exist: create it"
-        ),
+    assert before.reason == "DependencyUnavailable"
+    assert before.message == (
+        f"Kubernetes: Secret {CONTROLLER}/{SECRET_NAME} with the admin credentials does not"
+        " exist: create it"
     )
     env.call()
     assert env.status() == READY
@@ -220,7 +219,8 @@ def test_instance_becomes_unready_only_after_two_failed_probes(
         env.make(port=relay.port)
         before = env.call()
         relay.refusals = 1
-        assert env.call() == before
+        response = env.call()
+        assert response == before
         assert relay.refusals == 0
         relay.refusals = 2
         env.call()
@@ -239,10 +239,8 @@ def test_standby_server_is_rejected_until_promoted(ready: InstanceEnvironment) -
     ready.call()
     seen = ready.status()
     ready.superuser("SELECT pg_promote()")
-    assert seen == (
-        "DependencyUnavailable",
-        "the server is a standby: point spec.endpoint at the primary",
-    )
+    assert seen.reason == "DependencyUnavailable"
+    assert seen.message == "the server is a standby: point spec.endpoint at the primary"
     ready.call()
     assert ready.status() == READY
 
@@ -315,14 +313,18 @@ def test_sync_writes_nothing_and_retries_when_lock_is_held(
     set_sweep_age(env, "1 hour")
     before = env.get()["status"]
     with locked(env):
-        assert env.call().status == before
+        response = env.call()
+        assert response.status == before
 
 
 def test_idle_sync_changes_nothing(ready: InstanceEnvironment) -> None:
-    before = registry(ready), ready.get()["status"]
+    contents = registry(ready)
+    status = ready.get()["status"]
     ready.shared_env.wait(60)
     ready.call()
-    assert (registry(ready), ready.get()["status"], ready.effects) == (*before, [])
+    assert registry(ready) == contents
+    assert ready.get()["status"] == status
+    assert ready.effects == []
 
 
 def registry(env: InstanceEnvironment) -> list[tuple[object, ...]]:
@@ -334,21 +336,18 @@ def registry(env: InstanceEnvironment) -> list[tuple[object, ...]]:
 def test_condition_observed_generation_advances_only_after_evaluation(
     ready: InstanceEnvironment,
 ) -> None:
-    def observed() -> tuple[object, object]:
-        current = ready.get()
-        in_condition = manifests.condition(current, "Ready")["observedGeneration"]
-        return current["status"]["observedGeneration"], in_condition
-
     ready.edit(sslMode="require")
     # Two seconds suffice to read the Instance, but not to log in to its server.
-    pending = ("Reconciling", "the edited spec is not reconciled yet")
+    pending = Status("Reconciling", "the edited spec is not reconciled yet")
     ready.call(seconds=2)
     assert ready.status() == pending
-    assert observed() == (2, 1)
+    assert ready.get()["status"]["observedGeneration"] == 2
+    assert manifests.condition(ready.get(), "Ready")["observedGeneration"] == 1
     assert_status_shown("Reconciling", pending)
     ready.call()
     assert ready.status() == READY
-    assert observed() == (2, 2)
+    assert ready.get()["status"]["observedGeneration"] == 2
+    assert manifests.condition(ready.get(), "Ready")["observedGeneration"] == 2
 
 
 # A registry of an earlier release
@@ -376,7 +375,7 @@ def test_legacy_registry_is_migrated_once_tables_are_unlocked(
         env.call()
         assert env.status().reason == "Ready"
         assert env.status().message == (
-            f"{READY[1]}; migrating the registry: PostgreSQL: cannot change its"
+            f"{READY.message}; migrating the registry: PostgreSQL: cannot change its"
             " tables: another session holds a lock: if this persists, find its transaction in"
             " pg_locks or pg_prepared_xacts, and end it (55P03)"
         )
@@ -494,7 +493,7 @@ def test_recreated_instance_reports_adopt_command(
     )
     ready.call()
     assert ready.status().reason == "Ready"
-    assert ready.status().message == f"{READY[1]}; {hint}"
+    assert ready.status().message == f"{READY.message}; {hint}"
 
 
 def test_same_name_instance_in_another_cluster_is_not_reported(
@@ -596,7 +595,8 @@ def test_instance_is_finalized_after_last_tenant_despite_invalid_spec(
     assert env.status().reason == "Reconciling"
     assert env.status().message == LEAVING
     remove_tenant(env, "two")
-    assert env.call().finalized is True
+    response = env.call()
+    assert response.finalized is True
 
 
 def test_instance_is_not_finalized_while_tenant_list_fails(ready: InstanceEnvironment) -> None:
@@ -605,7 +605,8 @@ def test_instance_is_not_finalized_while_tenant_list_fails(ready: InstanceEnviro
     response = ready.call()
     ready.api.faults.clear()
     assert response.finalized is False
-    assert ready.call().finalized is True
+    response = ready.call()
+    assert response.finalized is True
 
 
 def test_instance_is_finalized_without_login_crd(

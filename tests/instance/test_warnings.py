@@ -29,21 +29,24 @@ def warning_of(env, found):
     for diagnosis in (hooks.explain(found, env.services()), hooks.kind.by_status(found)):
         printed = " ".join(why.text(hooks.kind, found, diagnosis, "database-hooks").split())
         assert diagnosis.ready.status == "True"
-        assert printed.partition("Warning: ")[2] == message
+        _, _, printed_warning = printed.partition("Warning: ")
+        assert printed_warning == message
     return message
 
 
 def instance_warning(env, name="shared"):
-    env.sync_instance(name)
     return warning_of(env, env.get(INSTANCES, name))
 
 
 def test_warning_is_set_only_while_misconfigured_and_ready(env):
-    assert warning_of(env, env.create_ready_tenant()) == ""
+    created = env.create_ready_tenant()
+    assert warning_of(env, created) == ""
     env.annotate(secret_keys="password: mine")
     env.settle()
     assert "rename password, which is a standard key" in warning_of(env, env.tenant())
-    assert env.sync() == env.sync()
+    first = env.sync()
+    second = env.sync()
+    assert first == second
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.settle()
     assert manifests.condition(env.tenant(), "Warning") == {}
@@ -90,8 +93,10 @@ def test_limit_exception_without_a_tenant_is_a_warning(env):
     env.make_tenant("elsewhere", instanceRef="another")
     valid = f"team-a/{env.name}=7, team-a/pending=7"
     set_policy(env, connection_limit_exceptions=f"{valid}, team-a/typo=7, team-a/elsewhere=7")
+    env.sync_instance()
     assert "lists team-a/elsewhere, team-a/typo, but" in instance_warning(env)
     set_policy(env, connection_limit_exceptions=valid)
+    env.sync_instance()
     assert instance_warning(env) == ""
 
 
@@ -107,9 +112,11 @@ def test_host_that_also_resolves_to_a_standby_is_a_warning(env, tmp_path, author
         (tmp_path / directory / "standby.signal").touch()
         standby.restart()
         env.make_instance(name="named", host=HOST, hostaddr="::", sslMode="require")
+        env.sync_instance("named")
         assert instance_warning(env, "named") == ""
         for addresses in (("127.0.0.1", ELSEWHERE), (ELSEWHERE, "127.0.0.1")):
             names[HOST] = addresses
+            env.sync_instance("named")
             warning = instance_warning(env, "named")
             assert warning.startswith("spec.endpoint.host also resolves to a standby")
 

@@ -14,6 +14,7 @@ from metalocal.processes import Process
 from tests.support.accounts.connections import exhaust_connections
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.troubleshooting import assert_status_shown
+from tests.support.results import Status
 from tests.support.server.process import until
 
 READ_ONLY = "the server accepts no writes (read-only)"
@@ -37,9 +38,10 @@ def configure(env, name, value):
     until(lambda: env.query_column(f"SHOW {name}") == [value])
 
 
-def instance_status(env):
-    ready = manifests.condition({"status": env.sync_instance().status}, "Ready")
-    return ready["reason"], ready["message"]
+def sync_instance(env):
+    """Sync the Instance, and return the Ready condition of the response."""
+    ready = env.sync_instance().ready
+    return Status(ready["reason"], ready["message"])
 
 
 def waiting_sessions(env):
@@ -71,10 +73,11 @@ def synchronous_standby(env):
 
 def test_read_only_server_is_not_ready_until_it_is_writable_again(env):
     configure(env, "default_transaction_read_only", "on")
-    status = instance_status(env)
+    status = sync_instance(env)
     assert_status_shown("The server is read-only", status)
     configure(env, "default_transaction_read_only", "off")
-    assert instance_status(env)[0] == "Ready"
+    status = sync_instance(env)
+    assert status.reason == "Ready"
 
 
 @pytest.mark.exhaustive
@@ -127,11 +130,12 @@ def test_no_commit_is_attempted_while_no_standby_is_connected(env):
     assert reason == "DependencyUnavailable"
     assert message.endswith(NO_STANDBY)
     assert waiting_sessions(env) == 0
-    status = instance_status(env)
+    status = sync_instance(env)
     assert_status_shown("Commits wait for a synchronous standby", status)
 
     configure(env, "synchronous_standby_names", "")
-    assert instance_status(env)[0] == "Ready"
+    status = sync_instance(env)
+    assert status.reason == "Ready"
     env.settle()
     assert env.status().reason == "Ready"
 
@@ -141,7 +145,8 @@ def test_admin_role_that_commits_locally_needs_no_standby(env):
     env.as_superuser(f"ALTER ROLE {env.postgres.admin.name} SET synchronous_commit = local")
     configure(env, "synchronous_standby_names", "standby")
     env.restart()
-    assert instance_status(env)[0] == "Ready"
+    status = sync_instance(env)
+    assert status.reason == "Ready"
     env.name += "new"
     env.create_ready_tenant(extensions=["hstore"])
 
@@ -150,18 +155,21 @@ def test_admin_role_that_commits_locally_needs_no_standby(env):
 def test_one_session_waits_for_a_standby_that_does_not_respond(env):
     names = [f"{env.name}n{number}" for number in range(25)]
     with synchronous_standby(env) as standby:
-        assert instance_status(env)[0] == "Ready"
+        status = sync_instance(env)
+        assert status.reason == "Ready"
         standby.send(signal.SIGSTOP)
         with ThreadPoolExecutor(10) as pool:
             responses = list(pool.map(env.call, [env.make_tenant(name) for name in names]))
         last = manifests.condition({"status": responses[-1].status}, "Ready")
         assert last["message"].endswith(NO_STANDBY)
-        assert instance_status(env) == ("DependencyUnavailable", NO_STANDBY)
+        status = sync_instance(env)
+        assert status.reason == "DependencyUnavailable"
+        assert status.message == NO_STANDBY
         until(lambda: waiting_sessions(env) == 1)
         env.as_owner("SELECT 1")
 
         standby.send(signal.SIGCONT)
-        until(lambda: instance_status(env)[0] == "Ready")
+        until(lambda: sync_instance(env).reason == "Ready")
         for name in names:
             env.settle(name)
         assert {env.tenant(name)["status"]["phase"] for name in names} == {"Ready"}
@@ -173,4 +181,5 @@ def test_full_server_names_the_standby_instead_of_a_role(env):
     env.restart()
     with ExitStack() as sessions:
         exhaust_connections(env, env.owner_credentials(), sessions)
-        assert instance_status(env)[1].endswith(f"no free connection (53300); {NO_STANDBY}")
+        status = sync_instance(env)
+        assert status.message.endswith(f"no free connection (53300); {NO_STANDBY}")

@@ -143,6 +143,7 @@ class InstanceEnvironment:
         render(response, kinds=frozenset(), finalizing=finalizing)
         reported = "\n".join(texts([response.status, *map(repr, self.effects)]))
         assert [word for word in (*self.hidden, *SERVER_ERROR_TEXTS) if word in reported] == []
+        assert response.status or response.finalized, "status() would return the previous status"
         if response.status:
             self.cluster.replace_status(self.get() | {"status": response.status})
         return response
