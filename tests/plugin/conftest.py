@@ -5,6 +5,7 @@ import pytest
 from hooks.shared import manifests
 from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.controller import LOGINS, TENANTS
+from tests.support.results import CommandResult
 from tests.support.simulated_kubectl import SimulatedKubectl
 
 
@@ -21,7 +22,7 @@ def kubectl(env):
 
     def hooks(arguments):
         code, output = run_cli(env, *arguments)
-        return code, output[output.index("{\n") :]
+        return CommandResult(code, output[output.index("{\n") :])
 
     simulated = SimulatedKubectl(env.cluster)
     simulated.between_polls, simulated.hooks = sync_all, hooks

@@ -100,7 +100,8 @@ def test_refused_or_raced_deletion_loses_no_secret(env, kubectl, restored):
     assert uids(env, EXTERNAL_SECRET) == restored
     kubectl.forbidden.clear()
     kubectl.before["delete"] = lambda: (env.orphan_secret(), kubectl.before.clear())
-    assert kubectl.plugin(APPLY).code == 0
+    outcome = kubectl.plugin(APPLY)
+    assert outcome.code == 0
     assert uids(env, SECRET) == secrets
 
 
@@ -149,7 +150,8 @@ def test_invalid_new_objects_are_reported_and_skipped(env, kubectl):
 @pytest.mark.usefixtures("restored", "_stopped")
 def test_only_a_password_at_risk_keeps_external_secrets_stopped(env, kubectl):
     env.edit(loginRole="pg_invalid")
-    assert "--replicas=1" in kubectl.plugin(APPLY).stderr[-1]
+    outcome = kubectl.plugin(APPLY)
+    assert "--replicas=1" in outcome.stderr[-1]
     env.services().credentials.destroy(f"{env.path}/reader")
     held = kubectl.plugin(APPLY).stderr[-1]
     assert "keep it stopped" in held
@@ -163,11 +165,13 @@ def test_several_tenants_yield_one_document(env, kubectl):
     document = json.loads("".join(kubectl.plugin(f"{both} -o json").stdout))
     assert [each["name"] for each in document["tenants"]] == [env.name, f"{env.name}b"]
     for option in ("--apply=revert", "--password-stdin"):
-        assert kubectl.plugin(f"{both} {option}").code == 2
+        outcome = kubectl.plugin(f"{both} {option}")
+        assert outcome.code == 2
 
 
 def test_namespace_without_tenants_is_an_error(kubectl):
-    assert kubectl.plugin(f"{ADOPT} typo").code == 1
+    outcome = kubectl.plugin(f"{ADOPT} typo")
+    assert outcome.code == 1
     kubectl.hooks = lambda _: (0, '{"tenants": [], "complete": true}')  # an older controller
     outcome = kubectl.plugin(f"{ADOPT} typo")
     assert outcome.code == 1

@@ -1,6 +1,7 @@
 """What `check --provision` deletes and reports when the cluster interferes."""
 
 import signal
+from typing import NamedTuple
 
 import pytest
 
@@ -42,13 +43,18 @@ def kubectl():
     return found
 
 
+class TrialResult(NamedTuple):
+    problems: dict
+    left: list[str]
+
+
 def run(kubectl):
     """Return the results of the stages that did not pass, and the names of the Tenants left."""
     results = []
     with kubectl.patched():
         Trial(Kubectl(), None, 60, results.append).run("shared", "default")
     others = {each.subject: each for each in results if each.state != "passed"}
-    return others, list(map(manifests.name, kubectl.cluster.list(TENANTS)))
+    return TrialResult(others, list(map(manifests.name, kubectl.cluster.list(TENANTS))))
 
 
 def change(kubectl, **parts):
@@ -108,7 +114,9 @@ def test_ignored_signal_does_not_interrupt(kubectl):
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     kubectl.before["create"] = lambda: signal.raise_signal(signal.SIGINT)
     kubectl.between_polls = lambda: change(kubectl, status=READY)
-    assert run(kubectl) == ({}, [])
+    problems, left = run(kubectl)
+    assert problems == {}
+    assert left == []
 
 
 def test_closed_output_still_deletes(kubectl):
@@ -133,7 +141,8 @@ def test_finalizer_stays_and_what_is_left_is_named(kubectl, is_interrupted):
     assert left.startswith(f"pgtenant default/{name} is left")
     assert completion.endswith(f"see kubectl hooks why pgtenant/{name} -n default")
     assert (kubectl.seconds < 60) == is_interrupted
-    assert kubectl.cluster.list(TENANTS)[0]["metadata"]["finalizers"] == ["example.com/hold"]
+    (held,) = kubectl.cluster.list(TENANTS)
+    assert held["metadata"]["finalizers"] == ["example.com/hold"]
 
 
 def test_refused_deletion_is_reported_with_the_command(kubectl):
@@ -146,7 +155,7 @@ def test_refused_deletion_is_reported_with_the_command(kubectl):
 
 def test_failed_read_is_not_taken_for_a_deletion(kubectl):
     kubectl.before["get"] = lambda: kubectl.forbidden.add("get")
-    problems, _ = run(kubectl)
+    problems = run(kubectl).problems
     assert list(problems) == ["Synced", "Deleted"]
     assert "cannot be read" in problems["Synced"].message
 
@@ -159,7 +168,8 @@ def test_changed_policy_is_not_reported_as_a_cleanup(kubectl):
 
 
 def test_only_an_instance_can_be_named(kubectl):
-    assert kubectl.plugin("check --provision pgtenant/orders").code == 2
+    outcome = kubectl.plugin("check --provision pgtenant/orders")
+    assert outcome.code == 2
 
 
 def test_missing_secret_points_to_the_log_of_external_secrets(kubectl):

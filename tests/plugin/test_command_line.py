@@ -30,7 +30,8 @@ def test_commands_take_the_options_of_hooks(command):
         return {(each.nargs, name) for each in actions for name in each.option_strings}
 
     _, in_pod = hooks_cli._parsers(command)  # noqa: SLF001  what --help prints
-    assert arguments(in_pod) <= arguments(parsers()[1][command])
+    _, in_plugin = parsers()
+    assert arguments(in_pod) <= arguments(in_plugin[command])
 
 
 @pytest.mark.parametrize(
@@ -64,14 +65,16 @@ def test_commands_take_the_options_of_hooks(command):
     ],
 )
 def test_invalid_arguments_are_rejected_before_kubectl_runs(line):
-    assert exit_code(line) == 2
+    code = exit_code(line)
+    assert code == 2
 
 
 @pytest.mark.parametrize(
     "line", ["sync --all", "--context list -n why sync --all", "--context=a sync tenants/b -nc"]
 )
 def test_options_can_precede_or_follow_the_command(line, capsys):
-    assert exit_code(line) == 1
+    code = exit_code(line)
+    assert code == 1
     assert capsys.readouterr().err == "hooks: kubectl is not in PATH\n"
 
 
@@ -85,7 +88,8 @@ def test_options_can_precede_or_follow_the_command(line, capsys):
     ],
 )
 def test_help_and_version_need_no_cluster(line, start, capsys):
-    assert exit_code(line) == 0
+    code = exit_code(line)
+    assert code == 0
     assert capsys.readouterr().out.startswith(start)
 
 

@@ -16,7 +16,10 @@ from tests.support.simulated_kubectl import installed
     ],
 )
 def test_arguments_output_and_exit_code_are_passed_through(line, printed):
-    assert installed("hooks", "hooks", "hooks").plugin(line) == (3, printed, [])
+    outcome = installed("hooks", "hooks", "hooks").plugin(line)
+    assert outcome.code == 3
+    assert outcome.stdout == printed
+    assert outcome.stderr == []
 
 
 @pytest.mark.parametrize(
@@ -26,14 +29,19 @@ def test_arguments_output_and_exit_code_are_passed_through(line, printed):
 def test_no_pod_is_chosen_unless_metacontroller_names_exactly_one_service(namespaces, called):
     advice = "check the context, or pass --controller-namespace"
     message = f"hooks: Metacontroller calls {called}: {advice}"
-    assert installed(*namespaces).plugin("list") == (1, [], [message])
+    outcome = installed(*namespaces).plugin("list")
+    assert outcome.code == 1
+    assert outcome.stdout == []
+    assert outcome.stderr == [message]
 
 
 def test_user_who_cannot_read_the_controllers_can_name_the_namespace():
     kubectl = installed("hooks")
     kubectl.forbidden.add("compositecontrollers")
-    assert "so pass --controller-namespace" in kubectl.plugin("list").stderr[0]
-    assert kubectl.plugin("list --controller-namespace=hooks").code == 3
+    outcome = kubectl.plugin("list")
+    assert "so pass --controller-namespace" in outcome.stderr[0]
+    outcome = kubectl.plugin("list --controller-namespace=hooks")
+    assert outcome.code == 3
 
 
 @pytest.mark.parametrize(

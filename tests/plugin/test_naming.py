@@ -42,7 +42,7 @@ def kubectl():
     return kubectl
 
 
-def selected(kubectl, line):
+def run_for_targets(kubectl, line):
     """Run a command, and return the objects that it acted on, as NAMESPACE/NAME or NAME."""
     command = line.split()[0]
     reached = []
@@ -97,7 +97,8 @@ def test_every_spelling_names_the_object(kubectl, commands, types, separator, re
     original = kubectl.cluster
     for line in (f"{c} {type_}{separator}{rest}" for c in commands.split() for type_ in types):
         kubectl.cluster = original.fork(lambda _: True)
-        assert selected(kubectl, line) == [expected], line
+        reached = run_for_targets(kubectl, line)
+        assert reached == [expected], line
 
 
 SEVERAL = [
@@ -142,12 +143,14 @@ NOT_KUBECTLS = [
     ],
 )
 def test_selection(kubectl, line, expected):
-    assert selected(kubectl, line) == expected.split()
+    reached = run_for_targets(kubectl, line)
+    assert reached == expected.split()
 
 
 def test_examples_of_the_manual(kubectl):
     lines = documented("Name objects")[0].replace("kubectl hooks ", "").splitlines()
-    assert [selected(kubectl, line) for line in lines] == [
+    reached = [run_for_targets(kubectl, line) for line in lines]
+    assert reached == [
         ["team-a/orders"],
         ["team-a/orders", "team-a/stock"],
         ["team-a/orders", "team-a/stock", "team-b/mail"],  # the previous request is still there
@@ -156,15 +159,21 @@ def test_examples_of_the_manual(kubectl):
 
 def test_namespace_that_is_named_like_a_type_keeps_its_meaning(kubectl):
     add(kubectl, "PostgreSQLTenant", "tenants", "orders", {})
-    assert selected(kubectl, "adopt tenants") == ["tenants"]
-    assert selected(kubectl, "adopt tenants/orders") == ["tenants/orders"]
-    assert selected(kubectl, "adopt tenants/orders -n team-a") == ["team-a/orders"]
+    reached = run_for_targets(kubectl, "adopt tenants")
+    assert reached == ["tenants"]
+    reached = run_for_targets(kubectl, "adopt tenants/orders")
+    assert reached == ["tenants/orders"]
+    reached = run_for_targets(kubectl, "adopt tenants/orders -n team-a")
+    assert reached == ["team-a/orders"]
     kubectl.namespace = "team-a"
     outcome = kubectl.plugin("adopt tenants/orders")
     advice = "use pgtenant orders, or pgtenant orders -n tenants"
-    assert outcome == (2, [], [f"hooks: tenants/orders is ambiguous: {advice}"])
+    assert outcome.code == 2
+    assert outcome.stdout == []
+    assert outcome.stderr == [f"hooks: tenants/orders is ambiguous: {advice}"]
     kubectl.forbidden.add("postgresqltenants")
-    assert selected(kubectl, "adopt tenants/orders") == ["tenants/orders"]
+    reached = run_for_targets(kubectl, "adopt tenants/orders")
+    assert reached == ["tenants/orders"]
 
 
 @pytest.mark.parametrize(
@@ -184,7 +193,7 @@ def test_namespace_that_is_named_like_a_type_keeps_its_meaning(kubectl):
 def test_selection_that_matches_nothing_is_an_error(kubectl, line, message):
     kubectl.hooks = pytest.fail
     outcome = kubectl.plugin(line)
-    assert outcome.code
+    assert outcome.code != 0
     assert outcome.stdout == []
     assert message in outcome.stderr[0]
 

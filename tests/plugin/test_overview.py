@@ -53,20 +53,19 @@ def outage(kubectl):
 
 
 def test_objects_are_grouped_under_their_cause(outage):
-    assert outage.plugin("why -A") == (
-        1,
-        [
-            "pginstance/shared: DependencyUnavailable: PostgreSQL: no connection",
-            "  pgtenant/orders -n a: InstanceNotReady",
-            "  pglogin/reader -n a: InstanceNotReady",
-            "pgtenant/orders -n b: Conflict: the name is taken",
-            "  pglogin/reader -n b: TenantNotReady",
-            "pgtenant/typo -n a: InvalidSpec: no  [2J name",
-            "pgtenant/warned -n a: Warning: an annotation is invalid",
-            "2 of 8 objects are Ready, 1 of them with a warning.",
-        ],
-        [],
-    )
+    outcome = outage.plugin("why -A")
+    assert outcome.code == 1
+    assert outcome.stdout == [
+        "pginstance/shared: DependencyUnavailable: PostgreSQL: no connection",
+        "  pgtenant/orders -n a: InstanceNotReady",
+        "  pglogin/reader -n a: InstanceNotReady",
+        "pgtenant/orders -n b: Conflict: the name is taken",
+        "  pglogin/reader -n b: TenantNotReady",
+        "pgtenant/typo -n a: InvalidSpec: no  [2J name",
+        "pgtenant/warned -n a: Warning: an annotation is invalid",
+        "2 of 8 objects are Ready, 1 of them with a warning.",
+    ]
+    assert outcome.stderr == []
     document = json.loads("".join(outage.plugin("why pgtenant -n a -o json").stdout))
     causes = {each["name"]: each["cause"] and each["cause"]["name"] for each in document["objects"]}
     assert causes == {"orders": "shared", "typo": None, "warned": None}
@@ -82,10 +81,15 @@ def test_team_sees_the_group_without_the_instance(outage):
 
 def test_failed_read_is_not_taken_for_health(kubectl):
     add(kubectl, "Login/a/reader", warning="it has too many privileges")
-    assert kubectl.plugin("why -n a").code == 0
+    outcome = kubectl.plugin("why -n a")
+    assert outcome.code == 0
     kubectl.forbidden.add("postgresqltenants")
-    assert kubectl.plugin("why -n a").code == 1
-    assert kubectl.plugin("why -n b") == (1, [], ["hooks: postgresqltenants is forbidden"])
+    outcome = kubectl.plugin("why -n a")
+    assert outcome.code == 1
+    outcome = kubectl.plugin("why -n b")
+    assert outcome.code == 1
+    assert outcome.stdout == []
+    assert outcome.stderr == ["hooks: postgresqltenants is forbidden"]
 
 
 @pytest.mark.parametrize(
@@ -101,7 +105,8 @@ def test_missing_or_outdated_status_points_at_the_controller(kubectl, fields, re
     code, (note, line, _), _ = kubectl.plugin("why -n a")
     assert code == 1
     assert "may be paused or stopped" in note
-    assert line.split(": ")[1] == reason
+    _, shown_reason, *_ = line.split(": ")
+    assert shown_reason == reason
 
 
 def test_pending_sync_request_keeps_the_warning_and_names_the_vault(kubectl):
@@ -143,7 +148,8 @@ def test_only_clusters_that_request_init_sql_are_listed(kubectl):
         kubectl.cluster.load(
             {"apiVersion": version, "kind": "PostgresCluster", "metadata": metadata}
         )
-    assert kubectl.plugin("why -n a").stdout == [
+    outcome = kubectl.plugin("why -n a")
+    assert outcome.stdout == [
         f"postgrescluster/failed: {gates.SQL_FAILED}: line 1",
         "1 of 2 objects are Ready.",
     ]

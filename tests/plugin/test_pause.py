@@ -154,7 +154,8 @@ def test_field_is_given_up_although_the_managers_are_reordered(installed):
         del installed.kubectl.before["patch"]
 
     installed.kubectl.before["patch"] = reorder
-    assert installed.run("pause").code == 0
+    outcome = installed.run("pause")
+    assert outcome.code == 0
     entries = installed.deployment()["metadata"]["managedFields"]
     assert entries == [{"manager": "kube-controller-manager"}]
 

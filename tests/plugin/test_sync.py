@@ -40,7 +40,8 @@ def login(requested=None, echoed=None, ready="True", **others):
 )
 def test_only_a_value_written_after_the_request_answers_it(reads, state):
     request = Request.before_write(login("in flight", "handled"))
-    assert [request.observe(login(*each)) for each in reads][-1] == state
+    states = [request.observe(login(*each)) for each in reads]
+    assert states[-1] == state
 
 
 @pytest.mark.parametrize(

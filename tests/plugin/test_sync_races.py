@@ -53,7 +53,8 @@ def test_objects_that_are_deleted_meanwhile_fail_without_a_timeout(env, kubectl)
     states = [line.partition(": ")[2] for line in outcome.stdout[:-1]]
     assert outcome.code == 1
     assert states == ["being deleted", "deleted", "deleted"]
-    assert "has no PostgreSQLTenant" in kubectl.plugin(ALL).stderr[0]
+    outcome = kubectl.plugin(ALL)
+    assert "has no PostgreSQLTenant" in outcome.stderr[0]
 
 
 def test_login_is_not_awaited_if_its_tenant_fails(env, kubectl):
@@ -67,20 +68,23 @@ def test_login_is_not_awaited_if_its_tenant_fails(env, kubectl):
 
 
 def test_obstacles_are_named_before_any_wait(env, kubectl):
-    def error(name):
+    def run_failing_sync(name):
         outcome = kubectl.plugin(f"sync pgtenant/{name} -n team-a")
         assert outcome.code == 1
         assert kubectl.seconds == 0
         return outcome.stderr[0]
 
     env.make_tenant()
-    assert "there is no pgtenant/absent" in error("absent")
+    error = run_failing_sync("absent")
+    assert "there is no pgtenant/absent" in error
     kubectl.forbidden.add("annotate")
-    assert error(env.name) == "hooks: annotate is forbidden"
+    error = run_failing_sync(env.name)
+    assert error == "hooks: annotate is forbidden"
     crd = next(each for each in kubectl.crds if each["spec"]["names"]["kind"] == TENANTS.kind)
     schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
     del schema["properties"]["status"]["properties"][HANDLED_SYNC_REQUEST]
-    assert "the CRD of PostgreSQLTenant is too old" in error(env.name)
+    error = run_failing_sync(env.name)
+    assert "the CRD of PostgreSQLTenant is too old" in error
 
 
 def test_missing_instance_or_tenant_ends_the_wait(env, kubectl):
@@ -102,7 +106,8 @@ def test_login_that_works_is_ready_although_its_tenant_fails(env, kubectl):
     env.create_ready_tenant()
     env.create_ready_login()
     env.edit(extensions=["missing"])
-    assert kubectl.plugin(ALL).stdout[0] == "pglogin team-a/reader: Ready"
+    outcome = kubectl.plugin(ALL)
+    assert outcome.stdout[0] == "pglogin team-a/reader: Ready"
 
 
 def test_login_that_lacks_privileges_counts_as_ready_and_fails(env, kubectl):
@@ -110,7 +115,8 @@ def test_login_that_lacks_privileges_counts_as_ready_and_fails(env, kubectl):
     env.create_ready_login(access="Custom", grants=[{"schema": "public", "tables": ["absent"]}])
     code, (_, login, summary), _ = kubectl.plugin(ALL)
     assert code == 1
-    assert login.split(": ")[1] == "Ready, but MissingPrivileges"
+    _, state, *_ = login.split(": ")
+    assert state == "Ready, but MissingPrivileges"
     assert summary == "2 of 2 objects are Ready, 1 of them with missing or unverified privileges."
 
 

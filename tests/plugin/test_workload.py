@@ -30,7 +30,7 @@ def add_pod(kubectl, status, name="pod"):
     return kubectl.cluster.load(merged(deployment["spec"]["template"], pod | {"status": status}))
 
 
-def error(kubectl):
+def run_failing_list(kubectl):
     code, printed, (line,) = kubectl.plugin("list")
     assert code == 1
     assert printed == []
@@ -53,7 +53,8 @@ def error(kubectl):
 def test_cause_comes_from_the_pod(kubectl, status, expected):
     add_pod(kubectl, {"phase": "Failed", "reason": "Evicted"}, "evicted")
     add_pod(kubectl, status)
-    assert expected in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert expected in error
 
 
 def test_volume_that_cannot_be_mounted_comes_from_an_event(kubectl):
@@ -62,25 +63,31 @@ def test_volume_that_cannot_be_mounted_comes_from_an_event(kubectl):
     subject = {"uid": manifests.uid(add_pod(kubectl, statuses.NOT_STARTED))}
     metadata = {"name": "event", "namespace": "hooks"}
     kubectl.cluster.load(event | {"metadata": metadata, "involvedObject": subject})
-    assert f"Pod hooks/pod is not started: {message}" in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert f"Pod hooks/pod is not started: {message}" in error
 
 
 def test_cause_comes_from_the_deployment_if_there_is_no_pod(kubectl):
-    assert "has 0 of 2 Pods: run" in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert "has 0 of 2 Pods: run" in error
     change(
         kubectl, status={"conditions": [{"type": "ReplicaFailure", "message": "exceeded quota"}]}
     )
-    assert "cannot create a Pod: exceeded quota" in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert "cannot create a Pod: exceeded quota" in error
     kubectl.forbidden.add("pods")
-    assert "has 0 of 2 Pods ready, and they cannot be listed" in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert "has 0 of 2 Pods ready, and they cannot be listed" in error
     kubectl.cluster.delete(DEPLOYMENT, "hooks", "database-hooks")
-    assert "Deployment hooks/database-hooks does not exist" in error(kubectl)
+    error = run_failing_list(kubectl)
+    assert "Deployment hooks/database-hooks does not exist" in error
 
 
 def test_error_of_kubectl_is_shown_if_the_pods_are_ready(kubectl):
     for name in "ab":
         add_pod(kubectl, statuses.READY, name)
-    assert error(kubectl) == "error: exec is forbidden"
+    error = run_failing_list(kubectl)
+    assert error == "error: exec is forbidden"
 
 
 def test_selector_includes_expressions():

@@ -162,4 +162,5 @@ def test_commands_get_no_terminal_on_which_ctrl_c_would_start_the_next(terminal)
     master, run = terminal
     os.write(master, b"\\! tty\n\x04")
     run("-f", "-")
-    assert "not a tty" in read_until(master, "not a tty|/dev/")
+    printed = read_until(master, "not a tty|/dev/")
+    assert "not a tty" in printed

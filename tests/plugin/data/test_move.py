@@ -74,9 +74,10 @@ def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     if way == "new name":
         assert drill.failures(drill.clients) == []
         manual.follow(*deletion)
-    env.postgres, reader = server, env.credentials_of("moved")
+    reader = env.credentials_of("moved")
+    env.postgres = server
     assert drill.failures([(env.name, reader, 1)]) == []
     with env.session(reader) as session:
         assert try_sql(session, "TABLE salaries") == DENIED
     left = old.sql("SELECT DISTINCT rolcanlogin FROM pg_roles WHERE rolname ~ %s", [f"^{role}"])
-    assert left == [(False,)] * (way == "forgotten login")
+    assert left == ([(False,)] if way == "forgotten login" else [])

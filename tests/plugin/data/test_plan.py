@@ -160,7 +160,9 @@ def test_any_name_stays_text(name, role):
     found, _ = parse_script(f"-- TOC entry 1 (\n{grant}\n-- TOC entry 2 (\n{head} {quote(role)};\n")
     acl, policy = (Entry(id_, "", "", statements=tuple(each)) for id_, each in found.items())
     assert list(map(str, privileges.grants_of(acl))) == [grant]
-    assert privileges.policies([policy], {role: "new"}) == ([f'{head} "new";'], {})
+    statements, unmapped = privileges.policies([policy], {role: "new"})
+    assert statements == [f'{head} "new";']
+    assert unmapped == {}
 
 
 @rows(

@@ -67,7 +67,8 @@ def test_pod_with_unsaved_files_is_left(started, tmp_path):
     earliest = time.strftime("%Y-%m-%d %H:%M", time.localtime(time.time() + 3600))
     with pytest.raises(Failure, match="kubectl cp") as raised, started():
         raise exports.Unsaved
-    assert str(raised.value).partition("until ")[2] >= earliest
+    _, _, kept_until = str(raised.value).partition("until ")
+    assert kept_until >= earliest
     assert (tmp_path / "pod").exists()
 
 

@@ -70,4 +70,5 @@ def test_estimate_for_an_ordinary_schema_is_close_on_the_newest_server(measure, 
     },
 )
 def test_estimate_is_never_too_low(measure, statements):
-    assert measure(statements) >= 1
+    ratio = measure(statements)
+    assert ratio >= 1
