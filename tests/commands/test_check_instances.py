@@ -18,8 +18,9 @@ def env(postgres, openbao, authority, tmp_path):
 
 def check(env, seconds=60):
     hooks = env.shared_env.instances
-    bind = lambda _: env.shared_env.services(20)
-    (found,) = instances.check(hooks.explain, bind, Deadline(seconds), CONTROLLER)
+    (found,) = instances.check(
+        hooks.explain, lambda _: env.shared_env.services(20), Deadline(seconds), CONTROLLER
+    )
     assert found.subject == "shared"
     return found
 

@@ -55,7 +55,8 @@ class Controller:
         return vault_checks.check(self.settings, self.diagnostics())
 
     def run(self, script):
-        assert run_script(shell_of(self.server, self.home), script).code == 0
+        result = run_script(shell_of(self.server, self.home), script)
+        assert result.code == 0
 
     def onboard(self):
         self.run(onboard.for_all_namespaces(self.settings))
@@ -341,9 +342,11 @@ def test_cluster_store_must_trust_the_server(controller, tmp_path):
     ],
 )
 def test_cluster_store_that_differs_from_the_settings_does_not_pass(controller, changes, state):
-    assert controller.check_store(controller.store(**changes))[1].state == state
+    _, connection, *_ = controller.check_store(controller.store(**changes))
+    assert connection.state == state
     same = controller.store(server=f"{controller.server.address.upper()}/")
-    assert controller.check_store(same)[1].state == "passed"
+    _, connection, *_ = controller.check_store(same)
+    assert connection.state == "passed"
 
 
 def test_each_namespace_with_a_tenant_needs_a_secret_store(controller):

@@ -51,7 +51,8 @@ def request_on_stdin(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_serve_lists_settings_errors(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["serve"]) == 2
+    code = main(["serve"])
+    assert code == 2
     printed = capsys.readouterr()
     assert printed.out == ""
     assert printed.err.splitlines()[:2] == [
@@ -64,7 +65,8 @@ def test_serve_lists_settings_errors(capsys: pytest.CaptureFixture[str]) -> None
 def test_command_outside_pod_suggests_the_plugin(
     typed: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(typed.split()) == 2
+    code = main(typed.split())
+    assert code == 2
     command = "kubectl hooks"
     assert capsys.readouterr().err.splitlines()[-1] == (
         f"hooks: the controller's Pod has these settings: run {command} {typed}"
@@ -97,8 +99,11 @@ def test_command_outside_pod_suggests_the_plugin(
 def test_adopt_rejects_ambiguous_or_overly_broad_arguments(
     arguments: list[str], expected: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["adopt", *arguments]) == 2
-    assert capsys.readouterr() == ("", f"hooks: {expected}\n")
+    code = main(["adopt", *arguments])
+    assert code == 2
+    printed = capsys.readouterr()
+    assert printed.out == ""
+    assert printed.err == f"hooks: {expected}\n"
 
 
 @pytest.mark.usefixtures("settings")
@@ -107,7 +112,8 @@ def test_adopt_reports_namespace_without_tenants(
 ) -> None:
     with ApiServer(MemoryCluster(crds(), lambda: NOW)) as api:
         monkeypatch.setenv("KUBECONFIG", str(api.kubeconfig(tmp_path / "kubeconfig")))
-        assert main(["adopt", "orders"]) == 1
+        code = main(["adopt", "orders"])
+        assert code == 1
     assert "namespace orders has no PostgreSQLTenant" in capsys.readouterr().err
 
 
@@ -119,7 +125,8 @@ def test_serve_rejects_invalid_key_pair_at_startup(
     monkeypatch.setenv("KUBECONFIG", kubeconfig(tmp_path))
     monkeypatch.setenv("TLS_CERT_FILE", str(no_certificate))
     monkeypatch.setenv("TLS_KEY_FILE", str(no_certificate))
-    assert main(["serve"]) == 2
+    code = main(["serve"])
+    assert code == 2
     assert capsys.readouterr().err.startswith(
         "hooks: TLS_CERT_FILE, TLS_KEY_FILE: invalid key pair"
     )
@@ -127,7 +134,8 @@ def test_serve_rejects_invalid_key_pair_at_startup(
 
 @pytest.mark.usefixtures("settings", "request_on_stdin")
 def test_customize_reads_request_from_stdin(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["customize", "tenant"]) == 0
+    code = main(["customize", "tenant"])
+    assert code == 0
     printed = capsys.readouterr()
     rules = json.loads(printed.out)["relatedResources"]
     assert [rule["names"] for rule in rules] == [["main"]]
@@ -142,14 +150,16 @@ def test_recorded_request_returns_recorded_response(
     monkeypatch.setenv("SERVE_DRUID", "true")
     recorded = (CALLS / "druidingestion-druid-gate-events-customize-1.call.json").read_bytes()
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(recorded)))
-    assert main(["customize", "ingestion"]) == 0
+    code = main(["customize", "ingestion"])
+    assert code == 0
     assert json.loads(capsys.readouterr().out) == json.loads(recorded)["answer"]
 
 
 def test_why_accepts_name_after_option(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    assert main(["why", "pgsomething", "-n", "team-a", "orders"]) == 2
+    code = main(["why", "pgsomething", "-n", "team-a", "orders"])
+    assert code == 2
     assert capsys.readouterr().err.startswith("hooks: unknown kind pgsomething")
 
 
@@ -185,11 +195,11 @@ def test_input_without_parent_is_rejected(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(b"{}")))
-    assert main(["customize", "tenant"]) == 2
-    assert capsys.readouterr() == (
-        "",
-        "hooks: <stdin>: parent is missing or not an object with metadata\n",
-    )
+    code = main(["customize", "tenant"])
+    assert code == 2
+    printed = capsys.readouterr()
+    assert printed.out == ""
+    assert printed.err == "hooks: <stdin>: parent is missing or not an object with metadata\n"
 
 
 @pytest.mark.usefixtures("settings")
@@ -199,7 +209,8 @@ def test_sync_rejects_resource_that_is_not_served(
     monkeypatch.setenv("SERVE_POSTGRESQL", "false")
     monkeypatch.setenv("SERVE_DRUID", "true")
     monkeypatch.setenv("SERVE_INIT_SQL", "true")
-    assert main(["sync", "tenant"]) == 2
+    code = main(["sync", "tenant"])
+    assert code == 2
     expected = "hooks: resource tenant is not served: use one of initsql, initsql-pgo, ingestion\n"
     assert capsys.readouterr().err == expected
 
@@ -209,7 +220,8 @@ def test_sync_rejects_resource_that_is_not_served(
 def test_missing_service_account_is_reported(
     command: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(command) == 2
+    code = main(command)
+    assert code == 2
     printed = capsys.readouterr()
     assert printed.out == ""
     assert printed.err.startswith("hooks: Kubernetes: the Pod's ServiceAccount is missing")
@@ -217,7 +229,8 @@ def test_missing_service_account_is_reported(
 
 @pytest.mark.usefixtures("request_on_stdin")
 def test_missing_settings_error_suggests_local_flag(capsys):
-    assert main(["sync", "tenant"]) == 2
+    code = main(["sync", "tenant"])
+    assert code == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert "CONTROLLER_NAMESPACE" in line
     assert "--local" in line
@@ -228,8 +241,10 @@ def test_missing_parent_or_api_server_error_suggests_local_flag(monkeypatch, tmp
     command = ["sync", "tenant", str(CALLS / "tenant-first-sync.call.json")]
     with ApiServer(MemoryCluster(crds(), lambda: NOW)) as api:
         monkeypatch.setenv("KUBECONFIG", str(api.kubeconfig(tmp_path / "kubeconfig")))
-        assert main(command) == 1
-    assert main(command) == 1
+        code = main(command)
+        assert code == 1
+    code = main(command)
+    assert code == 1
     printed = capsys.readouterr()
     missing, unreachable = printed.err.splitlines()
     assert missing.startswith("hooks: tenant team-a/orders is not in the cluster")
@@ -250,7 +265,8 @@ def test_missing_parent_or_api_server_error_suggests_local_flag(monkeypatch, tmp
 def test_bad_input_names_the_file_and_the_cause(content, message, tmp_path, capsys):
     file = tmp_path / "request.json"
     file.write_text(content)
-    assert main(["sync", "tenant", str(file)]) == 2
+    code = main(["sync", "tenant", str(file)])
+    assert code == 2
     assert capsys.readouterr().err.startswith(f"hooks: {file}: {message}")
 
 
@@ -259,11 +275,14 @@ def test_run_init_sql_requests_retry_without_service_account(
 ) -> None:
     log = tmp_path / "termination-log"
     order = ["--namespace=team-a", "--cluster=hippo", "--digest=abc", "--pod=hippo-0"]
-    assert main(["run-init-sql", *order, "--seconds=60", f"--termination-log={log}"]) == 75
+    code = main(["run-init-sql", *order, "--seconds=60", f"--termination-log={log}"])
+    assert code == 75
     assert json.loads(log.read_text()) == {
         "result": "again",
         "detail": "Kubernetes: the Pod's ServiceAccount is missing or cannot be used; outside of a"
         " cluster set KUBECONFIG to the path of a kubeconfig file",
         "sqlstate": "",
     }
-    assert capsys.readouterr() == (log.read_text() + "\n", "")
+    printed = capsys.readouterr()
+    assert printed.out == log.read_text() + "\n"
+    assert printed.err == ""

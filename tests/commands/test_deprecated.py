@@ -33,7 +33,8 @@ def test_check_reports_invalid_manifest(tmp_path: Path, capsys: pytest.CaptureFi
     tenant = (ROOT / "samples" / "postgresqltenant-minimal.yaml").read_text()
     wrong = tmp_path / "tenant.yaml"
     wrong.write_text(tenant.replace("instanceRef", "instanceref"))
-    assert main(["check", str(wrong)]) == 1
+    code = main(["check", str(wrong)])
+    assert code == 1
     printed = capsys.readouterr()
     assert "instanceref" in printed.out
     assert printed.err.startswith(deprecation_notice("check", "metalocal check"))
@@ -43,16 +44,17 @@ def test_replay_compares_legacy_recordings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     now = "metalocal replay, or hooks sync < FILE"
-    assert main(["replay", str(RECORDED)]) == 0
-    assert capsys.readouterr() == (
-        f"{RECORDED}: response unchanged\n",
-        deprecation_notice("replay", now),
-    )
+    code = main(["replay", str(RECORDED)])
+    assert code == 0
+    printed = capsys.readouterr()
+    assert printed.out == f"{RECORDED}: response unchanged\n"
+    assert printed.err == deprecation_notice("replay", now)
     changed = json.loads(RECORDED.read_text())
     changed["answer"]["relatedResources"][0]["names"] = ["other"]
     other = tmp_path / "other.json"
     other.write_text(json.dumps(changed))
-    assert main(["replay", str(RECORDED), str(other)]) == 1
+    code = main(["replay", str(RECORDED), str(other)])
+    assert code == 1
     assert '-        "other"\n+        "shared"' in capsys.readouterr().out
 
 
@@ -61,7 +63,8 @@ def test_replay_rejects_file_that_is_not_a_recording(
 ) -> None:
     other = tmp_path / "other.json"
     other.write_text("[]")
-    assert main(["replay", str(other)]) == 2
+    code = main(["replay", str(other)])
+    assert code == 2
     assert capsys.readouterr().err.endswith(f"hooks: {other}: not a recorded request\n")
 
 
@@ -70,8 +73,10 @@ def test_registry_rebind_maps_to_adopt_restored_and_instance(
 ) -> None:
     typed = []
     monkeypatch.setattr("hooks.commands.adopt.main", lambda given: typed.append(given) or 0)
-    assert main(["registry", "rebind", "team-a/orders"]) == 0
-    assert main(["registry", "rebind", "team-a/orders", "--apply"]) == 0
+    code = main(["registry", "rebind", "team-a/orders"])
+    assert code == 0
+    code = main(["registry", "rebind", "team-a/orders", "--apply"])
+    assert code == 0
     assert [(*one.objects, one.apply) for one in typed] == [
         ("team-a/orders", ""),
         ("team-a/orders", "restored,instance"),

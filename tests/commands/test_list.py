@@ -20,7 +20,7 @@ def test_list_shows_database_usage_and_state(env):
     name = env.name
     env.as_superuser("ALTER ROLE {me} CONNECTION LIMIT 7", "ALTER DATABASE {me} CONNECTION LIMIT 9")
     with env.session(env.owner_credentials()), env.session(env.owner_credentials()):
-        _, table = run_cli(env, "list")
+        table = run_cli(env, "list").output
     assert re.search(rf"\n{name} +{name} +team-a/{name} +managed +\d\.\dMiB +2 +7\n", table)
     env.as_superuser("DROP DATABASE {me}", "CREATE DATABASE {me} OWNER {me}")
     assert listed(env)[name]["state"] == "unverified"
@@ -33,7 +33,7 @@ def test_list_shows_database_usage_and_state(env):
 def test_list_shows_no_size_for_inaccessible_database(shared_env):
     shared_env.as_superuser('CREATE DATABASE "a\nb"', 'REVOKE ALL ON DATABASE "a\nb" FROM PUBLIC')
     entry = listed(shared_env)["a\nb"]
-    (_, table) = run_cli(shared_env, "list")
+    table = run_cli(shared_env, "list").output
     shared_env.as_superuser('DROP DATABASE "a\nb"')
     assert entry["tenant"] is None
     assert entry["sizeBytes"] is None
@@ -50,9 +50,12 @@ def test_list_shows_rotation_of_tenants_and_logins(env):
     entry = listed(env)[env.name]
     assert set(entry["rotation"]) == {"credentialAge", "nextRotation"}
     assert f"{env.name}_reader_a" in entry["logins"][0]["rotation"]["delayedBy"]
-    assert re.search(r"\npglogin team-a/reader .*_reader_a", run_cli(env, "list").output)
+    result = run_cli(env, "list")
+    assert re.search(r"\npglogin team-a/reader .*_reader_a", result.output)
 
 
 def test_list_reports_unknown_instance(shared_env):
     expected = "hooks: Kubernetes: PostgreSQLInstance other does not exist\n"
-    assert run_cli(shared_env, "list", "other") == (1, expected)
+    result = run_cli(shared_env, "list", "other")
+    assert result.code == 1
+    assert result.output == expected

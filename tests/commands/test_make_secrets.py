@@ -64,7 +64,8 @@ def test_concurrent_runs_generate_one_token_and_certificate(
 ) -> None:
     require("openssl")
     with ThreadPoolExecutor(2) as pods:
-        assert list(pods.map(make_secrets, range(2))) == [0, 0]
+        codes = list(pods.map(make_secrets, range(2)))
+        assert codes == [0, 0]
     token = secret_data(cluster, TOKEN)
     pair = secret_data(cluster, CERTIFICATE)
     assert token["token"] == token["previous"]
@@ -72,7 +73,8 @@ def test_concurrent_runs_generate_one_token_and_certificate(
     for key, text in pair.items():
         (tmp_path / key).write_text(text)
     ssl.create_default_context().load_cert_chain(tmp_path / "tls.crt", tmp_path / "tls.key")
-    assert make_secrets() == 0
+    code = make_secrets()
+    assert code == 0
     assert secret_data(cluster, TOKEN) == token
     assert secret_data(cluster, CERTIFICATE) == pair
 
@@ -81,7 +83,8 @@ def test_missing_secret_is_reported_as_error(
     cluster: MemoryCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cluster.delete(SECRET, NAMESPACE, TOKEN)
-    assert make_secrets() == 2
+    code = make_secrets()
+    assert code == 2
     assert (
         f"Secret {TOKEN} not found in namespace {NAMESPACE}: apply the" in capsys.readouterr().err
     )

@@ -14,7 +14,8 @@ def test_all_shipped_manifests_are_written(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     place = tmp_path / "new" / "place"
-    assert main(["manifests", str(place)]) == 0
+    code = main(["manifests", str(place)])
+    assert code == 0
     assert capsys.readouterr().out.split() == [str(place / name) for name in shipped.FOLDERS]
     for folder in shipped.FOLDERS:
         source = shipped.root() / folder
@@ -34,7 +35,8 @@ def test_copy_of_a_read_only_installation_is_writable(tmp_path, monkeypatch):
     def contents(root):
         return {p.relative_to(root): p.is_file() and p.read_bytes() for p in root.rglob("*")}
 
-    assert main(["manifests", str(place)]) == 0
+    code = main(["manifests", str(place)])
+    assert code == 0
     assert contents(place) == contents(installed)
     # Compare the modes, because root can write regardless of them.
     assert [path for path in place.rglob("*") if not path.stat().st_mode & stat.S_IWUSR] == []
@@ -44,6 +46,7 @@ def test_existing_path_is_not_overwritten(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "crds").write_text("mine")
-    assert main(["manifests", str(tmp_path)]) == 2
+    code = main(["manifests", str(tmp_path)])
+    assert code == 2
     assert capsys.readouterr().err == f"hooks: {tmp_path}: File exists\n"
     assert (tmp_path / "crds").read_text() == "mine"

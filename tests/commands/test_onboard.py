@@ -58,7 +58,8 @@ def onboard(
         }
         for name, value in (settings | changes).items():
             monkeypatch.setenv(name, value)
-        assert main(["onboard", *arguments]) == 0
+        code = main(["onboard", *arguments])
+        assert code == 0
         return capsys.readouterr().out
 
     return printed
@@ -70,18 +71,26 @@ def printed(onboard: Printer) -> str:
     return onboard()
 
 
+def run_checked(shell: Mapping[str, str], script: str) -> None:
+    """Run a script that must succeed."""
+    result = run_script(shell, script)
+    assert result.code == 0, result.output
+
+
 def test_existing_auth_method_config_is_preserved(
     shell: Mapping[str, str], openbao: OpenBaoServer, printed: str
 ) -> None:
     config = f"kubernetes_host={OTHERS} kubernetes_ca_cert=@{openbao.ca_file}"
     enable = "bao auth enable -path=onboarded kubernetes; bao write auth/onboarded/config"
-    assert run_script(shell, f"{enable} {config}").code == 0
-    assert run_script(shell, printed).code == 0
+    run_checked(shell, f"{enable} {config}")
+    run_checked(shell, printed)
     host = run_script(shell, "bao read -field=kubernetes_host auth/onboarded/config")
     role = run_script(shell, "bao read -field=token_policies auth/onboarded/role/database-hooks")
-    assert host == (0, OTHERS)
-    assert role == (0, "[database-hooks]")
-    assert run_script(shell, "bao auth disable onboarded").code == 0
+    assert host.code == 0
+    assert host.output == OTHERS
+    assert role.code == 0
+    assert role.output == "[database-hooks]"
+    run_checked(shell, "bao auth disable onboarded")
 
 
 def test_script_finds_existing_objects_under_pipefail(onboard: Printer) -> None:
@@ -143,7 +152,8 @@ def test_script_fails_without_changes_on_external_openbao(
     shell: Mapping[str, str], printed: str
 ) -> None:
     before = run_script(shell, "bao auth list; bao policy list")
-    assert run_script(shell, printed).code == 1
+    refused = run_script(shell, printed)
+    assert refused.code == 1
     assert run_script(shell, "bao auth list; bao policy list") == before
 
 
@@ -164,23 +174,24 @@ def test_second_cluster_preserves_policies_of_first(
     kubectl.chmod(0o755)
     patched_shell = shell | {"PATH": f"{tmp_path}:{shell['PATH']}"}
     permissions = "bao policy read database-hooks && bao policy read database-hooks-team-a"
-    assert run_script(shell, "bao auth enable -path=onboarded kubernetes").code == 0
-    assert run_script(shell, "bao auth enable -path=cluster-b kubernetes").code == 0
-    assert run_script(patched_shell, onboard() + onboard("team-a")).code == 0
+    run_checked(shell, "bao auth enable -path=onboarded kubernetes")
+    run_checked(shell, "bao auth enable -path=cluster-b kubernetes")
+    run_checked(patched_shell, onboard() + onboard("team-a"))
     before = run_script(shell, permissions)
-    assert before[0] == 0
+    assert before.code == 0
     role = "bao read auth/onboarded/role/database-hooks"
     bound = run_script(shell, role)
-    assert run_script(patched_shell, onboard(**place)).code == 1
+    refused = run_script(patched_shell, onboard(**place))
+    assert refused.code == 1
     assert run_script(shell, role) == bound
     second = {"OPENBAO_AUTH_MOUNT": "cluster-b", **place}
-    assert run_script(patched_shell, onboard(**second) + onboard("team-a", **second)).code == 0
+    run_checked(patched_shell, onboard(**second) + onboard("team-a", **second))
     assert run_script(shell, permissions) == before
     roles = "for role in $(bao list auth/cluster-b/role | tail -n +3); do"
     policy = "bao read -field=token_policies auth/cluster-b/role/$role | tr -d []"
     given = run_script(shell, f"{roles} bao policy read $({policy}); done").output
     assert given.count("path ") == given.count(path) == 3
-    assert run_script(shell, "bao auth disable onboarded; bao auth disable cluster-b").code == 0
+    run_checked(shell, "bao auth disable onboarded; bao auth disable cluster-b")
 
 
 @pytest.mark.exhaustive
@@ -194,14 +205,15 @@ def test_legacy_secret_store_keeps_working(
     kubectl.write_text(f'#!/bin/sh\ntest "$1" = apply && exec cat\n{show}\n')
     kubectl.chmod(0o755)
     patched_shell = shell | {"PATH": f"{tmp_path}:{shell['PATH']}"}
-    assert run_script(shell, "bao auth enable -path=onboarded kubernetes").code == 0
+    run_checked(shell, "bao auth enable -path=onboarded kubernetes")
     code, applied = run_script(patched_shell, onboard("team-a", SECRET_STORE_NAME=""))
     accounts = "auth/onboarded/role/database-hooks-team-a"
     bound = run_script(shell, f"bao read -field=bound_service_account_names {accounts}")
-    assert run_script(shell, "bao auth disable onboarded").code == 0
+    run_checked(shell, "bao auth disable onboarded")
     assert code == 0
     assert applied.count("kind: SecretStore\n") == stores
-    assert bound == (0, "[database-hooks openbao]")
+    assert bound.code == 0
+    assert bound.output == "[database-hooks openbao]"
 
 
 @pytest.mark.variants("release")
@@ -235,7 +247,7 @@ def test_each_namespace_of_two_clusters_reads_only_its_own_path(
                 f"/v1/auth/{mount}/config", json=config | {"disable_local_ca_jwt": True}
             )
             script = onboard("--all-namespaces", OPENBAO_AUTH_MOUNT=mount, OPENBAO_BASE_PATH=base)
-            assert run_script(shell, script + script).code == 0
+            run_checked(shell, script + script)
         for mount, base in bases.items():
             for namespace in ("pr-1", "pr-10"):
                 assert access(log_in(mount, namespace)) == {f"{base}/{namespace}/orders": ["read"]}
@@ -257,11 +269,11 @@ def test_all_namespaces_role_of_another_base_path_is_not_overwritten(shell, onbo
     """With token auth, the controller has no role of its own that would reveal the conflict."""
     token = {"OPENBAO_AUTH": "token", "OPENBAO_TOKEN_FILE": __file__, "OPENBAO_ROLE": "guarded"}
     role = "bao read -field=token_policies auth/kubernetes/role/guarded_all-namespaces"
-    assert run_script(shell, "bao auth enable kubernetes").code == 0
+    run_checked(shell, "bao auth enable kubernetes")
     first = run_script(shell, onboard("--all-namespaces", **token)).code
     second = run_script(shell, onboard("--all-namespaces", OPENBAO_BASE_PATH="other", **token)).code
     policies = run_script(shell, role).output
-    assert run_script(shell, "bao auth disable kubernetes").code == 0
+    run_checked(shell, "bao auth disable kubernetes")
     assert first == 0
     assert second == 1
     assert policies == "[guarded_all-namespaces@kubernetes]"
@@ -275,11 +287,17 @@ def test_namespace_can_be_onboarded_before_switching_back_to_secret_stores(onboa
 
 
 def test_namespace_and_all_namespaces_are_exclusive(capsys):
-    assert main(["onboard", "team-a", "--all-namespaces"]) == 2
-    assert capsys.readouterr() == ("", "hooks: specify either a namespace or --all-namespaces\n")
+    code = main(["onboard", "team-a", "--all-namespaces"])
+    assert code == 2
+    printed = capsys.readouterr()
+    assert printed.out == ""
+    assert printed.err == "hooks: specify either a namespace or --all-namespaces\n"
 
 
 @pytest.mark.parametrize("name", ["", "Team", "a/b", "$(id)"])
 def test_invalid_namespace_name_is_rejected(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["onboard", name]) == 2
-    assert capsys.readouterr() == ("", f"hooks: '{name}' is not a valid namespace name\n")
+    code = main(["onboard", name])
+    assert code == 2
+    printed = capsys.readouterr()
+    assert printed.out == ""
+    assert printed.err == f"hooks: '{name}' is not a valid namespace name\n"

@@ -238,9 +238,12 @@ def test_why_reports_a_pause_instead_of_suggesting_a_sync(env):
 
 def test_why_is_read_only(env: TenantEnvironment) -> None:
     env.make_tenant("fresh")
-    before = list(env.effects), env.tenant("fresh")
-    assert "-> Registered" in explained(env, env.tenant("fresh"))
-    assert (env.effects, env.tenant("fresh")) == before
+    effects_before = list(env.effects)
+    tenant_before = env.tenant("fresh")
+    shown = explained(env, env.tenant("fresh"))
+    assert "-> Registered" in shown
+    assert env.effects == effects_before
+    assert env.tenant("fresh") == tenant_before
 
 
 def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: TenantEnvironment) -> None:
@@ -265,7 +268,8 @@ def test_why_outside_pod_uses_conditions_and_suggests_the_plugin(
     env.settle("far")
     monkeypatch.setenv("KUBECONFIG", f"{tmp_path / 'config'}:{env.reader.with_name('kubeconfig')}")
     with restored_logging():
-        assert main(["why", "pgtenant", "team-a/far"]) == 1
+        code = main(["why", "pgtenant", "team-a/far"])
+        assert code == 1
         first, _, *lines = capsys.readouterr().out.splitlines()
         assert first.startswith("PostgreSQLTenant team-a/far is not Ready since 2")
         assert lines == [
@@ -280,23 +284,27 @@ def test_why_outside_pod_uses_conditions_and_suggests_the_plugin(
             "  kubectl hooks why pgtenant/far -n team-a",
         ]
         for typed in ("tenant far -n team-a", "PostgreSQLTenants/far --namespace=team-a"):
-            assert main(["why", *typed.split()]) == 1
+            code = main(["why", *typed.split()])
+            assert code == 1
             assert capsys.readouterr().out.splitlines()[0] == first
         config = yaml.safe_load(env.reader.with_name("kubeconfig").read_text())
         config["contexts"][0]["context"]["namespace"] = "team-a"
         (tmp_path / "config").write_text(yaml.safe_dump(config))
-        assert (
-            main(["why", "pgtenant", "far", "-o", "json", f"--context={config['current-context']}"])
-            == 1
+        code = main(
+            ["why", "pgtenant", "far", "-o", "json", f"--context={config['current-context']}"]
         )
+        assert code == 1
         expected = json.loads(capsys.readouterr().out)
         assert expected["name"] == "far"
         assert expected["reason"] == "InstanceNotReady"
         assert expected["next"] == [line.strip() for line in lines[4:6]]
-        assert main(["why", "pgtenant", "far", "-n", "team-a", "--context=nowhere"]) == 2
+        code = main(["why", "pgtenant", "far", "-n", "team-a", "--context=nowhere"])
+        assert code == 2
         assert "the kubeconfig has no usable context nowhere" in capsys.readouterr().err
-        assert main(["why", "pginstance", "shared"]) == 0
-        assert main(["why", "pginstance", "shraed"]) == 2
+        code = main(["why", "pginstance", "shared"])
+        assert code == 0
+        code = main(["why", "pginstance", "shraed"])
+        assert code == 2
     expected = "hooks: there is no PostgreSQLInstance shraed: kubectl get pginstance\n"
     assert capsys.readouterr().err == expected
 
