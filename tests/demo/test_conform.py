@@ -42,7 +42,8 @@ def test_hooks_pass_conformance_checks(tmp_path: Path) -> None:
         sandbox.druids.simulator.behaviour.seconds = sandbox.druids.secured.behaviour.seconds = 0
         files = Files(tuple(ROOT / "samples" / f"{name}.yaml" for name in SAMPLES))
         session = Demo.of(sandbox, files).session
-        assert session.apply() == {}
+        refused = session.apply()
+        assert refused == {}
         setup = Setup(
             sandbox.memory,
             controllers(),

@@ -122,14 +122,16 @@ data:
 @pytest.mark.exhaustive
 def test_v1_cluster_with_users_becomes_ready_beside_objects_of_gitops_tools(tmp_path, capsys):
     (tmp_path / "cluster.yaml").write_text(PUBLISHED)
-    assert main(["demo", "--once", str(tmp_path)]) == 0, capsys.readouterr().out
+    code = main(["demo", "--once", str(tmp_path)])
+    assert code == 0, capsys.readouterr().out
 
 
 @pytest.mark.exhaustive
 def test_unknown_field_is_rejected(files, capsys):
     full = files / "postgresqltenant-full.yaml"
     full.write_text(full.read_text().replace("extensions:", "extension:"))
-    assert main(["demo", "--once", str(files)]) == 1
+    code = main(["demo", "--once", str(files)])
+    assert code == 1
     refused = "PostgreSQLTenant team-b/monthly-reports was rejected: strict decoding error:"
     assert f'{refused} unknown field "spec.extension"\n' in capsys.readouterr().out
 
@@ -138,7 +140,8 @@ def test_unknown_field_is_rejected(files, capsys):
 def test_invalid_hostaddr_is_rejected(files, capsys):
     wrong = files / "postgresqlinstance-minimal.yaml"
     wrong.write_text(wrong.read_text().replace("192.0.2.10", "db.example"))
-    assert main(["demo", "--once", str(wrong)]) == 1
+    code = main(["demo", "--once", str(wrong)])
+    assert code == 1
     refused = (
         'PostgreSQLInstance shared was rejected: PostgreSQLInstance.database.ddupan.top "shared"'
     )
@@ -171,7 +174,8 @@ def test_commands_stay_on_a_small_screen_and_work_when_pasted(width):
 
 
 def test_missing_path_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["demo", "nowhere"]) == 2
+    code = main(["demo", "nowhere"])
+    assert code == 2
     assert capsys.readouterr().out == "nowhere: no such file or directory\n"
 
 
@@ -182,11 +186,13 @@ def test_subdirectories_are_skipped_unless_recursive(
     inside = tmp_path / "team-a"
     inside.mkdir()
     (inside / "a.yaml").write_text("a: 1")
-    assert main(["demo", "--once", str(tmp_path)]) == 2
+    code = main(["demo", "--once", str(tmp_path)])
+    assert code == 2
     assert capsys.readouterr().out == (
         f"{inside}: skipped: add --recursive, or pass this directory too\nno manifests found\n"
     )
-    assert main(["demo", "--once", "--recursive", str(tmp_path)]) == 1
+    code = main(["demo", "--once", "--recursive", str(tmp_path)])
+    assert code == 1
     assert f"{inside}/a.yaml cannot be read: document 1 has no" in capsys.readouterr().out
 
 
@@ -203,7 +209,8 @@ def test_demo_prints_working_commands_applies_edits_and_stops_on_sigint(
 
     why = next(line for line in demo.lines if " why KIND" in line).partition(": ")[2]
     arguments = why.replace("KIND NAMESPACE/NAME", "pgtenant team-a/orders").split()
-    assert "team-a/orders" in subprocess.check_output(arguments, text=True)
+    explanation = subprocess.check_output(arguments, text=True)
+    assert "team-a/orders" in explanation
 
     before = len(demo.lines)
     full = files / "postgresqltenant-full.yaml"
@@ -215,5 +222,6 @@ def test_demo_prints_working_commands_applies_edits_and_stops_on_sigint(
     started = children_of(demo.process.pid)
     assert len(started) >= 3
     demo.process.send_signal(signal.SIGINT)
-    assert demo.process.wait(60) == 0
+    code = demo.process.wait(60)
+    assert code == 0
     until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in started))

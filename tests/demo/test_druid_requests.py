@@ -51,10 +51,12 @@ def mistyped(value):
 def test_supervisor_is_replaced_unless_druid_34_protects_its_stream(version):
     for old, new in product(SUPERVISORS, repeat=2):
         api = Api(Behaviour(version=version))
-        assert send(api, "POST", SUPERVISOR, old) == 200
+        status = send(api, "POST", SUPERVISOR, old)
+        assert status == 200
         is_protected = version == "34.0.0" and old["type"] in ("kafka", "kinesis")
         is_refused = is_protected and new["type"] not in (old["type"], "autocompact")
-        assert send(api, "POST", SUPERVISOR, new) == (500 if is_refused else 200)
+        status = send(api, "POST", SUPERVISOR, new)
+        assert status == (500 if is_refused else 200)
 
 
 @pytest.mark.parametrize(
@@ -64,10 +66,13 @@ def test_supervisor_is_replaced_unless_druid_34_protects_its_stream(version):
 def test_value_of_any_type_is_rejected_or_stays_readable(path, valid, version, compacts):
     for body in mistyped(valid):
         api = Api(Behaviour(version=version, compacts=compacts, seconds=0))
-        assert send(api, "POST", path, body) in (200, 202, 400, 500)
-        assert send(api, "POST", path, valid) in (200, 202, 400, 500)
+        status = send(api, "POST", path, body)
+        assert status in (200, 202, 400, 500)
+        status = send(api, "POST", path, valid)
+        assert status in (200, 202, 400, 500)
         send(api, "POST", path, body)
         assert send(api, "GET", f"{OVERLORD}/tasks") == 200
         for id_ in list(api.supervisors):
             assert send(api, "GET", f"{SUPERVISOR}/{id_}/status") == 200
-            assert send(api, "POST", f"{SUPERVISOR}/{id_}/terminate") == 200
+            status = send(api, "POST", f"{SUPERVISOR}/{id_}/terminate")
+            assert status == 200

@@ -48,7 +48,8 @@ def test_instance_becomes_ready_and_reports_server_version(live: DemoEnvironment
     status = live.get(INSTANCES, None, "shared")["status"]
     [(version,)] = live.sandbox.postgres.sql("SHOW server_version")
     assert status["phase"] == "Ready"
-    assert status["postgresqlVersion"] == version.split()[0]
+    number, *_ = version.split()
+    assert status["postgresqlVersion"] == number
     assert manifests.condition({"status": status}, "Ready")["status"] == "True"
 
 
@@ -142,7 +143,8 @@ def test_demo_once_reports_objects_that_cannot_become_ready(
     live.settle()
     live.outlast_grace(TENANTS, TEAM, "lost")
     view = ui.View(demo, Console(file=output, soft_wrap=True))
-    assert view.watch(threading.Event(), once=True) == 1
+    code = view.watch(threading.Event(), once=True)
+    assert code == 1
     assert "InstanceNotReady: PostgreSQLInstance nowhere does not exist" in output.getvalue()
     assert "spec.loginRole: Invalid value" in output.getvalue()
 
@@ -158,7 +160,8 @@ def test_demo_once_waits_for_an_unavailable_dependency(monkeypatch, reason, code
     )
     demo = SimpleNamespace(session=session, observe=lambda: next(seen), logins=lambda _: [])
     view = ui.View(demo, Console(file=io.StringIO()))
-    assert view.watch(threading.Event(), once=True) == code
+    exit_code = view.watch(threading.Event(), once=True)
+    assert exit_code == code
 
 
 @rows(
@@ -213,7 +216,8 @@ def test_demo_once_logs_in_to_a_tenant_that_becomes_ready_after_an_observation(t
     with started(tmp_path, live=False) as sandbox:
         environment = DemoEnvironment(sandbox)
         view = ReconcilingView(Demo.of(sandbox, Files((file,))), console)
-        assert view.watch(threading.Event(), once=True) == 0, output.getvalue()
+        code = view.watch(threading.Event(), once=True)
+        assert code == 0, output.getvalue()
     assert "logged in as late in database late" in output.getvalue()
     assert "psql" not in output.getvalue()
 

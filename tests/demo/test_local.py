@@ -9,6 +9,7 @@ import select
 import socket
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -39,7 +40,8 @@ def listener():
     """A socket that stands for the user's real server, and must receive no connection."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         yield server.getsockname()[1]
-        assert select.select([server], [], [], 0)[0] == []
+        connected, _, _ = select.select([server], [], [], 0)
+        assert connected == []
 
 
 def request_of(name):
@@ -71,7 +73,8 @@ def test_sync_prints_response_to_stdout_and_effects_to_stderr(
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "missing"))
     monkeypatch.setenv("PGSERVICE", "missing")
     file = SAMPLES / "postgresqltenant-minimal.yaml"
-    assert main(["sync", "tenant", "--local", str(file), "-o", "yaml"]) == 0
+    code = main(["sync", "tenant", "--local", str(file), "-o", "yaml"])
+    assert code == 0
     out, err = capsys.readouterr()
     assert out.startswith("children:\n")
     assert [child["kind"] for child in yaml.safe_load(out)["children"]] == ["ExternalSecret"]
@@ -100,7 +103,8 @@ def test_fixture_router_is_never_contacted(servers, listener):
     request = request_of("ingestion-task-submitted")
     spec = {"type": "ExternalName", "externalName": "localhost", "ports": [{"port": listener}]}
     related(request, "Service")["spec"] = spec
-    assert run(servers, "ingestion", request).effects[0].startswith("task submitted: id=ferry")
+    result = run(servers, "ingestion", request)
+    assert result.effects[0].startswith("task submitted: id=ferry")
 
 
 @pytest.mark.variants("exhaustive")
@@ -116,7 +120,8 @@ def test_finalize_applies_deletion_policy_to_provisioned_database(servers, polic
 def test_edit_of_ready_object_is_reconciled_as_update(servers):
     request = request_of("tenant-ready")
     request["parent"]["spec"]["database"] = "renamed"
-    assert reason(run(servers, "tenant", request)) == "ImmutableField"
+    result = run(servers, "tenant", request)
+    assert reason(result) == "ImmutableField"
     assert has_database(servers, "orders")
     assert not has_database(servers, "renamed")
 
@@ -192,7 +197,8 @@ BAD_INPUT = {
 def test_invalid_input_reports_file_and_cause_in_one_line(message, tmp_path, capsys):
     file = tmp_path / "input"
     file.write_text(BAD_INPUT[message])
-    assert main(["sync", "tenant", "--local", str(file)]) == 2
+    code = main(["sync", "tenant", "--local", str(file)])
+    assert code == 2
     out, err = capsys.readouterr()
     assert out == ""
     assert err.count("\n") == 1
@@ -213,23 +219,28 @@ def test_corrupted_input_is_rejected_or_has_a_named_parent():
 
 def test_recorded_fixture_replays_shows_diff_and_updates(tmp_path, capsys):
     file, sample = tmp_path / "job.call.json", SAMPLES / "postgrescluster-minimal.yaml"
-    assert main(["sync", "initsql", "--local", str(sample), "--record", str(file)]) == 0
-    assert main(["test", str(tmp_path)]) == 0
+    code = main(["sync", "initsql", "--local", str(sample), "--record", str(file)])
+    assert code == 0
+    code = main(["test", str(tmp_path)])
+    assert code == 0
     recorded = file.read_text()
     file.write_text(recorded.replace('"kind": "Job"', '"kind": "CronJob"'))
-    assert main(["test", str(tmp_path)]) == 1
+    code = main(["test", str(tmp_path)])
+    assert code == 1
     assert '-        "kind": "CronJob",\n+        "kind": "Job",' in capsys.readouterr().out
-    assert main(["test", "--update", str(tmp_path)]) == 0
+    code = main(["test", "--update", str(tmp_path)])
+    assert code == 0
     assert file.read_text() == recorded
 
 
 def test_replay_fails_on_missing_or_malformed_fixtures(tmp_path):
-    assert main(["test", str(tmp_path)]) == 2
+    code = main(["test", str(tmp_path)])
+    assert code == 2
     (tmp_path / "broken.call.json").write_text("{")
-    assert (
-        main(["test", str(tmp_path), "--update", "--junit", str(tmp_path / "new" / "report.xml")])
-        == 1
+    code = main(
+        ["test", str(tmp_path), "--update", "--junit", str(tmp_path / "new" / "report.xml")]
     )
+    assert code == 1
     assert 'failures="1"' in (tmp_path / "new" / "report.xml").read_text()
 
 
@@ -259,11 +270,16 @@ def test_unknown_action_is_listed_without_secrets():
     ]
 
 
+class FilesRun(NamedTuple):
+    result: call.Call
+    lines: list[str]
+
+
 def run_files(servers, resource, text, name=""):
     """Return the call on the manifests in a text, and the lines about its setup."""
     lines = []
     given = fixture.select(fixture.parse(text.encode()), resource, "sync", name)
-    return call.run(servers, resource, "sync", given, lines.append), lines
+    return FilesRun(call.run(servers, resource, "sync", given, lines.append), lines)
 
 
 @pytest.mark.exhaustive
@@ -281,7 +297,8 @@ def test_name_of_a_ready_object_in_the_input_is_a_conflict(servers, holder, spec
     new["spec"] |= spec
     others = [each for group in request["related"].values() for each in group.values()]
     text = yaml.safe_dump_all([request["parent"], *others, new])
-    assert reason(run_files(servers, "tenant", text, "other")[0]) == "Conflict"
+    result = run_files(servers, "tenant", text, "other").result
+    assert reason(result) == "Conflict"
 
 
 def test_datasource_may_contain_the_operators_of_a_field_selector(servers):
@@ -297,12 +314,11 @@ def test_datasource_may_contain_the_operators_of_a_field_selector(servers):
 def test_postgrescluster_without_the_label_is_reported(servers):
     text = (SAMPLES / "postgrescluster-minimal.yaml").read_text()
     hint = "a cluster would ignore PostgresCluster team-a/hippo and create no Job: add the label"
-    assert not any(hint in line for line in run_files(servers, "initsql", text)[1])
+    lines = run_files(servers, "initsql", text).lines
+    assert not any(hint in line for line in lines)
     unlabelled = text.replace("init-sql: enabled", "other: enabled")
-    assert (
-        f"{hint} database.ddupan.top/init-sql=enabled"
-        in run_files(servers, "initsql", unlabelled)[1]
-    )
+    lines = run_files(servers, "initsql", unlabelled).lines
+    assert f"{hint} database.ddupan.top/init-sql=enabled" in lines
 
 
 UNRELATED = """
@@ -346,7 +362,8 @@ def test_size_limit_applies_to_each_line_of_a_log(tmp_path, encoding):
 
 def test_crash_of_a_hook_shows_its_traceback(monkeypatch, capsys):
     monkeypatch.setattr("hooks.initsql.hooks.evaluate", lambda _: 1 / 0)
-    assert main(["sync", "initsql", "--local", str(SAMPLES / "postgrescluster-minimal.yaml")]) == 1
+    code = main(["sync", "initsql", "--local", str(SAMPLES / "postgrescluster-minimal.yaml")])
+    assert code == 1
     assert re.search(
         r"(?s)Traceback.*initsql/hooks\.py.*ZeroDivisionError", capsys.readouterr().err
     )

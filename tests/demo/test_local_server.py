@@ -76,7 +76,7 @@ def test_log_has_only_readable_lines(server):
 @pytest.mark.exhaustive
 def test_every_recorded_call_gets_its_answer(server):
     for path in sorted(CALLS.glob("*.call.json")):
-        _, body = server.curl(read(path).path, "-d", f"@{path}")
+        body = server.curl(read(path).path, "-d", f"@{path}").body
         assert difference(path, body) == "", path.name
 
 
@@ -92,9 +92,10 @@ def test_address_in_the_input_is_not_contacted(server, users_server):
     (instance,) = request["related"]["PostgreSQLInstance.database.ddupan.top/v1alpha1"].values()
     host, port = users_server.getsockname()
     instance["spec"]["endpoint"] |= {"host": "localhost", "hostaddr": host, "port": port}
-    _, body = server.curl("/tenant/sync", *STDIN, stdin=json.dumps(request).encode())
+    body = server.curl("/tenant/sync", *STDIN, stdin=json.dumps(request).encode()).body
     assert json.loads(body)["status"]["database"] == "orders"
-    assert select.select([users_server], [], [], 0)[0] == []
+    connected, _, _ = select.select([users_server], [], [], 0)
+    assert connected == []
 
 
 @rows(
@@ -109,7 +110,7 @@ def test_address_in_the_input_is_not_contacted(server, users_server):
     },
 )
 def test_body_is_accepted_as_curl_sends_it(server, options, stdin):
-    _, body = server.curl("/initsql/sync", *options, stdin=stdin)
+    body = server.curl("/initsql/sync", *options, stdin=stdin).body
     assert difference(CALL, body) == ""
 
 
@@ -138,7 +139,8 @@ def test_bad_request_is_explained(server, path, options, expected, message):
 
 def test_oversized_body_is_refused(server):
     response = server.curl("/tenant/sync", *STDIN, stdin=b"x" * (MAX_BYTES + 1))
-    assert response == (400, "the input is larger than 10 MiB\n")
+    assert response.status == 400
+    assert response.body == "the input is larger than 10 MiB\n"
 
 
 def test_other_addresses_are_not_served(server):

@@ -1,6 +1,7 @@
 """`--record`: what a fixture contains, and that it agrees with its run."""
 
 import json
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -26,6 +27,11 @@ def an_object(kind, namespace, name, **fields):
     return {"apiVersion": "v1", "kind": kind, "metadata": metadata, **fields}
 
 
+class Recorded(NamedTuple):
+    recording: dict
+    stderr: str
+
+
 @pytest.fixture
 def record(tmp_path, capsys):
     """Record a call and replay it; return the file's content and standard error."""
@@ -33,12 +39,14 @@ def record(tmp_path, capsys):
     def run(resource, *objects):
         given, saved = tmp_path / "input.yaml", tmp_path / "calls" / "new.call.json"
         given.write_text(yaml.safe_dump_all(objects))
-        assert main(["sync", resource, "--local", str(given), "--record", str(saved)]) == 0
+        code = main(["sync", resource, "--local", str(given), "--record", str(saved)])
+        assert code == 0
         out, err = capsys.readouterr()
         assert json.loads(out) == json.loads(saved.read_text())["answer"]
         assert MARKER not in saved.read_text()
-        assert main(["test", str(saved)]) == 0
-        return json.loads(saved.read_text()), err
+        code = main(["test", str(saved)])
+        assert code == 0
+        return Recorded(json.loads(saved.read_text()), err)
 
     return run
 
@@ -79,7 +87,7 @@ def test_only_the_key_that_the_hook_reads_is_recorded_of_a_config_map(record):
     sql, cluster = sample("postgrescluster-minimal")
     script = sql["data"]["init.sql"]
     sql["data"]["other.sql"] = MARKER
-    recording, _ = record("initsql", sql, cluster)
+    recording = record("initsql", sql, cluster).recording
     (saved,) = recording["request"]["related"]["ConfigMap.v1"].values()
     assert saved["data"] == {"init.sql": script}
 
@@ -108,7 +116,7 @@ def test_running_supervisor_with_credentials_is_recorded_as_unedited(record, run
         data = {"a.json": json.dumps(ingestion.pop("nativeSpec"), indent=2), "b.json": MARKER}
         ingestion["specFrom"] = {"configMapKeyRef": {"name": "specs", "key": "a.json"}}
         objects.append(an_object("ConfigMap", "druid", "specs", data=data))
-    recording, _ = record("ingestion", *objects)
+    recording = record("ingestion", *objects).recording
     assert manifests.condition(recording["answer"], "Ready")["reason"] == "SupervisorRunning"
     assert recording["state"] == running["state"]
 
@@ -116,11 +124,14 @@ def test_running_supervisor_with_credentials_is_recorded_as_unedited(record, run
 def test_recording_of_an_earlier_release_replays_and_is_masked_by_an_update(running, tmp_path):
     path = tmp_path / "old.call.json"
     path.write_text(json.dumps(running))
-    assert main(["test", str(path)]) == 0
-    assert main(["test", "--update", str(path)]) == 0
+    code = main(["test", str(path)])
+    assert code == 0
+    code = main(["test", "--update", str(path)])
+    assert code == 0
     assert MARKER not in path.read_text()
     assert json.loads(path.read_text())["state"] == running["state"]
-    assert main(["test", str(path)]) == 0
+    code = main(["test", str(path)])
+    assert code == 0
 
 
 @pytest.mark.parametrize(
@@ -134,7 +145,7 @@ def test_keys_of_a_druid_secret_are_recorded_without_their_values(record, keys, 
     (ingestion,) = sample("druidingestion-kafka")
     ingestion["spec"]["auth"] = {"type": "basic-auth", "secretRef": {"name": "login"}}
     secret = an_object("Secret", "druid", "login", stringData=dict.fromkeys(keys, MARKER))
-    recording, _ = record("ingestion", ingestion, secret)
+    recording = record("ingestion", ingestion, secret).recording
     assert manifests.condition(recording["answer"], "Ready")["reason"] == reason
     saved = recording["request"]["related"]["Secret.v1"]["druid/login"]
     assert saved["data"] == dict.fromkeys(keys, "Kioq")
@@ -142,20 +153,22 @@ def test_keys_of_a_druid_secret_are_recorded_without_their_values(record, keys, 
 
 @pytest.mark.exhaustive
 def test_start_time_of_the_server_is_constant_and_not_compared(record, tmp_path):
-    recording, _ = record("instance", *sample("postgresqlinstance-minimal"))
+    recording = record("instance", *sample("postgresqlinstance-minimal")).recording
     status, saved = recording["answer"]["status"], tmp_path / "calls" / "new.call.json"
-    assert status.pop("serverStartTime") == "2000-01-01T00:00:00Z"
+    start_time = status.pop("serverStartTime")
+    assert start_time == "2000-01-01T00:00:00Z"
     for from_elsewhere in ({}, {"serverStartTime": "2026-01-02T03:04:05.678901Z"}):
         status |= from_elsewhere
         saved.write_text(json.dumps(recording))
-        assert main(["test", str(saved)]) == 0
+        code = main(["test", str(saved)])
+        assert code == 0
 
 
 @pytest.mark.exhaustive
 def test_state_of_the_servers_is_recorded_and_optional(record, tmp_path):
     (tenant,) = sample("postgresqltenant-minimal")
     tenant["spec"]["extensions"] = ["citext"]
-    recording, _ = record("tenant", tenant)
+    recording = record("tenant", tenant).recording
     assert recording["state"] == {
         "postgresql": [
             "database orders: extension citext",
@@ -168,5 +181,6 @@ def test_state_of_the_servers_is_recorded_and_optional(record, tmp_path):
     }
     older = tmp_path / "older.call.json"
     older.write_text(json.dumps({key: recording[key] for key in ("path", "request", "answer")}))
-    assert main(["test", "--update", str(older)]) == 0
+    code = main(["test", "--update", str(older)])
+    assert code == 0
     assert json.loads(older.read_text()) == recording
