@@ -110,7 +110,7 @@ class ApiServerEnvironment(ScenarioEnvironment):
                     meta = {**parent["metadata"], "annotations": notes}
                     self.change(kind, manifests.name(parent), metadata=meta)
 
-    def has_crashed(self) -> bool:
+    def restart_after_crash(self) -> bool:
         if self._runner is not None:
             crashed = self._runner.wait_for_crash(10) is not None
             self._runner.restart()

@@ -62,7 +62,8 @@ class ScenarioEnvironment(ABC):
 
     def __init__(self, cluster: Cluster, strategy: ApplyStrategy) -> None:
         self.id = token_hex(3)
-        self.home, self.away = f"home-{self.id}", f"away-{self.id}"
+        self.home = f"home-{self.id}"
+        self.away = f"away-{self.id}"
         self.cluster = cluster
         self.strategy = strategy
         self.hooks = HookServer().__enter__()
@@ -86,8 +87,8 @@ class ScenarioEnvironment(ABC):
         """Resync all parents."""
 
     @abstractmethod
-    def has_crashed(self) -> bool:
-        """Return whether the controller has crashed, and restart it."""
+    def restart_after_crash(self) -> bool:
+        """Restart the controller, and return whether it had crashed."""
 
     def close(self) -> None:
         """Release all resources."""
@@ -247,7 +248,7 @@ class InMemoryEnvironment(ScenarioEnvironment):
     def refresh(self) -> None:
         self.runner.resync()
 
-    def has_crashed(self) -> bool:
+    def restart_after_crash(self) -> bool:
         crashed = self.runner.crash is not None
         self.runner.restart()
         return crashed

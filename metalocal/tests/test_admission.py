@@ -72,7 +72,8 @@ def crd_with_default_status(kind):
     ],
 )
 def test_field_types_of_builtin_kinds_are_validated(cluster, template, valid, invalid):
-    assert cluster.create(builtin(template % valid))["metadata"]["uid"]
+    created = cluster.create(builtin(template % valid))
+    assert created["metadata"]["uid"]
     with pytest.raises(ApiError, match=r"must be of type|cannot be handled"):
         cluster.create(builtin(template % invalid))
 
@@ -96,8 +97,10 @@ def test_schemaless_crd_object_is_applied_and_preserved(cluster, kind, tmp_path)
     objects = [definition, thing(kind) | {"spec": {"any": [1]}}]
     (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(objects))
     session = Session(cluster, Files((tmp_path,)))
-    assert session.apply() == {}
-    assert session.apply() == {}
+    refused = session.apply()
+    assert refused == {}
+    refused = session.apply()
+    assert refused == {}
     assert session.removed == []
     assert cluster.get(kind, "default", "t")["spec"] == {"any": [1]}
 
@@ -112,7 +115,8 @@ def test_changing_api_version_in_file_keeps_object(cluster, kind, tmp_path):
     session.apply()
     uid = cluster.get(kind, "default", "t")["metadata"]["uid"]
     path.write_text(path.read_text().replace(kind.api_version, f"{kind.group}/v2"))
-    assert session.apply() == {}
+    refused = session.apply()
+    assert refused == {}
     assert session.removed == []
     assert cluster.get(kind, "default", "t")["metadata"]["uid"] == uid
 
@@ -126,7 +130,8 @@ def test_default_status_applies_only_when_status_is_absent(cluster, kind):
     obj = cluster.apply(thing(kind) | {"spec": {"size": 2}})
     assert obj["status"] == {"phase": "Up"}
     obj = cluster.replace_status(obj | {"status": {}})
-    assert obj.pop("status") == {}
+    assert obj["status"] == {}
+    del obj["status"]
     obj = cluster.replace_status(obj)
     assert obj["status"] == INITIAL
     assert obj["metadata"]["generation"] == 2
@@ -134,14 +139,16 @@ def test_default_status_applies_only_when_status_is_absent(cluster, kind):
 
 def test_new_default_status_applies_without_changing_generation(cluster, kind):
     cluster.apply(crd(kind))
-    assert "status" not in cluster.apply(thing(kind))
+    applied = cluster.apply(thing(kind))
+    assert "status" not in applied
     cluster.apply(crd_with_default_status(kind))
     for _ in range(600):  # a real API server reloads the CRD asynchronously
         if status := cluster.get(kind, "default", "t").get("status"):
             break
         time.sleep(0.1)  # noqa: TID251  polls
     assert status == INITIAL
-    assert cluster.apply(thing(kind, labels={"a": "b"}))["metadata"]["generation"] == 1
+    applied = cluster.apply(thing(kind, labels={"a": "b"}))
+    assert applied["metadata"]["generation"] == 1
 
 
 def mismatches(ours, real, schemas, path):

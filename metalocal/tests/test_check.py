@@ -40,11 +40,13 @@ def test_object_exported_from_cluster_passes_check(
 ) -> None:
     meta = {"name": "hello", "namespace": "a", "uid": "1-2", "resourceVersion": "7"}
     live = greeting(metadata=meta, status={"phase": "Sent"})
-    assert check_output(tmp_path, capsys, live) == ["checked: 4, problems: 0"]
+    lines = check_output(tmp_path, capsys, live)
+    assert lines == ["checked: 4, problems: 0"]
 
 
 def test_example_passes_check(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["check", str(EXAMPLE)]) == 0
+    code = main(["check", str(EXAMPLE)])
+    assert code == 0
     assert capsys.readouterr().out == "checked: 3, problems: 0\n"
 
 
@@ -96,7 +98,8 @@ def test_example_passes_check(capsys: pytest.CaptureFixture[str]) -> None:
 def test_invalid_object_is_reported_with_cause(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], fields: Manifest, line: str
 ) -> None:
-    assert check_output(tmp_path, capsys, greeting(**fields))[0] == line
+    lines = check_output(tmp_path, capsys, greeting(**fields))
+    assert lines[0] == line
 
 
 def test_crd_validation_rule_is_evaluated(
@@ -106,10 +109,8 @@ def test_crd_validation_rule_is_evaluated(
     schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
     schema["x-kubernetes-validations"] = [{"rule": "self.metadata.name != 'bad'", "message": "no"}]
     thing = {"apiVersion": "example.com/v1", "kind": "Thing", "metadata": {"name": "bad"}}
-    assert (
-        check_output(tmp_path, capsys, definition, thing)[0]
-        == "Thing bad: <nil>: Invalid value: no"
-    )
+    lines = check_output(tmp_path, capsys, definition, thing)
+    assert lines[0] == "Thing bad: <nil>: Invalid value: no"
 
 
 @pytest.mark.parametrize(
@@ -139,7 +140,8 @@ def test_controller_without_sync_hook_is_reported(
 
 def test_generate_name_is_accepted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     nameless = greeting(metadata={"generateName": "hello-"})
-    assert check_output(tmp_path, capsys, nameless) == ["checked: 4, problems: 0"]
+    lines = check_output(tmp_path, capsys, nameless)
+    assert lines == ["checked: 4, problems: 0"]
 
 
 def test_job_name_over_63_bytes_is_rejected(
@@ -156,7 +158,8 @@ def test_crd_in_kubernetes_api_group_can_be_parent(
     gateway = ApiKind("gateway.networking.k8s.io/v1", "Gateway", "gateways", namespaced=True)
     parent = {"apiVersion": gateway.api_version, "resource": gateway.plural}
     manifests = (crd(gateway), crd(PART), controller("sync", parentResource=parent))
-    assert check_output(tmp_path, capsys, *manifests) == ["checked: 6, problems: 0"]
+    lines = check_output(tmp_path, capsys, *manifests)
+    assert lines == ["checked: 6, problems: 0"]
 
 
 def test_unchecked_manifests_are_listed_and_counted(
@@ -165,7 +168,8 @@ def test_unchecked_manifests_are_listed_and_counted(
     unknown_kind = {"apiVersion": "x.org/v1", "kind": "Stranger", "metadata": {"name": "s"}}
     deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d"}}
     missing = "not checked: there is no CRD"
-    assert check_output(tmp_path, capsys, unknown_kind, deployment, controller("sync")) == [
+    lines = check_output(tmp_path, capsys, unknown_kind, deployment, controller("sync"))
+    assert lines == [
         f"Stranger s: {missing} for x.org/v1 Stranger in these files",
         f"CompositeController things: {missing} in these files for things of example.com/v1",
         "checked: 4, not checked: 2, problems: 0",
@@ -175,7 +179,8 @@ def test_unchecked_manifests_are_listed_and_counted(
 def test_unquoted_date_is_parsed_as_string(tmp_path: Path) -> None:
     path = tmp_path / "objects.yaml"
     path.write_text(yaml.safe_dump(greeting(spec={"to": "DATE"})).replace("DATE", "2026-05-04"))
-    assert main(["check", str(EXAMPLE), str(path)]) == 0
+    code = main(["check", str(EXAMPLE), str(path)])
+    assert code == 0
 
 
 @pytest.mark.parametrize(
@@ -221,7 +226,8 @@ def test_hook_response_is_reported_and_sets_exit_code(
     path.write_text(yaml.safe_dump_all([crd(THING), crd(PART), controller("sync"), thing]))
     with HookServer() as hooks:
         hooks.handlers["sync"] = lambda _: response
-        assert main(["check", str(path), "--hook", hooks.url, *options]) == code
+        exit_code = main(["check", str(path), "--hook", hooks.url, *options])
+        assert exit_code == code
     assert capsys.readouterr().out.splitlines()[0].removeprefix(f"{path}: ").strip() == line
 
 
@@ -236,15 +242,18 @@ def test_skipped_subdirectory_and_kustomization_are_reported(tmp_path, capsys):
         f"{tmp_path}/crds: skipped: add --recursive, or pass this directory too",
         f"{tmp_path}/kustomization.yaml: skipped: to include it, {build}",
     ]
-    assert main(["check", "-R", str(tmp_path)]) == 0
+    code = main(["check", "-R", str(tmp_path)])
+    assert code == 0
     assert capsys.readouterr().out.splitlines()[-1] == "checked: 4, problems: 0"
 
 
 def test_empty_directory_or_missing_path_is_an_error(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["check", str(tmp_path)]) == 2
-    assert main(["check", str(tmp_path / "nothing")]) == 2
+    code = main(["check", str(tmp_path)])
+    assert code == 2
+    code = main(["check", str(tmp_path / "nothing")])
+    assert code == 2
     assert capsys.readouterr().err.splitlines() == [
         "metalocal: no manifests found in these files",
         f"metalocal: no such file or directory: {tmp_path / 'nothing'}",
@@ -255,5 +264,6 @@ def test_empty_directory_or_missing_path_is_an_error(
 def test_checking_nothing_is_an_error(tmp_path, capsys, name):
     (tmp_path / "nested").mkdir()
     (tmp_path / name).write_text(yaml.safe_dump(greeting()))
-    assert main(["check", str(tmp_path)]) == 2
+    code = main(["check", str(tmp_path)])
+    assert code == 2
     assert capsys.readouterr().err == "metalocal: no manifest was checked\n"

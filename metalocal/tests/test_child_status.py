@@ -83,7 +83,8 @@ def test_status_rule_overrides_default_status(env, tmp_path):
 
 
 def test_unknown_status_is_rejected_with_valid_choices(capsys):
-    assert main(["run", ".", "--status", "pods=Runing"]) == 2
+    code = main(["run", ".", "--status", "pods=Runing"])
+    assert code == 2
     expected = "--status pods=Runing: a Pod can be Running, Pending, Succeeded, Failed, none"
     assert expected in capsys.readouterr().err
 
@@ -98,7 +99,8 @@ def test_status_that_violates_schema_is_reported(env):
 
 
 def test_status_option_requires_in_memory_cluster(capsys):
-    assert main(["run", ".", "--status", "pods=Failed", "--api-server"]) == 2
+    code = main(["run", ".", "--status", "pods=Failed", "--api-server"])
+    assert code == 2
     assert "--status requires the in-memory cluster" in capsys.readouterr().err
 
 

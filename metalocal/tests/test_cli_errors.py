@@ -17,6 +17,7 @@ from metalocal.files import Files
 from metalocal.metacontroller.composite import Composite
 from metalocal.processes import free_port
 from metalocal.tests.helpers import HookServer
+from tests.support.results import CommandResult
 from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
@@ -31,17 +32,17 @@ metadata: {name: s}
 stringData: {user: bob}
 """
 
-RunCli = Callable[..., tuple[int, str]]
+RunCli = Callable[..., CommandResult]
 
 
 @pytest.fixture
 def run_cli(capsys: pytest.CaptureFixture[str]) -> RunCli:
     """A function that runs metalocal, and returns its exit code and combined output."""
 
-    def run(*arguments: object) -> tuple[int, str]:
+    def run(*arguments: object) -> CommandResult:
         code = main([str(each) for each in arguments])
         out, err = capsys.readouterr()
-        return code, out + err
+        return CommandResult(code, out + err)
 
     return run
 
@@ -143,12 +144,16 @@ def test_non_ascii_character_is_escaped_on_ascii_terminal(tmp_path: Path) -> Non
 
 def test_path_is_accepted_after_option(tmp_path: Path, run_cli: RunCli) -> None:
     (tmp_path / "secret.yaml").write_text(SECRET)
-    assert run_cli("check", EXAMPLE, "--recursive", tmp_path) == (0, "checked: 4, problems: 0\n")
+    result = run_cli("check", EXAMPLE, "--recursive", tmp_path)
+    assert result.code == 0
+    assert result.output == "checked: 4, problems: 0\n"
 
 
 def test_secret_with_string_data_is_accepted(tmp_path: Path, run_cli: RunCli) -> None:
     (tmp_path / "secret.yaml").write_text(SECRET)
-    assert run_cli("check", tmp_path) == (0, "checked: 1, problems: 0\n")
+    result = run_cli("check", tmp_path)
+    assert result.code == 0
+    assert result.output == "checked: 1, problems: 0\n"
 
 
 def test_object_without_namespace_is_synced_in_default_namespace(
@@ -236,9 +241,13 @@ def test_unreachable_hook_is_reported_once(
 
 def test_port_in_use_is_reported(tmp_path: Path, run_cli: RunCli, hooks: HookServer) -> None:
     taken = f"127.0.0.1:{hooks.port}: Address already in use"
-    assert run_cli("run", EXAMPLE, "--port", hooks.port) == (2, f"metalocal: {taken}\n")
+    result = run_cli("run", EXAMPLE, "--port", hooks.port)
+    assert result.code == 2
+    assert result.output == f"metalocal: {taken}\n"
     record = ("record", tmp_path, "--hook", hooks.url, "--listen", hooks.port)
-    assert run_cli(*record) == (2, f"metalocal: {taken}\n")
+    result = run_cli(*record)
+    assert result.code == 2
+    assert result.output == f"metalocal: {taken}\n"
 
 
 def test_start_fails_when_hook_port_is_in_use(run_cli: RunCli, hooks: HookServer) -> None:
@@ -280,14 +289,18 @@ def test_file_changes_are_debounced_and_invalid_yaml_keeps_manifests(
     path = tmp_path / "a.yaml"
     files = Files((tmp_path,))
     path.write_text(MANIFESTS)
-    assert files.changed() is True
-    assert files.changed() is False
+    changed = files.changed()
+    assert changed
+    changed = files.changed()
+    assert not changed
     before, _ = files.manifests()
     for size in (100, 200):
         path.write_text(MANIFESTS[:size])
         os.utime(path, ns=(size, size))
-        assert not files.changed()
-    assert files.changed()
+        changed = files.changed()
+        assert not changed
+    changed = files.changed()
+    assert changed
     path.write_text(MANIFESTS + "---\n{")
     found, problems = files.manifests()
     assert found == before

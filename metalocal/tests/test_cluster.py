@@ -169,8 +169,10 @@ def test_object_is_served_in_every_crd_version() -> None:
 
     assert cluster.list(alpha) == [created]
     assert cluster.list(THING) == [later]
-    assert cluster.replace(created) == created
-    assert cluster.replace(later) == later
+    replaced = cluster.replace(created)
+    assert replaced == created
+    replaced = cluster.replace(later)
+    assert replaced == later
     assert changes == [("ADDED", THING.api_version), ("ADDED", alpha.api_version)]
 
 

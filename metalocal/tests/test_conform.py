@@ -105,7 +105,8 @@ def test_varying_resync_delay_and_unknown_phase_have_no_findings(place: Place) -
         known = "Up" if place.reads() else "Unknown"
         return phase(known, children=[part()], resyncAfterSeconds=next(numbers))
 
-    assert problems(place.conform({"sync": sync})) == {}
+    verdict = place.conform({"sync": sync})
+    assert problems(verdict) == {}
 
 
 @pytest.mark.exhaustive
@@ -120,7 +121,8 @@ def test_conform_waits_for_asynchronous_finalization(place: Place) -> None:
         return {"finalized": gone_elsewhere.is_set(), "resyncAfterSeconds": 20}
 
     hooks: Hooks = {"sync": good, "finalize": finalize}
-    assert problems(place.conform(hooks, log=log)) == {}
+    verdict = place.conform(hooks, log=log)
+    assert problems(verdict) == {}
 
 
 def test_slow_hook_is_reported_after_three_calls(place: Place) -> None:

@@ -106,7 +106,8 @@ def written(directory: Path, *documents: Manifest) -> str:
 )
 def test_invalid_crd_is_rejected_with_field_and_cause(tmp_path, capsys, edit, problem):
     path = written(tmp_path, edited(edit))
-    assert main(["check", path]) == 1
+    code = main(["check", path])
+    assert code == 1
     assert capsys.readouterr().out.splitlines()[0] == f"{path}: {ABOUT}: {problem}"
 
 
@@ -128,7 +129,8 @@ def test_crd_with_unsupported_rule_is_served_with_warning(tmp_path, capsys, comm
     with HookServer() as hooks:
         hooks.handlers["sync"] = lambda _: {}
         options = {"run": ["--once"], "replay": [str(call)]}.get(command, [])
-        assert main([command, path, "--hook", hooks.url, *options]) == 0
+        code = main([command, path, "--hook", hooks.url, *options])
+        assert code == 0
     output = "".join(capsys.readouterr())
     assert f"{ABOUT}: this rule is not checked here: {rule['rule']}" in output
 
@@ -157,4 +159,5 @@ def test_rule_does_not_see_a_field_that_is_null(tmp_path, size, code):
     spec = {"type": "object", "properties": fields, RULES: [{"rule": "!has(self.size)"}]}
     definition = edited(lambda _, schema: schema.update(properties={"spec": spec}))
     thing = {"apiVersion": THING.api_version, "kind": THING.kind, "metadata": {"name": "t"}}
-    assert main(["check", written(tmp_path, definition, thing | {"spec": {"size": size}})]) == code
+    exit_code = main(["check", written(tmp_path, definition, thing | {"spec": {"size": size}})])
+    assert exit_code == code

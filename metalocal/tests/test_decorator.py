@@ -213,11 +213,13 @@ def test_concurrent_status_write_is_kept_and_sync_is_retried(env: RunnerEnvironm
     env.set_response("sync", sync)
     env.thing()
     env.runner().sync(THING, "a", "t")
-    first = (env.get(THING, "t")["status"], env.names(CONFIG_MAP))
+    first_status = env.get(THING, "t")["status"]
+    first_attachments = env.names(CONFIG_MAP)
 
     env.runner().settle()
 
-    assert first == ({"phase": "theirs"}, [])
+    assert first_status == {"phase": "theirs"}
+    assert first_attachments == []
     assert env.get(THING, "t")["status"] == {"phase": "theirs", "observedGeneration": 7}
     assert env.names(CONFIG_MAP) == ["c"]
 

@@ -150,7 +150,8 @@ def test_watch_events_are_delivered_in_order(
 ) -> None:
     stage.watches.put([event("ADDED", "b", 6), event("MODIFIED", "a", 7), event("DELETED", "b", 8)])
     follow(stage, cluster, listed(5, config("a", 3)))
-    assert [changes.get(timeout=SECONDS) for _ in range(3)] == [
+    received = [changes.get(timeout=SECONDS) for _ in range(3)]
+    assert received == [
         ("ADDED", "ConfigMap", "b", 6),
         ("MODIFIED", "ConfigMap", "a", 7),
         ("DELETED", "ConfigMap", "b", 8),
@@ -166,7 +167,8 @@ def test_ended_watch_resumes_from_last_resource_version(
     stage.watches.put(503)
     stage.watches.put([event("ADDED", "c", 21)])
     follow(stage, cluster, listed(5))
-    assert [changes.get(timeout=SECONDS) for _ in range(2)] == [
+    received = [changes.get(timeout=SECONDS) for _ in range(2)]
+    assert received == [
         ("ADDED", "ConfigMap", "b", 6),
         ("ADDED", "ConfigMap", "c", 21),
     ]
@@ -183,12 +185,14 @@ def test_expired_resource_version_triggers_relist(
     follow(stage, cluster, listed(5, config("kept", 1), config("changed", 2), config("lost", 3)))
     stage.lists.put(503)
     stage.lists.put(listed(30, config("kept", 1), config("changed", 25), config("new", 26)))
-    assert {changes.get(timeout=SECONDS) for _ in range(3)} == {
+    received = {changes.get(timeout=SECONDS) for _ in range(3)}
+    assert received == {
         ("DELETED", "ConfigMap", "lost", 30),
         ("MODIFIED", "ConfigMap", "changed", 25),
         ("ADDED", "ConfigMap", "new", 26),
     }
-    assert [stage.watched_from.get(timeout=SECONDS) for _ in range(2)] == ["5", "30"]
+    versions = [stage.watched_from.get(timeout=SECONDS) for _ in range(2)]
+    assert versions == ["5", "30"]
 
 
 def test_close_stops_idle_watch(

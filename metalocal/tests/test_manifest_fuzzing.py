@@ -90,7 +90,8 @@ def test_arbitrary_field_value_does_not_crash_check_or_apply(tmp_path_factory, e
     place[last] = value
     file = tmp_path_factory.mktemp("files") / "a.yaml"
     file.write_text(yaml.safe_dump_all(documents))
-    assert str(check(Files((file,)))).startswith("checked: ")
+    report = check(Files((file,)))
+    assert str(report).startswith("checked: ")
     cluster = MemoryCluster([], now)
     simulate(cluster, [], now)
     Session(cluster, Files((file,))).apply()

@@ -136,7 +136,8 @@ def test_full_resync_writes_nothing(env: RunnerEnvironment, strategy: ApplyStrat
     runner.settle()
     before = runner.statistics.writes
     runner.resync()
-    assert runner.settle() == 2
+    syncs = runner.settle()
+    assert syncs == 2
     assert runner.statistics.writes == before
     assert runner.statistics.of("a", "t") == {"sync": 3, "parent": 1, "child": 2, "status": 1}
 
@@ -224,14 +225,18 @@ def test_related_object_create_update_and_delete_trigger_sync(env: RunnerEnviron
     runner.settle()
     meta = {"namespace": "b", "name": "x"}
     created = env.cluster.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta})
-    assert runner.settle() == 1
+    syncs = runner.settle()
+    assert syncs == 1
     env.cluster.replace(created | {"data": {"k": "v"}})
-    assert runner.settle() == 1
+    syncs = runner.settle()
+    assert syncs == 1
     env.cluster.delete(CONFIG_MAP, "b", "x")
-    assert runner.settle() == 1
+    syncs = runner.settle()
+    assert syncs == 1
     meta["name"] = "y"
     env.cluster.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta})
-    assert runner.settle() == 0
+    syncs = runner.settle()
+    assert syncs == 0
 
 
 def test_customize_response_is_cached_until_expiry_or_spec_change(env: RunnerEnvironment) -> None:
@@ -255,9 +260,12 @@ def test_resync_after_seconds_triggers_one_sync(env: RunnerEnvironment) -> None:
     env.set_response("sync", lambda _: next(responses))
     env.thing()
     runner = env.runner()
-    assert runner.settle() == 2
-    assert runner.settle(within=30) == 0
-    assert runner.settle(within=1) == 1
+    syncs = runner.settle()
+    assert syncs == 2
+    syncs = runner.settle(within=30)
+    assert syncs == 0
+    syncs = runner.settle(within=1)
+    assert syncs == 1
 
 
 def test_resync_period_triggers_sync_of_all_parents(env: RunnerEnvironment) -> None:
@@ -265,17 +273,22 @@ def test_resync_period_triggers_sync_of_all_parents(env: RunnerEnvironment) -> N
     env.thing("u")
     runner = env.runner(resyncPeriodSeconds=60)
     runner.settle()
-    assert runner.settle(within=59) == 0
-    assert runner.settle(within=121) == 6
+    syncs = runner.settle(within=59)
+    assert syncs == 0
+    syncs = runner.settle(within=121)
+    assert syncs == 6
 
 
 def test_failed_sync_backs_off_but_change_syncs_immediately(env: RunnerEnvironment) -> None:
     env.set_response("sync", (500, {}, ""))
     env.thing()
     runner = env.runner(resyncPeriodSeconds=1800)
-    assert runner.settle() == 1
-    assert runner.settle(within=0.08) == 4
-    assert runner.settle(within=1000) == 13
+    syncs = runner.settle()
+    assert syncs == 1
+    syncs = runner.settle(within=0.08)
+    assert syncs == 4
+    syncs = runner.settle(within=1000)
+    assert syncs == 13
     env.set_response("sync", {"status": {"phase": "Up"}})
     env.change(THING, "t", spec={"size": 2})
     runner.settle()
@@ -286,9 +299,12 @@ def test_429_honours_retry_after_without_error_event(env: RunnerEnvironment) -> 
     env.set_response("sync", (429, {"Retry-After": "7"}, ""))
     env.thing()
     runner = env.runner()
-    assert runner.settle() == 1
-    assert runner.settle(within=6) == 0
-    assert runner.settle(within=1) == 1
+    syncs = runner.settle()
+    assert syncs == 1
+    syncs = runner.settle(within=6)
+    assert syncs == 0
+    syncs = runner.settle(within=1)
+    assert syncs == 1
     assert env.errors() == []
 
 
@@ -296,7 +312,8 @@ def test_ignore_status_changes_suppresses_sync(env: RunnerEnvironment) -> None:
     env.set_response("sync", {"status": {"phase": "Up"}})
     parent = {"apiVersion": "example.com/v1", "resource": "things", "ignoreStatusChanges": True}
     env.thing()
-    assert env.runner(parentResource=parent).settle() == 1
+    syncs = env.runner(parentResource=parent).settle()
+    assert syncs == 1
 
 
 def test_stale_parent_is_sent_once_then_resynced(env: RunnerEnvironment) -> None:
@@ -342,7 +359,8 @@ def test_sync_is_retried_after_lost_response(env: RunnerEnvironment) -> None:
     env.thing()
     runner = env.runner()
     runner.fault_injector.inject("lost_response")
-    assert runner.settle() == 1
+    syncs = runner.settle()
+    assert syncs == 1
     assert env.names(PART) == []
     runner.settle(within=1)
     assert env.names(PART) == ["p"]
@@ -377,10 +395,13 @@ def test_restart_resyncs_without_changing_objects(
     env.thing()
     runner = env.runner("sync", "customize")
     runner.settle()
-    before = (env.get(THING, "t"), env.get(PART, "p"))
+    thing_before = env.get(THING, "t")
+    part_before = env.get(PART, "p")
     runner.restart()
-    assert runner.settle() == 1
-    assert (env.get(THING, "t"), env.get(PART, "p")) == before
+    syncs = runner.settle()
+    assert syncs == 1
+    assert env.get(THING, "t") == thing_before
+    assert env.get(PART, "p") == part_before
     assert len(env.hooks.requests_to("customize")) == 2
 
 

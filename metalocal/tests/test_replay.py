@@ -75,7 +75,8 @@ def call(tmp_path: Path) -> Path:
 
 
 def test_replay_passes_when_response_is_unchanged(hooks: HookServer, call: Path) -> None:
-    assert main(["replay", str(call.parent), "--hook", hooks.url]) == 0
+    code = main(["replay", str(call.parent), "--hook", hooks.url])
+    assert code == 0
     assert hooks.requests_to("sync") == [{"parent": PARENT}]
 
 
@@ -85,7 +86,8 @@ def test_changed_response_is_diffed_reported_and_saved_by_update(
     hooks.handlers["sync"] = lambda _: {"status": {"size": {"size": 2}}}
     report = call.parent / "report.xml"
     command = ["replay", str(call), "--hook", hooks.url]
-    assert main([*command, "--junit", str(report)]) == 1
+    code = main([*command, "--junit", str(report)])
+    assert code == 1
     changed = [line for line in capsys.readouterr().out.splitlines() if line[:1] in "-+"]
     assert [line.replace(" ", "") for line in changed] == [
         "---expected",
@@ -96,9 +98,11 @@ def test_changed_response_is_diffed_reported_and_saved_by_update(
     suite = ET.parse(report).getroot()  # noqa: S314  our own
     assert suite.get("tests") == "1"
     assert suite.get("failures") == "1"
-    assert main([*command, "--update"]) == 0
+    code = main([*command, "--update"])
+    assert code == 0
     assert read(call).answer == {"status": {"size": {"size": 2}}}
-    assert main(command) == 0
+    code = main(command)
+    assert code == 0
 
 
 def test_update_masks_what_an_earlier_release_recorded(hooks, call):
@@ -108,15 +112,19 @@ def test_update_masks_what_an_earlier_release_recorded(hooks, call):
 
     call.write_text(json.dumps(with_url("https://token@example.com")))
     command = ["replay", str(call), "--hook", hooks.url]
-    assert main(command) == 0
-    assert main([*command, "--update"]) == 0
+    code = main(command)
+    assert code == 0
+    code = main([*command, "--update"])
+    assert code == 0
     assert json.loads(call.read_text()) == with_url("https://***@example.com")
-    assert main(command) == 0
+    code = main(command)
+    assert code == 0
 
 
 def test_hook_error_fails_replay(hooks: HookServer, call: Path) -> None:
     hooks.handlers["sync"] = lambda _: (500, {}, "boom")
-    assert main(["replay", str(call), "--hook", hooks.url]) == 1
+    code = main(["replay", str(call), "--hook", hooks.url])
+    assert code == 1
 
 
 def test_api_server_serves_objects_from_recording_and_files(call: Path, tmp_path: Path) -> None:
@@ -131,20 +139,23 @@ def test_api_server_serves_objects_from_recording_and_files(call: Path, tmp_path
     port = free_port()
     start = f"{PYTHON} {program} {port}"
     url = f"http://127.0.0.1:{port}"
-    assert main(["replay", str(tmp_path), "--hook", url, "--start", start]) == 0
+    code = main(["replay", str(tmp_path), "--hook", url, "--start", start])
+    assert code == 0
 
 
 def test_recordings_from_release_0_1_are_replayed(hooks, capsys):
     recorded = Path(__file__).parents[2] / "tests" / "stored" / "3fb8a7e" / "calls"
     response = json.loads((recorded / "tenant-customize.json").read_text())["answer"]
     hooks.handlers["tenant/customize"] = lambda _: response
-    assert main(["replay", str(recorded), "--hook", hooks.url]) == 0
+    code = main(["replay", str(recorded), "--hook", hooks.url])
+    assert code == 0
     assert capsys.readouterr().out.splitlines()[-1].endswith("1 calls, 0 different")
 
 
 def test_invalid_recording_is_reported_and_others_are_replayed(hooks, call, capsys):
     (call.parent / "0.call.json").write_text("{")
-    assert main(["replay", str(call.parent), "--hook", hooks.url]) == 1
+    code = main(["replay", str(call.parent), "--hook", hooks.url])
+    assert code == 1
     lines = [line[10:] for line in capsys.readouterr().out.splitlines()]
     assert lines[0].startswith(f"{call.parent}/0.call.json: cannot be replayed: it is not JSON")
     assert lines[1:] == [
@@ -169,7 +180,9 @@ def test_manifest_files_are_read_once_for_all_recordings(hooks, call, monkeypatc
 def test_unreachable_hook_and_failed_start_are_reported(
     call: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["replay", str(call), "--hook", "http://127.0.0.1:1"]) == 2
+    code = main(["replay", str(call), "--hook", "http://127.0.0.1:1"])
+    assert code == 2
     assert "http://127.0.0.1:1/sync: connection refused" in capsys.readouterr().err
-    assert main(["replay", str(call), "--start", "false"]) == 2
+    code = main(["replay", str(call), "--start", "false"])
+    assert code == 2
     assert "the --start command exited with code 1 before it listened" in capsys.readouterr().err

@@ -11,6 +11,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 import requests
@@ -53,7 +54,12 @@ def command(files: Path, *options: str) -> list[str]:
     return [sys.executable, "-m", "metalocal", "run", str(files), *hook_options(files), *options]
 
 
-def run_once(files: Path, *options: str) -> tuple[int, list[str]]:
+class RunResult(NamedTuple):
+    code: int
+    lines: list[str]
+
+
+def run_once(files: Path, *options: str) -> RunResult:
     """Run with --once; return the exit code and the output lines without timestamps."""
     done = subprocess.run(
         command(files, "--once", *options),
@@ -62,7 +68,7 @@ def run_once(files: Path, *options: str) -> tuple[int, list[str]]:
         text=True,
         check=False,
     )
-    return done.returncode, [line[10:] for line in done.stdout.splitlines()]
+    return RunResult(done.returncode, [line[10:] for line in done.stdout.splitlines()])
 
 
 @pytest.mark.e2e
@@ -159,7 +165,7 @@ def test_unknown_field_is_rejected_by_strict_decoding(files):
 @pytest.mark.exhaustive
 def test_same_error_is_reported_for_each_namespace(files):
     edit(files, *(greeting("same", to="", namespace=namespace) for namespace in ("a", "b")))
-    _, lines = run_once(files)
+    lines = run_once(files).lines
     assert [line.partition(" was rejected")[0] for line in lines[:2]] == [
         "Greeting a/same",
         "Greeting b/same",
@@ -187,7 +193,7 @@ def test_same_error_is_reported_for_each_namespace(files):
 )
 def test_unknown_kind_is_rejected_with_hint(files, wrong, meant):
     edit(files, greeting("second") | wrong)
-    _, lines = run_once(files)
+    lines = run_once(files).lines
     assert lines[0].endswith(f"second was rejected: {meant}")
 
 
@@ -237,7 +243,8 @@ def test_record_proxy_starts_hook_and_records_call(files: Path, tmp_path: Path) 
         response = requests.post(f"http://{address}/sync", json=request, timeout=HANG_SECONDS)
         process.send_signal(signal.SIGINT)
         assert response.json()["status"] == {"phase": "Writing"}
-        assert process.wait(HANG_SECONDS) == 0
+        code = process.wait(HANG_SECONDS)
+        assert code == 0
     assert [path.name for path in calls.iterdir()] == ["greeting-a-first-sync-1.call.json"]
 
 
@@ -249,7 +256,8 @@ def test_file_edits_are_applied_while_running(files: Path, running: Running) -> 
     edit(files, greeting("third"))
     running.until("created ConfigMap third")
     running.process.send_signal(signal.SIGINT)
-    assert running.process.wait(HANG_SECONDS) == 0
+    code = running.process.wait(HANG_SECONDS)
+    assert code == 0
 
 
 @pytest.mark.exhaustive
@@ -293,7 +301,8 @@ def test_wait_for_hook_port_is_reported_and_interruptible(files):
         running = Running(process)
         running.until(f"waiting for the --start command to listen at {elsewhere}: ")
         process.send_signal(signal.SIGINT)
-        assert process.wait(HANG_SECONDS) == 130
+        code = process.wait(HANG_SECONDS)
+        assert code == 130
         running.reader.join()
 
 
@@ -321,14 +330,16 @@ def test_sigint_exits_without_waiting_for_slow_call(files):
         running = Running(process)
         running.until("asked")
         process.send_signal(signal.SIGINT)
-        assert process.wait(HANG_SECONDS) == 0
+        code = process.wait(HANG_SECONDS)
+        assert code == 0
         running.reader.join()
     # The hook never responds, so waiting for the call would have ended in the webhook's timeout.
     assert not any("Client.Timeout" in line for line in running.lines)
 
 
 def test_directory_without_controller_is_reported(tmp_path, capsys):
-    assert main(["run", str(tmp_path), "--once"]) == 1
+    code = main(["run", str(tmp_path), "--once"])
+    assert code == 1
     line = "there is no CompositeController or DecoratorController in these files"
     assert line in capsys.readouterr().out
 

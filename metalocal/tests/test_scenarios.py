@@ -272,11 +272,13 @@ def test_invalid_response_changes_nothing_and_records_event(
     stage.parent()
     stage.composite()
     stage.settle()
-    before = stage.get(THING)["status"], stage.get(PART, "p")
+    status_before = stage.get(THING)["status"]
+    part_before = stage.get(PART, "p")
     stage.set_response("sync", response)
     stage.refresh()
     stage.settle()
-    assert (stage.get(THING)["status"], stage.get(PART, "p")) == before
+    assert stage.get(THING)["status"] == status_before
+    assert stage.get(PART, "p") == part_before
     assert len(stage.errors()) == 1
 
 
@@ -335,7 +337,8 @@ def test_null_child_crashes_metacontroller(stage: ScenarioEnvironment) -> None:
     stage.composite()
     stage.settle()
     stage.set_response("sync", {"children": [part()]})
-    assert stage.has_crashed()
+    had_crashed = stage.restart_after_crash()
+    assert had_crashed
     stage.settle()
     assert stage.names(PART) == ["p"]
 
@@ -508,7 +511,8 @@ def test_decorator_adds_metadata_status_and_attachments(stage: ScenarioEnvironme
     thing = stage.get(THING)
     assert thing["metadata"]["labels"] == {"stage": stage.id, "new": "yes"}
     assert thing["metadata"]["annotations"] == {"note": "hello"}
-    assert (thing["status"], stage.names(PART)) == ({"phase": "Up"}, ["p"])
+    assert thing["status"] == {"phase": "Up"}
+    assert stage.names(PART) == ["p"]
     assert stage.seen() == [("sync",), ("sync", "home/p")]
 
 

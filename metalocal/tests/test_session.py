@@ -52,7 +52,8 @@ def live(session):
 
 def test_removing_rejected_file_keeps_preexisting_object(session):
     before = session.cluster.create(greeting("you"))
-    assert list(write(session, greeting(""))) == ["Greeting default/second"]
+    refused = write(session, greeting(""))
+    assert list(refused) == ["Greeting default/second"]
     write(session)
     assert live(session) == before
     assert session.removed == []
@@ -99,7 +100,8 @@ def test_exported_crd_is_served(tmp_path):
     crd["status"] = {"storedVersions": ["v1"]}
     (tmp_path / "a.yaml").write_text(yaml.safe_dump_all([crd, greeting("you")]))
     session = Session(MemoryCluster([], now), Files((tmp_path,)))
-    assert session.apply() == {}
+    refused = session.apply()
+    assert refused == {}
     assert live(session)["spec"] == {"to": "you"}
 
 
@@ -107,7 +109,8 @@ def test_exported_terminating_object_keeps_deletion_timestamp(session):
     deleted = {"uid": "u-1", "deletionTimestamp": "2026-01-02T03:04:05Z"}
     stuck = greeting("you")
     stuck["metadata"] |= deleted
-    assert write(session, stuck) == {}
+    refused = write(session, stuck)
+    assert refused == {}
     assert live(session)["metadata"].items() >= deleted.items()
 
 
