@@ -20,7 +20,7 @@ from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, ApiKind
 from tests.support.accounts.controller import GROUP, TENANTS
 from tests.support.results import ConditionState
-from tests.support.secret_login import log_in_with_secret
+from tests.support.secret_login import SessionIdentity, log_in_with_secret
 
 TEAM = "team-a"
 
@@ -74,7 +74,7 @@ class DemoEnvironment:
         found = self.get(SECRET, TEAM, status["credential"]["secretRef"]["name"])
         return {key: base64.b64decode(text).decode() for key, text in found["data"].items()}
 
-    def log_in(self, name: str) -> tuple[object, ...]:
+    def log_in(self, name: str) -> SessionIdentity:
         """Connect using only the Secret, as an application would; return the user and database."""
         return log_in_with_secret(self.sandbox.postgres, self.secret(name), self.sandbox.directory)
 

@@ -1,6 +1,14 @@
 """Collect the Events of hooks that a test calls directly."""
 
+from typing import NamedTuple
+
 from hooks.shared import manifests
+
+
+class RecordedEvent(NamedTuple):
+    name: str
+    reason: str
+    message: str
 
 
 class RecordedEvents:
@@ -13,7 +21,7 @@ class RecordedEvents:
     def __call__(self, subject, event):
         key = (manifests.uid(subject), event.reason, event.occurrence)
         if not (event.occurrence and key in self._seen):
-            self.pending.append((manifests.name(subject), event.reason, event.message))
+            self.pending.append(RecordedEvent(manifests.name(subject), event.reason, event.message))
         self._seen.add(key)
 
     def take(self):
@@ -22,4 +30,4 @@ class RecordedEvents:
         return taken
 
     def take_reasons(self):
-        return [reason for _, reason, _ in self.take()]
+        return [event.reason for event in self.take()]

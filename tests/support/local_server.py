@@ -7,11 +7,17 @@ import subprocess
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from hooks_demo.servers.programs import cache_directory
 from tests.support.missing import require
 from tests.support.server.process import ROOT
 from tests.support.variables import wrong_variables
+
+
+class CurlResponse(NamedTuple):
+    status: int
+    body: str
 
 
 @dataclass
@@ -30,7 +36,7 @@ class LocalServer:
         url = f"http://127.0.0.1:{self.port}{path}"
         command = ["curl", "-sS", "-w", "%{http_code}", url, *options]
         output = subprocess.check_output(command, input=stdin, cwd=ROOT, env={}).decode()
-        return int(output[-3:]), output[:-3]
+        return CurlResponse(int(output[-3:]), output[:-3])
 
 
 def shell(command, cwd=ROOT):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 import psycopg
 from psycopg.conninfo import make_conninfo
@@ -11,9 +12,14 @@ from psycopg.conninfo import make_conninfo
 from hooks_demo.servers.postgres import Credentials, PostgresServer
 
 
+class SessionIdentity(NamedTuple):
+    user: str
+    database: str
+
+
 def log_in_with_secret(
     server: PostgresServer, secret: Mapping[str, str], directory: Path
-) -> tuple[object, ...]:
+) -> SessionIdentity:
     """Return the session's user and database. The Secret's CA is written to `directory`."""
     ca = directory / "application-ca.crt"
     ca.write_text(secret["ca.crt"])
@@ -23,4 +29,4 @@ def log_in_with_secret(
     with psycopg.connect(make_conninfo(**parameters)) as connection:
         row = connection.execute("SELECT current_user, current_database()").fetchone()
     assert row is not None
-    return row
+    return SessionIdentity(*row)

@@ -97,8 +97,8 @@ class SimulatedKubectl:
             elif verb == "config":
                 code, printed = 0, self.namespace
             else:
-                code = 0
                 printed = json.dumps(getattr(self, f"_{verb}")(words, options, stdin))
+                code = 0
         except ApiError as error:
             return _completed(args, 1, "", f"error: {error}" if verb == "exec" else error, stderr)
         if stdout is None:
