@@ -65,5 +65,10 @@ def conformed(value: object, shape: Shape) -> Any:  # noqa: ANN401  JSON
         return value if isinstance(value, str) else json.dumps(value)
     if shape is object:
         return value
-    expected = "String" if shape is str else "List" if isinstance(shape, list) else "Map"
+    if shape is str:
+        expected = "String"
+    elif isinstance(shape, list):
+        expected = "List"
+    else:
+        expected = "Map"
     raise ErrorResponse(error(400, f"Cannot deserialize value of type `{expected}`"))

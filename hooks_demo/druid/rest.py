@@ -25,7 +25,7 @@ from hooks_demo.druid.responses import (
     plain,
 )
 from hooks_demo.druid.supervisors import Supervisors, datasource_of, unknown_type
-from hooks_demo.druid.tasks import Tasks, unknown
+from hooks_demo.druid.tasks import SimulatedTask, Tasks, unknown
 from metalocal.http_server import Request, Response
 
 _TASK = "org.apache.druid.indexing.common.task.Task"
@@ -103,15 +103,19 @@ class Api:
         if user and "datasource" in query and not user.may("read", query["datasource"]):
             return _forbidden()
         since = self.behaviour.now() - _max_age(query.get("createdTimeInterval"))
-        tasks = [
-            task
-            for task in reversed(list(self.tasks.values()))
-            if query.get("datasource", task.datasource) == task.datasource
-            and query.get("type", task.type) == task.type
-            and (task.state == "RUNNING" or task.since >= since)
-            and (task.state != "RUNNING" or query.get("state") != "complete")
-            and (user is None or user.may("read", task.datasource))
-        ]
+
+        def is_listed(task: SimulatedTask) -> bool:
+            if query.get("datasource", task.datasource) != task.datasource:
+                return False
+            if query.get("type", task.type) != task.type:
+                return False
+            if task.state != "RUNNING" and task.since < since:
+                return False
+            if task.state == "RUNNING" and query.get("state") == "complete":
+                return False
+            return user is None or user.may("read", task.datasource)
+
+        tasks = [task for task in reversed(list(self.tasks.values())) if is_listed(task)]
         tasks.sort(key=lambda task: task.state == "RUNNING")
         return json_response([task.status for task in tasks])
 

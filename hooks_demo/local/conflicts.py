@@ -31,7 +31,8 @@ def conflicting_accounts(
     has_quota = MAX_LOGINS in manifests.annotations(instance)
     for login in (each for each in provisioned if each["kind"] == LOGIN):
         tenant = tenants.get((manifests.namespace(login), login["spec"]["tenantRef"]))
-        if tenant and (wanted & _claims(login, tenant) or (has_quota and tenant is own)):
+        shares_quota = has_quota and tenant is own
+        if tenant and (wanted & _claims(login, tenant) or shares_quota):
             conflicting += [login] if tenant in conflicting else [tenant, login]
     return conflicting
 

@@ -94,7 +94,8 @@ class Stream:
             readers.append(self._connection)
         if self._connected and self._outgoing:
             writers.append(self._connection)
-        if stdin is not None and not stdin.closed and (self._input or self._input_ended):
+        must_write_or_close = bool(self._input) or self._input_ended
+        if stdin is not None and not stdin.closed and must_write_or_close:
             writers.append(stdin)
         readable, writable, _ = select.select(readers, writers, [])
         return set(readable), set(writable)
