@@ -125,7 +125,9 @@ def compare(
     if broken:
         counts.append(f"{broken} cannot be replayed")
     log(", ".join(counts))
-    return 1 if broken or (differ and not update) else 0
+    if broken:
+        return 1
+    return 1 if differ and not update else 0
 
 
 def _compare_file(

@@ -199,8 +199,10 @@ class Controller(ABC):
 
     def _manages_children(self, parent: Manifest) -> bool:
         """Return whether to reconcile children; for a terminating parent, only while finalizing."""
+        if not manifests.deleting(parent):
+            return True
         finalizers = manifests.metadata(parent).get("finalizers") or ()
-        return not manifests.deleting(parent) or (
+        return (
             "finalize" in self.spec.hooks
             and self.spec.finalizer in finalizers
             and not _GARBAGE_COLLECTOR.intersection(finalizers)
