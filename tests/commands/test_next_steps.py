@@ -189,5 +189,5 @@ def test_every_reason_has_a_next_step(
 
 @pytest.mark.parametrize(("kind", "found"), [(why.TENANT, tenant()), (why.LOGIN, login())])
 def test_failed_projection_suggests_onboarding_the_namespace(kind, found):
-    _, command, _ = steps(kind, found, "CredentialProjectionFailed", "")
+    _, command, _, _ = steps(kind, found, "CredentialProjectionFailed", "")
     assert command.startswith("kubectl hooks onboard team-a ")
