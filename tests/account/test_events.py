@@ -29,7 +29,8 @@ def test_tenant_and_login_have_one_event_when_created_and_none_when_idle(env):
     env.sync()
     env.sync_login()
     env.sync_instance()
-    assert env.events.take() == [
+    recorded_events = env.events.take()
+    assert recorded_events == [
         (name, "DatabaseCreated", f"Created database '{name}', owned by role '{name}'"),
         (
             "reader",
@@ -40,7 +41,8 @@ def test_tenant_and_login_have_one_event_when_created_and_none_when_idle(env):
     env.delete_login()
     env.delete()
     env.settle()
-    assert env.events.take() == [
+    recorded_events = env.events.take()
+    assert recorded_events == [
         ("reader", "RoleDropped", f"Dropped role '{role}'"),
         (name, "DatabaseDropped", f"Dropped database '{name}'"),
         (name, "RoleDropped", f"Dropped role '{name}'"),
@@ -55,9 +57,11 @@ def test_creation_is_recorded_although_its_response_was_lost(env):
     )
     env.sync(wrap=injector.services)
     assert injector.writes[-1] == "create_database"
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
     env.settle()
-    assert env.events.take_reasons() == ["DatabaseCreated"]
+    recorded_events = env.events.take_reasons()
+    assert recorded_events == ["DatabaseCreated"]
 
 
 @pytest.mark.exhaustive
@@ -79,7 +83,8 @@ def test_drop_that_outlasts_its_sync_is_recorded(ready):
                 break
         blocker.execute("ROLLBACK")
     env.settle(calls=100)
-    assert env.events.take_reasons() == ["DatabaseDropping", "RoleDropped"]
+    recorded_events = env.events.take_reasons()
+    assert recorded_events == ["DatabaseDropping", "RoleDropped"]
 
 
 @pytest.mark.exhaustive
@@ -89,11 +94,13 @@ def test_each_password_change_is_recorded(ready):
     changed = [(env.name, "PasswordChanged", f"Set the stored password on role '{env.name}'")]
     env.put(username=env.name, password="written-with-kv-put")
     account.reconcile()
-    assert env.events.take() == changed
+    recorded_events = env.events.take()
+    assert recorded_events == changed
     for _ in range(2):
         env.as_superuser("ALTER ROLE {me} PASSWORD 'set-by-hand'")
         account.reconcile()
-        assert env.events.take() == changed
+        recorded_events = env.events.take()
+        assert recorded_events == changed
 
 
 def test_password_change_without_effect_is_only_a_failure(ready):
@@ -112,7 +119,8 @@ def test_password_change_without_effect_is_only_a_failure(ready):
 
     env.sync(wrap=undone)
     env.sync(wrap=undone)
-    assert env.events.take() == [not_ready(env.name, "ProvisioningFailed")]
+    recorded_events = env.events.take()
+    assert recorded_events == [not_ready(env.name, "ProvisioningFailed")]
 
 
 @pytest.mark.exhaustive
@@ -145,7 +153,8 @@ def test_each_loss_of_ready_is_one_warning_without_the_advised_sql(ready):
         env.sync()
         env.as_superuser("ALTER ROLE {me} LOGIN")
         env.settle()
-        assert env.events.take() == [not_ready(env.name, "ProvisioningFailed")]
+        recorded_events = env.events.take()
+        assert recorded_events == [not_ready(env.name, "ProvisioningFailed")]
 
 
 def test_work_in_progress_is_a_warning_only_once_it_fails(ready):
@@ -155,11 +164,13 @@ def test_work_in_progress_is_a_warning_only_once_it_fails(ready):
         env.cluster.delete(SECRET, NAMESPACE, env.target)
     env.sync()
     assert env.ready()["status"] == "Unknown"
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
     env.wait(61)
     env.sync()
     env.sync()
-    assert env.events.take() == [not_ready(env.name, "CredentialProjectionFailed")]
+    recorded_events = env.events.take()
+    assert recorded_events == [not_ready(env.name, "CredentialProjectionFailed")]
 
 
 def test_object_that_was_never_ready_has_no_warning(env):
@@ -168,7 +179,8 @@ def test_object_that_was_never_ready_has_no_warning(env):
     env.wait(60)
     env.sync()
     assert env.ready()["status"] == "False"
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
 
 
 def test_warning_comes_from_the_live_object_and_is_not_repeated_for_a_lost_status(ready):
@@ -176,10 +188,12 @@ def test_warning_comes_from_the_live_object_and_is_not_repeated_for_a_lost_statu
     found = ready.tenant()
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.call({**found, "metadata": {**found["metadata"], "uid": "forged"}})
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
     env.call({**found, "status": {}})
     env.call(found)
-    assert env.events.take() == [not_ready(env.name, "ProvisioningFailed")]
+    recorded_events = env.events.take()
+    assert recorded_events == [not_ready(env.name, "ProvisioningFailed")]
 
 
 def test_warning_of_an_instance_has_only_the_reason(env):
@@ -190,7 +204,8 @@ def test_warning_of_an_instance_has_only_the_reason(env):
     env.sync_instance("other")
     reason = manifests.condition(env.get(INSTANCES, "other"), "Ready")["reason"]
     env.remove(INSTANCES, env.get(INSTANCES, "other"))
-    assert env.events.take() == [not_ready("other", reason)]
+    recorded_events = env.events.take()
+    assert recorded_events == [not_ready("other", reason)]
 
 
 @pytest.mark.exhaustive
@@ -202,12 +217,15 @@ def test_adoption_is_recorded_for_each_object_unless_it_is_a_dry_run(ready):
     env.events.take()
     dry_run = adopt(env)
     assert dry_run.code == 0
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
     adoption = adopt(env, "--apply", "moved")
     assert adoption.code == 1
-    assert env.events.take() == []
+    recorded_events = env.events.take()
+    assert recorded_events == []
     adoption = adopt(env, "--apply", "refill")
     assert adoption.code == 0
-    assert env.events.take() == [
+    recorded_events = env.events.take()
+    assert recorded_events == [
         (name, "Adopted", "Adopted with --apply refill") for name in (env.name, "reader")
     ]

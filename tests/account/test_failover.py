@@ -161,12 +161,14 @@ def test_revoked_password_is_refused_one_sync_after_a_switchover(
             assert try_sql(session, "SELECT 1") != SUCCEEDED
         assert [account.works(each) for each in (*leaked, current)] == [False, False, True]
         assert account.condition("Ready").reason == "Ready"
-        assert env.events.take_reasons() == ["RoleRetiredAgain", "PasswordChanged"]
+        recorded_events = env.events.take_reasons()
+        assert recorded_events == ["RoleRetiredAgain", "PasswordChanged"]
 
         env.effects.clear()
         env.sync(account.name, kind=account.kind)
         assert env.effects == []
-        assert env.events.take() == []
+        recorded_events = env.events.take()
+        assert recorded_events == []
 
 
 @pytest.mark.exhaustive

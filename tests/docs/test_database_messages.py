@@ -7,6 +7,8 @@ from hooks.shared import manifests
 from tests.support.builders import merged
 from tests.support.docs.database_messages import assert_documented
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.mark.parametrize(
     ("title", "extension"),

@@ -57,6 +57,7 @@ def test_rebuilt_cluster_keeps_roles_passwords_and_policies(env, manual):
         rebuild(env)
         settle_all(env)
         assert advised_steps(env)[:2] == [("Conflict", "retained,instance")] * 2
+        env.sync_instance()
         message = instance_message(env)
         assert "adopt pginstance/shared" in message
         table = adopt_all(manual.follow)
@@ -137,6 +138,7 @@ def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
     drill = Drill(env)
     login, _ = drill.logins
     _, leftover, *others = drill.clients
+    env.sync_instance()
     message = instance_message(env)
     assert login not in message
     # Simulate point-in-time recovery: the row and roles exist, the object and credential do not.
@@ -145,11 +147,13 @@ def test_login_that_a_restore_brought_back_is_reported_and_removed(env, manual):
 
     listed = manual.follow(*commands("Logins that were deleted since the backup"))
     (fix,) = re.findall(rf"team-a/{login} +{env.name} +(ALTER .*)", listed)
+    env.sync_instance()
     message = instance_message(env)
     assert fix in message
     manual.run_sql(fix)
     assert len(drill.failures([leftover])) == 1
     assert drill.failures(others) == []
+    env.sync_instance()
     message = instance_message(env)
     assert login not in message
     databases = json.loads(run_cli(env, "list", "-o", "json").output)["databases"]

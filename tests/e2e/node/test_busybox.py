@@ -26,8 +26,10 @@ def run(tmp_path):
 
 
 def test_receipt_has_the_exit_code_and_the_size_of_the_output(run):
-    assert run(jobs.detached("echo rows; exit 3"), "job").stdout.split()[:2] == ["3", "5"]
+    result = run(jobs.detached("echo rows; exit 3"), "job")
+    assert result.stdout.split()[:2] == ["3", "5"]
 
 
 def test_wait_ends_if_the_job_cannot_record_its_process_id(run):
-    assert run(jobs.detached("true"), "missing/job").returncode == 1
+    result = run(jobs.detached("true"), "missing/job")
+    assert result.returncode == 1

@@ -341,9 +341,11 @@ def test_new_admin_role_gets_the_registry_its_migration_and_the_roles(env, db):
     try:
         env.make_instance(login=successor)
         for _ in range(2):
+            env.sync_instance()
             message = instance_message(env).replace("<admin role>", successor.name)
             follow(db.server, message.replace("; the admin role may", "\n"))
 
+        env.sync_instance()
         message = instance_message(env)
         assert advised(message) == []
         env.settle()

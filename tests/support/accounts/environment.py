@@ -387,7 +387,7 @@ def set_policy(env, **options):
 
 
 def instance_message(env):
-    return env.sync_instance().status["conditions"][0]["message"]
+    return manifests.condition(env.get(INSTANCES, "shared"), "Ready")["message"]
 
 
 def major_version(env):

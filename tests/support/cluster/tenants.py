@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 from secrets import token_hex
-from typing import Any, NamedTuple
+from typing import Any
 
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -13,16 +13,9 @@ from tests.support.cluster.operation import Operation
 from tests.support.cluster.third_party import BASE_PATH
 from tests.support.docs.pages import ROOT
 from tests.support.results import CommandResult
-from tests.support.secret_login import log_in_with_secret
+from tests.support.secret_login import SessionIdentity, log_in_with_secret
 
 API = "database.ddupan.top/v1alpha1"
-
-
-class Session(NamedTuple):
-    """Who is connected, and to which database."""
-
-    user: object
-    database: object
 
 
 def tenant(**spec: Any) -> Manifest:
@@ -42,12 +35,12 @@ def create_ready_tenant(operation: Operation, **spec: Any) -> Manifest:
     return operation.await_ready("pgtenant", manifests.name(wanted), "team-a")
 
 
-def log_in(operation: Operation, found: Manifest) -> Session:
+def log_in(operation: Operation, found: Manifest) -> SessionIdentity:
     """Connect with the Secret's values, as an application does; return the user and database."""
     name = found["status"]["credential"]["secretRef"]["name"]
     secret = operation.secret(manifests.namespace(found), name)
     installation = operation.installation
-    return Session(*log_in_with_secret(installation.postgres, secret, installation.directory))
+    return log_in_with_secret(installation.postgres, secret, installation.directory)
 
 
 def external_resources(operation: Operation, found: Manifest) -> set[object]:
