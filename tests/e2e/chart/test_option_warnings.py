@@ -10,7 +10,7 @@ from hooks.core.options import PREFIX
 from hooks.core.report import SYNC_REQUEST
 from hooks.initsql.spec import RECORD
 from hooks.initsql.status import STATE
-from tests.e2e.chart.released import COMMITS
+from tests.e2e.chart.released import INSTALLED
 from tests.e2e.chart.rendering import CRD_CHART
 from tests.support.deployment_tools import HARMLESS, LABELS, RECREATING
 from tests.support.docs.pages import DOCS, spans
@@ -157,7 +157,7 @@ def test_narrow_installer_applies_the_crds_with_the_documented_selector(admin, n
 
 
 def test_chart_upgrade_turns_the_policy_on_and_off_and_uninstall_removes_it(admin, narrow):
-    (released,) = COMMITS[0].glob("database-hooks-crds-*.tgz")
+    (released,) = INSTALLED.glob("3fb8a7e/database-hooks-crds-*.tgz")  # it has no policy
     as_narrow = f"--kube-as-user={narrow}"
     upgrade = ("helm", "upgrade", "crds", CRD_CHART)
     admin.run("helm", "install", "crds", released, as_narrow)
