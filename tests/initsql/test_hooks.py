@@ -147,7 +147,8 @@ def test_spec_field_is_deferred_to_pgo() -> None:
     assert text.startswith(
         "DeferredToOperator: Crunchy's operator runs spec.databaseInitSQL itself"
     )
-    assert sync(annotated(parent, state=text), pod(), config_map()) == Decoration()
+    repeated = sync(annotated(parent, state=text), pod(), config_map())
+    assert repeated == Decoration()
 
 
 def test_sql_changed_after_success_is_reported_and_not_run() -> None:
@@ -229,18 +230,23 @@ def test_last_attempt_keeps_error_after_pod_deletion() -> None:
     state = sync(parent, pod(), config_map(), JOB, exited).annotations[STATE]
     assert state.startswith("AttemptsExhausted: <error>")
     expired = ended(JOB, "Failed", reason="DeadlineExceeded")
-    assert sync(annotated(parent, state=state), pod(), config_map(), expired).annotations == {}
+    without_pod = sync(annotated(parent, state=state), pod(), config_map(), expired)
+    assert without_pod.annotations == {}
 
 
 def test_removing_request_deletes_job_then_record() -> None:
     status = OTHER_STATUS | {"databaseInitSQL": "seed"}
     parent = annotated(cluster(spec={"databaseInitSQL": None}, status=status), state="Applied: x")
-    assert sync(parent, pod(), DONE) == Decoration()
-    assert sync(parent, pod()) == Decoration((), {STATE: None}, OTHER_STATUS)
+    with_job = sync(parent, pod(), DONE)
+    assert with_job == Decoration()
+    without_job = sync(parent, pod())
+    assert without_job == Decoration((), {STATE: None}, OTHER_STATUS)
     parent = annotated(managed(status=status), record="seed", state="Applied: x")
     del parent["metadata"]["annotations"][FROM]
-    assert sync(parent, pod(), DONE) == Decoration()
-    assert sync(parent, pod()) == Decoration((), {STATE: None, RECORD: None})
+    with_job = sync(parent, pod(), DONE)
+    assert with_job == Decoration()
+    without_job = sync(parent, pod())
+    assert without_job == Decoration((), {STATE: None, RECORD: None})
 
 
 @pytest.mark.parametrize(
@@ -262,14 +268,18 @@ def test_removing_request_deletes_job_then_record() -> None:
     ids=["no-key", "no-name", "annotation"],
 )
 def test_invalid_spec_is_reported_and_running_job_is_kept(parent: Manifest, problem: str) -> None:
-    assert sync(parent, pod()).annotations == {STATE: f"InvalidSpec: {problem}"}
-    assert sync(parent, pod(), JOB).children[0] == FIRST.children[0]
-    assert listed(sync(parent, pod(), ended(JOB, "Failed"), *RBAC)) == [("Job", ATTEMPT)]
+    without_job = sync(parent, pod())
+    assert without_job.annotations == {STATE: f"InvalidSpec: {problem}"}
+    while_running = sync(parent, pod(), JOB)
+    assert while_running.children[0] == FIRST.children[0]
+    after_failure = sync(parent, pod(), ended(JOB, "Failed"), *RBAC)
+    assert listed(after_failure) == [("Job", ATTEMPT)]
 
 
 def test_terminating_job_does_not_count_as_success() -> None:
     going = merged(DONE, {"metadata": {"deletionTimestamp": EARLIER}})
-    assert sync(cluster(), pod(), config_map(), going).status is None
+    response = sync(cluster(), pod(), config_map(), going)
+    assert response.status is None
 
 
 @pytest.mark.parametrize(
@@ -291,7 +301,8 @@ def test_inactive_cluster_gets_no_job(changes: dict[str, object], why: str) -> N
 
 def test_configmap_is_read_live_only_if_cluster_references_it() -> None:
     api = SimulatedApi(config_map(), managed())
-    assert sync(managed(), pod(), api=api).children == FIRST.children
+    response = sync(managed(), pod(), api=api)
+    assert response.children == FIRST.children
     for other in (managed(metadata={"uid": "x"}), managed(metadata={"annotations": {FROM: "a/b"}})):
         api.cluster.load(other)
         text = "Kubernetes: the cluster no longer references this ConfigMap"

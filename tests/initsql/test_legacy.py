@@ -94,9 +94,8 @@ def test_job_not_owned_by_cluster_is_ignored(label: str) -> None:
     owners = LEFT[label]["job"]["metadata"]["ownerReferences"]
     for others in ([], [owners[0] | {"uid": "another"}]):
         forged = merged(LEFT[label]["job"], {"metadata": {"ownerReferences": others}})
-        assert (
-            record(sync_with_related_job(without_record(label), ended(forged, "Complete"))) is None
-        )
+        response = sync_with_related_job(without_record(label), ended(forged, "Complete"))
+        assert record(response) is None
 
 
 @BOTH
@@ -115,8 +114,10 @@ def test_legacy_job_blocks_record_removal_and_reports_remediation(
     command = f"kubectl -n team-a delete job {done['metadata']['name']}"
     assert str(response.annotations[STATE]).endswith(command)
     notes |= response.annotations
-    assert sync_with_related_job(parent, done) == Decoration()
-    assert record(sync(parent, pod())) is None
+    repeated = sync_with_related_job(parent, done)
+    assert repeated == Decoration()
+    without_job = sync(parent, pod())
+    assert record(without_job) is None
 
 
 @BOTH
@@ -153,7 +154,8 @@ def test_composite_label_also_sets_condition() -> None:
     settled = merged(
         started, {"status": applied.status, "metadata": {"annotations": applied.annotations}}
     )
-    assert sync(settled, pod(), config_map(), done).status is None
+    idle = sync(settled, pod(), config_map(), done)
+    assert idle.status is None
 
     removed = sync(merged(settled, {"spec": {"databaseInitSQL": None}}), pod())
     assert removed.status == {"conditions": [{"type": "Other"}], "observedGeneration": 3}
@@ -173,7 +175,8 @@ def test_record_annotation_is_kept_before_pgo_reconciles() -> None:
         "managedFields": None,
         "annotations": {RECORD: "seed", STATE: "Applied: the SQL was applied"},
     }
-    assert sync(managed(metadata=noted), pod(), config_map()) == Decoration()
+    response = sync(managed(metadata=noted), pod(), config_map())
+    assert response == Decoration()
 
 
 def test_max_attempts_annotation_limits_retries() -> None:
@@ -188,9 +191,11 @@ def test_max_attempts_annotation_limits_retries() -> None:
     assert response.annotations[STATE] == f"AttemptsExhausted: x; {allowed}"
     assert [child["kind"] for child in response.children] == ["Job"]
     again = merged(parent, {"metadata": {"annotations": {MAX_ATTEMPTS: "2"}}})
-    assert len(sync(again, pod(), config_map(), failed, failed_pod).children) == 5
+    retried = sync(again, pod(), config_map(), failed, failed_pod)
+    assert len(retried.children) == 5
     wrong = merged(parent, {"metadata": {"annotations": {MAX_ATTEMPTS: "no"}}})
-    assert sync(wrong, pod(), config_map()).annotations == {
+    rejected = sync(wrong, pod(), config_map())
+    assert rejected.annotations == {
         STATE: f"InvalidSpec: metadata.annotations[{MAX_ATTEMPTS}]: must be a positive integer"
     }
 
