@@ -414,10 +414,12 @@ def test_each_deleted_object_is_noticed(admin, prepared):
         saved = admin.get(kind, name, "-n", NAMESPACE)
         where = ("-n", NAMESPACE) if "namespace" in saved["metadata"] else ()
         admin.kubectl("delete", kind, name, *where)
-        if not any(name in str(each) for each in findings(check(admin).checks)):
-            unnoticed.append((kind, name))
+        checks = check(admin).checks
+        if not any(name in str(each) for each in findings(checks)):
+            unchecked = {title: checks[title]["message"] for title in named(checks, "not checked")}
+            unnoticed.append(f"{kind} {name}; not checked: {unchecked}")
         recreate(prepared.installation, saved)
-    assert unnoticed == []
+    assert not unnoticed, "\n".join(unnoticed)
     assert findings(check(admin).checks) == []
     off = "druid.enabled=false,initSql.enabled=false"
     admin.run_shell(f"{RELEASE} --reset-then-reuse-values --set {off}")
