@@ -289,6 +289,12 @@ def test_cluster_store_must_exist_name_the_mount_and_be_ready(controller):
         assert states(controller.check_store(*objects)) == ["failed", *["not checked"] * 2]
 
 
+def test_store_that_is_not_ready_points_to_the_log_of_external_secrets(controller):
+    failure, *_ = controller.check_store(controller.store() | ready("False"))
+    command = "kubectl -n external-secrets logs deployment/external-secrets"
+    assert f"if its Events have no details, run {command}" in failure.fix
+
+
 def test_cluster_store_that_cannot_be_examined_does_not_pass(controller):
     found = controller.store()
     forbidden = {"get": Denied("Kubernetes", "forbidden")}
