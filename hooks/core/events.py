@@ -39,6 +39,8 @@ TASK_SUBMITTED = "TaskSubmitted"
 """Druid accepted a task."""
 TASK_STOPPED = "TaskStopped"
 """Druid was asked to stop a task."""
+NO_ROWS_WRITTEN = "NoRowsWritten"
+"""A batch succeeded, but rejected all of its rows, and has got the condition `Warning`."""
 SUPERVISOR_SUBMITTED = "SupervisorSubmitted"
 """Druid accepted a new or updated supervisor."""
 SUPERVISOR_STOPPED = "SupervisorStopped"
@@ -49,6 +51,8 @@ INIT_SQL_APPLIED = "InitSQLApplied"
 """The init SQL Job of a PostgresCluster succeeded."""
 NOT_READY = "NotReady"
 """`Ready` became `False`, with the reason in the message."""
+
+_WARNINGS = frozenset({NOT_READY, NO_ROWS_WRITTEN, SUPERVISOR_STALLED})
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +71,7 @@ class Event:
     @property
     def type(self) -> str:
         """The type of the Kubernetes Event."""
-        return "Warning" if self.reason in (NOT_READY, SUPERVISOR_STALLED) else "Normal"
+        return "Warning" if self.reason in _WARNINGS else "Normal"
 
 
 class Events:

@@ -70,8 +70,9 @@ class Facts:
         conflict: why the task or supervisor ID cannot be used.
         just_recorded: this request added the current run, so only a later one may submit it.
         task, supervisor: the state of the current run in Druid, if it was read.
+        subtasks: that task's unfinished subtasks or SQL workers, if they could be listed.
         supervisor_tasks: the running and the recent tasks of that supervisor.
-        stall: why the supervisor ingests nothing; from the status, until `Reader.with_stall`.
+        warning: why nothing is ingested; from the status, until `Reader.with_warning`.
         drift: the possible causes, if the current supervisor has changed in Druid.
         stored_offsets: what is known about the offsets that Druid stores for the supervisor.
         offsets: the problem that they cause, or why they could not be checked.
@@ -97,9 +98,10 @@ class Facts:
     conflict: Fault | None = None
     just_recorded: bool = False
     task: Task | None = None
+    subtasks: tuple[Task, ...] = ()
     supervisor: Supervisor | None = None
     supervisor_tasks: tuple[Task, ...] = ()
-    stall: str = ""
+    warning: str = ""
     drift: str = ""
     stored_offsets: StoredOffsets = field(default_factory=StoredOffsets)
     offsets: ForeignOffsets | EffectError | None = None

@@ -16,7 +16,7 @@ from hooks.core.conditions import MAX_BACKOFF_MANUAL, READY
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Met
 from hooks.core.errors import EffectError, read_or_error
-from hooks.core.events import SUPERVISOR_STALLED, Event, Events
+from hooks.core.events import NO_ROWS_WRITTEN, SUPERVISOR_STALLED, Event, Events
 from hooks.core.reconcile import ReconcileResult, Reconciliation, reconcile
 from hooks.core.report import seconds_until_recheck
 from hooks.diagnosis import Diagnosis
@@ -96,9 +96,9 @@ class IngestionHooks:
             invalid = status.invalid(recorded, request.parent, services.now)
             return Response(invalid, recheck=MAX_BACKOFF_MANUAL)
         result = self._reconcile(recorded, reader, services.events)
-        facts = reader.with_stall(result.facts)
-        if facts.stall and not recorded.stall:
-            services.events.add(_stalled(request.parent))
+        facts = reader.with_warning(result.facts)
+        if facts.warning and not recorded.warning:
+            services.events.add(_warning_event(facts, request.parent))
         return _report(replace(result, facts=facts), request.parent)
 
     def finalize(self, request: Request, services: Services) -> Response:
@@ -167,7 +167,10 @@ def _report(result: ReconcileResult[Facts, Action], parent: Manifest) -> Respons
     return Response(updated, recheck=seconds_until_recheck(decision, updated, facts.now))
 
 
-def _stalled(parent: Manifest) -> Event:
+def _warning_event(facts: Facts, parent: Manifest) -> Event:
+    if not facts.desired.streaming:
+        message = f"Task {facts.run.id} wrote no rows: see the Warning condition"
+        return Event(NO_ROWS_WRITTEN, message, facts.run.id)
     message = "The supervisor ingests no rows: see the Warning condition"
     # Syncs that start from the same status report the same beginning.
     return Event(SUPERVISOR_STALLED, message, manifests.status(parent).get("lastUpdateTime", ""))

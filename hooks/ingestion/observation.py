@@ -12,7 +12,7 @@ from hooks.core.conditions import READY
 from hooks.core.contract import Request
 from hooks.core.errors import Denied, EffectError, read_or_error
 from hooks.core.report import WARNING
-from hooks.ingestion.batch import tasks
+from hooks.ingestion.batch import rows, tasks
 from hooks.ingestion.connection import secrets
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
@@ -51,7 +51,9 @@ class Reader:
     def observe(self) -> Facts | Invalid:
         """Return the recorded facts with the live state, or why the spec is invalid."""
         facts = self.recorded()
-        return facts if isinstance(facts, Invalid) else self.with_stall(self.with_live_state(facts))
+        if isinstance(facts, Invalid):
+            return facts
+        return self.with_warning(self.with_live_state(facts))
 
     def recorded(self) -> Facts | Invalid:
         """Return what an object records, or why its spec is invalid.
@@ -109,14 +111,16 @@ class Reader:
         applied, findings = comparison.compare(facts.applied, readings)
         return replace(facts, applied=applied, findings=findings)
 
-    def with_stall(self, facts: Facts) -> Facts:
-        """Find out whether a supervisor ingests rows. This can be slow, so it is read last."""
+    def with_warning(self, facts: Facts) -> Facts:
+        """Find out whether rows are ingested. For a supervisor this is slow, so it is read last."""
+        if not any(run.type in STREAMING for run in facts.runs):
+            return replace(facts, warning=rows.warning(facts.current, facts.desired.document))
         supervisor = facts.supervisor
         counts = None
         if supervisor and supervisor.active_tasks and not supervisor.suspended:
             with suppress(EffectError):
                 counts = self.druid(facts).supervisor_rows(supervisor.id)
-        return replace(facts, stall=stall.warning(facts, counts))
+        return replace(facts, warning=stall.warning(facts, counts))
 
     def druid(self, facts: Facts) -> Cluster:
         """Return a client for the connection that the facts have resolved."""
@@ -146,7 +150,7 @@ class Reader:
             applied=applied,
             has_history=has_history,
             generation_submitted=is_generation_submitted(parent),
-            stall=manifests.condition(parent, WARNING).get("message", ""),
+            warning=manifests.condition(parent, WARNING).get("message", ""),
             stored_offsets=StoredOffsets.of(status),
             had_offsets_conflict=ready_reason == OFFSETS_CONFLICT,
         )
@@ -190,6 +194,7 @@ def read_druid(facts: Facts, druid: Cluster) -> Facts:
         druid_error=None,
         conflict=None,
         just_recorded=False,
+        subtasks=(),
         supervisor=None,
         supervisor_tasks=(),
         drift="",

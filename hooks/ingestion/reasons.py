@@ -82,9 +82,13 @@ STOPPING = "Stopping"
 """
 
 TASK_RUNNING = "TaskRunning"
-"""The task is running. To stop it, delete the object."""
+"""The task is running, or is waiting for the task slot or lock that the message names. To stop it,
+delete the object.
+"""
 TASK_SUCCEEDED = "TaskSucceeded"
-"""The batch has succeeded. `status.task.rows` has the row counts, if Druid reports them."""
+"""The batch has succeeded. The message and `status.task.rows` have the row counts, if Druid reports
+them. See docs/reference/druid.md#row-counts-of-a-batch.
+"""
 TASK_FAILED = "TaskFailed"
 """The task failed with the error in the message. Correct the ingestion spec, which reruns it, or
 set `retryPolicy`. A plain `SELECT` counts as failed, because it ingests nothing.
@@ -108,6 +112,7 @@ SUPERVISOR_UNHEALTHY = "SupervisorUnhealthy"
 and `detailedState` in `status.supervisor`. The usual causes are an unreachable stream, missing
 credentials and failing tasks.
 
+- For `UNHEALTHY_TASKS`, the message has the newest failed task and the first line of its error.
 - For `Failed to construct kafka consumer`, check `consumerProperties` and the Overlord's log.
 - `unable to fetch sequence number` means that a Kinesis shard is quiet. Send it a record, or set
   `useEarliestSequenceNumber`.

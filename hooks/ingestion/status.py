@@ -11,6 +11,7 @@ from hooks.core.conditions import READY, Condition, format_time, set_conditions
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
 from hooks.core.report import WARNING, warning_condition
 from hooks.ingestion import reasons
+from hooks.ingestion.batch.rows import success_message
 from hooks.ingestion.connection.secrets import ResolvedConnection
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy.druid_operator import previous_fields, status_fields
@@ -150,7 +151,7 @@ def _conditions(facts: Facts, decision: Decision[Action], parent: Manifest) -> l
         conditions.append(
             _unmet(type_, decision, parent) if is_evaluated else _unchanged(type_, parent)
         )
-    warnings = [warning_condition(facts.stall)] if facts.stall else []
+    warnings = [warning_condition(facts.warning)] if facts.warning else []
     return [*conditions, _suspended_condition(facts, parent), *warnings]
 
 
@@ -164,7 +165,7 @@ def _met(facts: Facts, type_: str) -> Condition:
     if type_ == "Submitted":
         return Condition(type_, "True", reasons.SUBMITTED, f"submitted to Druid as {id_}")
     if not spec.streaming:
-        return Condition(type_, "True", reasons.TASK_SUCCEEDED, f"task {id_} succeeded")
+        return Condition(type_, "True", reasons.TASK_SUCCEEDED, success_message(facts.run))
     if spec.suspend:
         message = f"supervisor {id_} is suspended as specified"
         return Condition(type_, "True", reasons.SUSPENDED, message)

@@ -147,6 +147,32 @@ def rows(document: Document) -> int:
     return _lines(source.get("data"), has_header=io.get("inputFormat", {}).get("type") == "csv")
 
 
+def rows_without_timestamp(document: Document) -> int:
+    """Count the lines of plain inline JSON that lack the timestamp column."""
+    timestamp = _section(document, "spec", "dataSchema", "timestampSpec")
+    input_format = _section(document, "spec", "ioConfig", "inputFormat")
+    data = _section(document, "spec", "ioConfig", "inputSource").get("data")
+    if input_format != {"type": "json"} or timestamp.get("missingValue"):
+        return 0
+    key = json.dumps(timestamp.get("column", "timestamp"), ensure_ascii=False)
+    lines = data.splitlines() if isinstance(data, str) else []
+    records = [line for line in lines if line.startswith("{") and line.endswith("}")]
+    return sum(key not in record for record in records)
+
+
+def exceeds_parse_limit(document: Document) -> bool:
+    """Return whether more rows are unparseable than maxParseExceptions allows."""
+    limit = _section(document, "spec", "tuningConfig").get("maxParseExceptions")
+    return isinstance(limit, int) and 0 <= limit < rows_without_timestamp(document)
+
+
+def _section(document: Document, *path: str) -> Document:
+    for key in path:
+        inner = document.get(key)
+        document = inner if isinstance(inner, dict) else {}
+    return document
+
+
 def _inline(argument: str) -> int:
     try:
         source = json.loads(argument.replace("''", "'"))

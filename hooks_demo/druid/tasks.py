@@ -1,6 +1,6 @@
 """The simulator's tasks. Each ID is accepted once, unless its task was purged.
 
-Nothing is ingested. A test decides how a task ends; in the demo, tasks succeed after a delay and
+Nothing is ingested. A test decides how a task ends; in the demo, tasks end after a delay and
 report the rows of their inline data.
 """
 
@@ -49,6 +49,7 @@ class SimulatedTask:
     error: str = ""
     duration: int = -1
     report: Document | None = field(default=None, repr=False)
+    runner_state: Literal["RUNNING", "PENDING", "WAITING"] = "RUNNING"
 
     @property
     def status(self) -> Document:
@@ -61,7 +62,7 @@ class SimulatedTask:
             "queueInsertionTime": "1970-01-01T00:00:00.000Z",
             "statusCode": self.state,
             "status": self.state,
-            "runnerStatusCode": "RUNNING" if self.state == "RUNNING" else "WAITING",
+            "runnerStatusCode": self.runner_state if self.state == "RUNNING" else "WAITING",
             "duration": self.duration,
             "location": {"host": None, "port": -1, "tlsPort": -1},
             "dataSource": self.datasource,
@@ -114,11 +115,14 @@ class Tasks(Mapping[str, SimulatedTask]):
         return task
 
     def succeed(self, task_id: str, *, processed: int | None = None, unparseable: int = 0) -> None:
-        """Complete a task; by default it has processed the rows of its inline data."""
+        """Complete a task; by default it has read the rows of its inline data."""
         task = self._ended(task_id)
         task.state = "SUCCESS"
-        count = specs.rows(task.payload) if processed is None else processed
-        task.report = _report(task, count, unparseable, (), failed=False)
+        if processed is None:
+            without_timestamp = specs.rows_without_timestamp(task.payload)
+            processed = specs.rows(task.payload) - without_timestamp
+            unparseable += without_timestamp
+        task.report = _report(task, processed, unparseable, (), failed=False)
 
     def fail(
         self,
@@ -158,7 +162,11 @@ class Tasks(Mapping[str, SimulatedTask]):
     def advance(self) -> None:
         """Complete the tasks for which the demo's timer has expired."""
         for task in self.values():
-            if task.state == "RUNNING" and self._behaviour.is_due(task.since):
+            if task.state != "RUNNING" or not self._behaviour.is_due(task.since):
+                continue
+            if specs.exceeds_parse_limit(task.payload):
+                self.fail(task.id, "java.lang.RuntimeException: Max parse exceptions exceeded")
+            else:
                 self.succeed(task.id)
 
     def handle(self, method: str, task_id: str, operation: str) -> Response:

@@ -43,6 +43,7 @@ from hooks.clients.druid.values import (
     Rows,
     Supervisor,
     Task,
+    TaskState,
     WriteResult,
 )
 from hooks.clients.http import HttpResponse
@@ -170,9 +171,17 @@ class Cluster:
             f"&type={path_segment(task_type)}&datasource={path_segment(supervisor.datasource)}"
         )
         group = f"{task_type}_{supervisor.id}"  # since Druid 34, a datasource can have several
-        own = (one for one in self._read_list(path) if one.get("groupId") == group)
-        tasks = filter(None, (statuses.task({"status": one}) for one in own))
-        return sorted(tasks, key=lambda task: task.created)
+        return self._read_group(path, group)
+
+    def subtasks(self, parent: Task, state: TaskState) -> list[Task]:
+        """List a batch's subtasks or SQL workers that are in this state, oldest first."""
+        path = f"/druid/indexer/v1/tasks?datasource={path_segment(parent.datasource)}"
+        if state == "RUNNING":
+            path += "&max=1"
+        else:
+            path += f"&state=complete&createdTimeInterval={_ALL_TIME}&max={_MAX_FINISHED_TASKS}"
+        group = self._read_group(path, parent.id)
+        return [task for task in group if task.id != parent.id and task.state == state]
 
     def running_tasks(self, datasource: str) -> tuple[str, ...]:
         """Return the IDs of up to 100 running or pending tasks of a datasource.
@@ -295,6 +304,12 @@ class Cluster:
         if response.status == _NOT_FOUND:
             raise proxy_disabled(response)
         return [_object(one) for one in _list(response)]
+
+    def _read_group(self, path: str, group: str) -> list[Task]:
+        """Read a list of tasks, and return those with this groupId, oldest first."""
+        own = (one for one in self._read_list(path) if one.get("groupId") == group)
+        tasks = filter(None, (statuses.task({"status": one}) for one in own))
+        return sorted(tasks, key=lambda task: (task.created, task.id))
 
     def _command(self, path: str, *, done: str = "") -> None:
         """Send a command; `done` is the end of Druid's error if the command is redundant.

@@ -10,12 +10,20 @@ from typing import Any, get_args
 from hooks.clients.druid.parsing import count, string, task_error, without_stack_frames
 from hooks.clients.druid.streams import active_tasks, committed_topics, supervised_topics
 from hooks.clients.druid.tls import SYSTEM
-from hooks.clients.druid.values import INVALID_SPEC, ProtocolError, Supervisor, Task, TaskState
+from hooks.clients.druid.values import (
+    INVALID_SPEC,
+    ProtocolError,
+    Supervisor,
+    Task,
+    TaskState,
+    TaskWait,
+)
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
 """A time in UTC, such as `2026-03-01T12:00:30.123Z`."""
 _MAX_NAME, _MAX_STATE = 255, 64
 """In characters. The API server rejects the whole status if one field is too long."""
+_WAITS: dict[str, TaskWait] = {"PENDING": "slot", "WAITING": "lock"}
 
 
 def task(body: dict[str, Any]) -> Task | None:
@@ -31,15 +39,19 @@ def task(body: dict[str, Any]) -> Task | None:
         raise ProtocolError(SYSTEM, "the response contains no task status")
     duration = status.get("duration")
     created = string(status.get("createdTime"))
+    state = _state(status)
+    # Druid reports a finished task as WAITING too.
+    runner_state = string(status.get("runnerStatusCode")) if state == "RUNNING" else ""
     return Task(
         id=status["id"],
-        state=_state(status),
+        state=state,
         type=string(status.get("type")),
         datasource=string(status.get("dataSource")),
         error=task_error(status),
         created=created if _TIME.fullmatch(created) else "",
         # Druid reports an unknown duration as -1.
         duration_ms=count(duration) if isinstance(duration, int) and duration >= 0 else None,
+        waits_for=_WAITS.get(runner_state),
     )
 
 

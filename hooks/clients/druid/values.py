@@ -20,6 +20,7 @@ Document = dict[str, Any]
 
 Endpoint = Literal["task", "sql", "supervisor"]
 TaskState = Literal["RUNNING", "SUCCESS", "FAILED"]
+TaskWait = Literal["slot", "lock"]
 
 _FIRST_RUN_STATES = frozenset(
     {"PENDING", "CONNECTING_TO_STREAM", "DISCOVERING_INITIAL_TASKS", "CREATING_TASKS"}
@@ -226,10 +227,11 @@ class Task:
 
     Attributes:
         id, type, datasource: as Druid reports them; empty if it does not.
-        state: statusCode; runnerStatusCode is unreliable and ignored.
+        state: statusCode, which is RUNNING also before the task has started.
         error: errorMsg, which Druid truncates to 100 or 1,024 characters; not masked.
         created: createdTime as Druid reports it; empty if it does not.
         duration_ms: how long the task ran; None while it runs, or if Druid does not know it.
+        waits_for: what keeps it from starting, according to runnerStatusCode; None for nothing.
     """
 
     id: str
@@ -239,6 +241,7 @@ class Task:
     error: str = field(default="", repr=False)
     created: str = ""
     duration_ms: int | None = None
+    waits_for: TaskWait | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,6 +252,16 @@ class Rows:
     with_error: int = 0
     unparseable: int = 0
     thrown_away: int = 0
+
+    @property
+    def written(self) -> int:
+        """The rows that were ingested, including those with an error in a column."""
+        return self.processed + self.with_error
+
+    @property
+    def rejected(self) -> int:
+        """The rows that were read, but not ingested."""
+        return self.unparseable + self.thrown_away
 
 
 @dataclass(frozen=True, slots=True)
@@ -321,6 +334,11 @@ class Supervisor:
     def is_completed(self) -> bool:
         """Whether it is bounded, and has read its whole range of offsets."""
         return self.state == "COMPLETED"
+
+    @property
+    def has_failing_tasks(self) -> bool:
+        """Whether its recent tasks have failed. `errors` does not include their errors."""
+        return self.state == "UNHEALTHY_TASKS"
 
     @property
     def has_invalid_spec(self) -> bool:

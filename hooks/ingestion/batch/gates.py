@@ -12,6 +12,8 @@ from hooks.ingestion.spec.model import ADOPT_ID
 from hooks.ingestion.timing import IMMEDIATE_RECHECK
 from hooks.ingestion.writes import Action
 
+_CHECK_SLOTS = "check the free task slots in the Druid console"
+
 
 def not_held(facts: Facts) -> Verdict[Action]:
     """If the batch appends, it did not already run before the cluster was rebuilt."""
@@ -44,7 +46,7 @@ def succeeded(facts: Facts) -> Verdict[Action]:
         return Met()
     if run.state == "Running":
         note = "; spec.suspend does not stop a submitted task" if facts.is_batch_suspended else ""
-        return Wait(reasons.TASK_RUNNING, f"task {run.id} is running{note}")
+        return Wait(reasons.TASK_RUNNING, f"task {run.id} {_describe_progress(facts)}{note}")
     reason = reasons.TASK_FAILED
     text = f"task {run.id} failed: {run.error}"
     if run.state == "Lost":
@@ -58,3 +60,24 @@ def succeeded(facts: Facts) -> Verdict[Action]:
         return Wait(reason, message, recheck=max(IMMEDIATE_RECHECK, facts.retry_in))
     fault = permanent_failure(run.error)
     return Stuck(fault.reason, fault.message) if fault else Stuck(reason, text)
+
+
+def _describe_progress(facts: Facts) -> str:
+    """Return what an unfinished task is waiting for, or that it is running."""
+    waits_for = facts.task.waits_for if facts.task else None
+    if waits_for and facts.sent:  # every task waits for a moment after its submission
+        return "has not started yet"
+    if waits_for == "slot":
+        return f"is waiting for a task slot: {_CHECK_SLOTS}"
+    if waits_for == "lock":
+        return (
+            "is waiting, probably for another task's lock on its intervals: check the datasource's"
+            " running tasks in the Druid console"
+        )
+    # SQL needs all of its workers at once, whereas native subtasks can take turns.
+    lack_slots = [task.waits_for == "slot" for task in facts.subtasks]
+    if facts.run.type == "sql" and any(lack_slots):
+        return f"has a worker that is waiting for a task slot: {_CHECK_SLOTS}, or lower maxNumTasks"
+    if lack_slots and all(lack_slots):
+        return f"has subtasks that are waiting for a task slot: {_CHECK_SLOTS}"
+    return "is running"

@@ -8,19 +8,19 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks.clients.druid.cluster import Cluster
-from hooks.clients.druid.values import Report, Task
+from hooks.clients.druid.values import Report, Task, TaskState
 from hooks.core.errors import EffectError, OutOfTime
-from hooks.ingestion import transitions
-from hooks.ingestion.batch import rebuild
+from hooks.ingestion import task_failures, transitions
+from hooks.ingestion.batch import rebuild, rows
 from hooks.ingestion.facts import Facts
 from hooks.ingestion.ownership import Ownership
 from hooks.ingestion.reasons import ID_CONFLICT, TASK_LOST, Fault
 from hooks.ingestion.runs import Run, next_number, next_run, task_id
 from hooks.ingestion.spec.sql import SELECT_DATASOURCE, first_word
-from hooks.shared.manifests import Manifest
 
 MAX_LOOKUPS = 100
 """How many unrecorded runs one sync looks up; the next sync continues from there."""
+_TYPES_WITH_SUBTASKS = frozenset({"index_parallel", "compact", "query_controller"})
 
 
 def observe(facts: Facts, druid: Cluster) -> Facts:
@@ -67,10 +67,35 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
     report = _report(task, druid)
     if isinstance(report, OutOfTime):  # a result is recorded only once, so wait for its report
         return facts
-    rows = _row_counts(report)
+    counts = rows.to_status(report.rows) if report and report.rows else None
     error = _failure(run, task, report, facts)
-    updated = transitions.task_listed(run, task, facts.now, rows=rows, error=error)
-    return replace(facts.with_run(run, updated), task=task)
+    if task.state == "FAILED" and run.type != "sql":  # an SQL report has its worker's error
+        error = _with_subtask_failure(error, task, facts, druid)
+    updated = transitions.task_listed(run, task, facts.now, rows=counts, error=error)
+    has_started = task.state == "RUNNING" and task.waits_for is None
+    subtasks = _subtasks(task, "RUNNING", druid) if has_started else ()
+    return replace(facts.with_run(run, updated), task=task, subtasks=subtasks)
+
+
+def _subtasks(task: Task, state: TaskState, druid: Cluster) -> tuple[Task, ...]:
+    """List a task's subtasks. Errors yield none, because they only add detail to a message."""
+    if task.type not in _TYPES_WITH_SUBTASKS:
+        return ()
+    try:
+        return tuple(druid.subtasks(task, state))
+    except EffectError:
+        return ()
+
+
+def _with_subtask_failure(error: str, task: Task, facts: Facts, druid: Cluster) -> str:
+    """Add the cause to the error of a parallel task, which itself names only a phase."""
+    failed = _subtasks(task, "FAILED", druid)
+    cause = task_failures.describe_newest(failed, task.created, facts.redact)
+    if not cause:
+        return error
+    # The details come last, because they may be truncated.
+    summary, _, details = error.partition("\n")
+    return facts.redact(f"{summary}\nSubtask {cause}\n{details}".strip())
 
 
 def _report(task: Task, druid: Cluster) -> Report | OutOfTime | None:
@@ -109,19 +134,6 @@ def _is_export(facts: Facts) -> bool:
     """Return whether a statement without a datasource writes files, rather than being a SELECT."""
     query = None if facts.is_deleting else facts.desired.document.get("query")
     return isinstance(query, str) and first_word(query) in {"INSERT", "REPLACE"}
-
-
-def _row_counts(report: Report | None) -> Manifest | None:
-    """Return the row counts of a report, formatted for the status."""
-    rows = report.rows if report else None
-    if rows is None:
-        return None
-    return {
-        "processed": rows.processed,
-        "withError": rows.with_error,
-        "unparseable": rows.unparseable,
-        "thrownAway": rows.thrown_away,
-    }
 
 
 def _find_unrecorded_runs(facts: Facts, druid: Cluster) -> Facts:

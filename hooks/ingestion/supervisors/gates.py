@@ -7,7 +7,7 @@ from hooks.clients.druid.router import path_segment
 from hooks.clients.druid.values import Supervisor
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
-from hooks.ingestion import reasons
+from hooks.ingestion import reasons, task_failures
 from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
@@ -95,11 +95,21 @@ def healthy(facts: Facts) -> Verdict[Action]:
             " status.supervisor.errors, and correct the ingestion spec",
             Remedy.EDIT,
         )
-    if problem := _describe_health_problem(supervisor):
+    if problem := _describe_failing_tasks(supervisor, facts) or _describe_health_problem(
+        supervisor
+    ):
         return Wait(
             reasons.SUPERVISOR_UNHEALTHY, f"supervisor {supervisor.id} {problem}", recheck=30.0
         )
     return starting if supervisor.is_starting else Met()
+
+
+def _describe_failing_tasks(supervisor: Supervisor, facts: Facts) -> str:
+    if not supervisor.has_failing_tasks:
+        return ""
+    since = facts.run.submitted_at
+    cause = task_failures.describe_newest(facts.supervisor_tasks, since, facts.redact)
+    return f"is {supervisor.state}: task {cause}" if cause else ""
 
 
 def _describe_health_problem(supervisor: Supervisor) -> str:

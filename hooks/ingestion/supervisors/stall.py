@@ -42,10 +42,10 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
     supervisor = facts.supervisor
     if supervisor is None:  # it was not read, is about to be updated, or no longer exists
         may_run = any(run.is_active and run.state != "Lost" for run in facts.runs)
-        return facts.stall if may_run else ""
+        return facts.warning if may_run else ""
     if supervisor.suspended:
         return ""
-    previous = "" if _is_resolved(facts.stall, supervisor, counts or {}) else facts.stall
+    previous = "" if _is_resolved(facts.warning, supervisor, counts or {}) else facts.warning
     if counts is None:
         return previous
     tasks = supervisor.active_tasks
