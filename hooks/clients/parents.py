@@ -20,6 +20,10 @@ class ParentDeleted(Exception):
     """The parent no longer exists or is being deleted, so nothing is changed on its behalf."""
 
 
+class ParentVanished(ParentDeleted):
+    """No object has the parent's UID, but another one may have taken its name."""
+
+
 class ParentUnreadable(Exception):
     """The parent could not be read, so nothing may change; the text is safe to log."""
 
@@ -28,7 +32,8 @@ def live(request: Request, resource: Resource, services: Services) -> Request:
     """Return the request with the live parent, which becomes the subject of its Events.
 
     Raises:
-        ParentDeleted: no object has this UID, or it is being deleted and this is a sync request.
+        ParentVanished: no object has this UID.
+        ParentDeleted: it is being deleted and this is a sync request.
         ParentUnreadable: the read failed.
     """
     sent = request.parent
@@ -37,7 +42,7 @@ def live(request: Request, resource: Resource, services: Services) -> Request:
     except EffectError as error:
         raise ParentUnreadable(str(error)) from error
     if parent is None or manifests.uid(parent) != manifests.uid(sent):
-        raise ParentDeleted("the parent is not in the cluster with this UID")
+        raise ParentVanished("the parent is not in the cluster with this UID")
     if manifests.deleting(parent) and not request.finalizing:
         raise ParentDeleted("the parent is being deleted")
     services.events.subject = parent

@@ -24,7 +24,7 @@ from werkzeug.datastructures import WWWAuthenticate
 from werkzeug.exceptions import HTTPException, TooManyRequests, Unauthorized
 
 from hooks.clients import Services
-from hooks.clients.parents import ParentDeleted, ParentUnreadable
+from hooks.clients.parents import ParentDeleted, ParentUnreadable, ParentVanished
 from hooks.core import contract, messages
 from hooks.core.contract import BadRequest, Decoration, Request, Response, UnsafeResponse
 from hooks.core.deadline import REQUEST_SECONDS, Deadline
@@ -44,6 +44,9 @@ MAX_REQUEST_BYTES = 10 * 2**20
 
 PAUSED_RETRY_SECONDS = 15
 """How often Metacontroller repeats a request during a pause, and so how long resuming takes."""
+
+VANISHED_RECHECK_SECONDS = 5.0
+"""Metacontroller resyncs by name, so this reaches a replacement whose creation its watch missed."""
 
 _ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 
@@ -155,10 +158,11 @@ def call_hook(
     except ParentDeleted as error:
         unchanged = contract.unchanged_children(request)
         status = manifests.status(request.parent)
+        recheck = VANISHED_RECHECK_SECONDS if isinstance(error, ParentVanished) else None
         if controller.decorates:
-            return Decoration(unchanged, finalized=request.finalizing)
+            return Decoration(unchanged, recheck=recheck, finalized=request.finalizing)
         logged = {"problem": f"{error}, so nothing was done"}
-        return Response(status, unchanged, finalized=request.finalizing, logged=logged)
+        return Response(status, unchanged, recheck, finalized=request.finalizing, logged=logged)
     if not request.finalizing:
         services.events.add_ready(response.ready)
     return response

@@ -10,6 +10,7 @@ import pytest
 
 from hooks.clients.druid.values import BasicAuth
 from hooks.clients.parents import ParentDeleted
+from hooks.serving.app import respond
 from hooks_demo.druid.server import Fault
 from tests.support.druid.environment import (
     BATCH,
@@ -495,3 +496,11 @@ def test_export_succeeds_despite_select_datasource(env: IngestionEnvironment) ->
     env.start("INSERT INTO EXTERN(local(exportPath => '/x')) AS CSV SELECT * FROM docks", "sql")
     env.succeed()
     assert env.condition() == ("True", "TaskSucceeded")
+
+
+def test_request_for_a_replaced_object_asks_for_a_resync(env: IngestionEnvironment) -> None:
+    env.make()
+    stale = env.request()
+    env.rebuild_cluster()
+    rendered = respond(env.hooks, "sync", stale, env.services)
+    assert json.loads(rendered.body) == {"status": {}, "children": [], "resyncAfterSeconds": 5}
