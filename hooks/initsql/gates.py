@@ -20,7 +20,7 @@ APPLIED = "Applied"
 """The script completed. See docs/guides/init-sql.md#failures-that-are-not-detected."""
 RECONCILING = "Reconciling"
 """A Job is running, or the cluster is starting, paused, shut down or a standby. If the Job gets no
-Pod, check quotas and admission policies.
+Pod, see docs/operate/troubleshooting-init-sql.md#the-job-gets-no-pod.
 """
 INVALID_SPEC = "InvalidSpec"
 """The field or an annotation is invalid."""
@@ -33,8 +33,8 @@ KEY_MISSING = "KeyMissing"
 DEPENDENCY_UNAVAILABLE = "DependencyUnavailable"
 """The Kubernetes API is unavailable, or the component's `rbac.yaml` is not applied."""
 JOB_PENDING = "JobPending"
-"""The Job's Pod cannot start. For `ImagePullBackOff`, check `INIT_SQL_IMAGE` and
-`INIT_SQL_PULL_SECRETS`.
+"""The Job's Pod cannot be scheduled, or cannot start. `kubectl describe pod` has the details. For
+`ImagePullBackOff`, check `INIT_SQL_IMAGE` and `INIT_SQL_PULL_SECRETS`.
 """
 ATTEMPTS_EXHAUSTED = "AttemptsExhausted"
 """The limit in `init-sql-max-attempts` was reached. Change the script or raise the limit."""
@@ -103,10 +103,19 @@ def no_job_runs(facts: Facts) -> Verdict[Attempt]:
     """
     for job in facts.jobs:
         if job.state == "unfinished":
+            if job.scheduling_error:
+                return Wait(JOB_PENDING, _describe_unscheduled(job, facts.spec.namespace))
             if job.start_error:
                 return Wait(JOB_PENDING, f"the Job's Pod cannot start: {job.start_error}")
             return Wait(RECONCILING, _STARTING if job.has_no_pod else "the Job is running")
     return Met()
+
+
+def _describe_unscheduled(job: Job, namespace: str) -> str:
+    return (
+        f"the Job's Pod cannot be scheduled ({job.scheduling_error}): for the cause, run kubectl"
+        f" describe pod -n {namespace} -l batch.kubernetes.io/job-name={job.name}"
+    )
 
 
 def spec_valid(facts: Facts) -> Verdict[Attempt]:

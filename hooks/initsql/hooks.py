@@ -119,7 +119,7 @@ class InitSqlHooks:
             manifest_by_name[one.name] for one in owned if one.state == "complete" or one == failed
         )
         if attempt is not None:
-            yield from job.new(spec, attempt, pods, self._config)
+            yield from job.new(spec, attempt, observation.instances, self._config)
 
 
 class InitSqlPgoHooks(InitSqlHooks):

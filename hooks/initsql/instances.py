@@ -56,9 +56,19 @@ class ObservedInstances:
 
         An instance with two Pods is ambiguous and is skipped.
         """
+        primary = self._primary(container)
+        return manifests.name(primary) if primary else None
+
+    def primary_tolerations(self) -> list[Manifest]:
+        """Return the tolerations of the primary's Pod; none if there is no primary."""
+        primary = self._primary(DATABASE) or {}
+        pod_spec = primary.get("spec") or {}
+        return list(pod_spec.get("tolerations") or ())
+
+    def _primary(self, container: str) -> Manifest | None:
         for _, group in self.by_name:
             if len(group) == 1 and _is_writable(group[0], container):
-                return manifests.name(group[0])
+                return group[0]
         return None
 
 

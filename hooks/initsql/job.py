@@ -15,6 +15,7 @@ from typing import Literal
 from hooks.core.contract import Request
 from hooks.initsql import legacy
 from hooks.initsql.attempt import Outcome
+from hooks.initsql.instances import ObservedInstances
 from hooks.initsql.spec import Spec
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -36,6 +37,8 @@ KINDS = frozenset(
     }
 )
 
+_APPLICATION = {"app.kubernetes.io/name": "database-hooks-init-sql"}
+"""Not `database-hooks`, by which the controller's Service selects its Pods."""
 _CONTAINER = "init-sql"
 """The container that runs the SQL; sidecars may be injected beside it."""
 _TERMINATION_LOG = "/dev/termination-log"
@@ -96,6 +99,7 @@ class Job:
         failure_reason: the reason that Kubernetes reports for a failure.
         outcome: the termination message of its container.
         has_no_pod: true, for example, if the Job is new or its Pod was rejected.
+        scheduling_error: the reason for which its Pod has no node.
         start_error: why its Pod cannot start.
         first_failure: how an earlier attempt with the same SQL failed.
         is_deletable: Metacontroller deletes it once a response omits it; false for a legacy Job.
@@ -110,12 +114,15 @@ class Job:
     failure_reason: str = ""
     outcome: Outcome | None = None
     has_no_pod: bool = False
+    scheduling_error: str = ""
     start_error: str = ""
     first_failure: Outcome | None = None
     is_deletable: bool = True
 
 
-def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tuple[Manifest, ...]:
+def new(
+    spec: Spec, attempt: Attempt, instances: ObservedInstances, config: Config
+) -> tuple[Manifest, ...]:
     """Return the Job for an attempt, and its RBAC objects.
 
     The digest and the attempt number are stored in the Job's name, because a name is immutable.
@@ -126,9 +133,14 @@ def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tu
     name = spec.name[: _MAX_NAME - len(end)].replace(".", "-").strip("-") + end
     source = spec.source.name if spec.source else ""
     metadata = _metadata(name, spec)
+    metadata["labels"] |= _APPLICATION
+    pods = instances.pods()
     arguments = [f"--namespace={spec.namespace}", f"--cluster={spec.name}", f"--digest={digest}"]
     arguments += [f"--pod={pod}" for pod in pods]
     annotations = {SOURCE: source} | ({FIRST_FAILURE: first.write()} if first else {})
+    pod = _pod(name, arguments, config)
+    if tolerations := instances.primary_tolerations():
+        pod["tolerations"] = tolerations
     job = {
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -138,7 +150,7 @@ def new(spec: Spec, attempt: Attempt, pods: Sequence[str], config: Config) -> tu
             "activeDeadlineSeconds": config.deadline_seconds,
             "template": {
                 "metadata": {"labels": metadata["labels"]},
-                "spec": _pod(name, arguments, config),
+                "spec": pod,
             },
         },
     }
@@ -279,10 +291,19 @@ def _observed(manifest: Manifest, pod: Manifest | None, *, is_deletable: bool) -
         failure_reason=_failure_reason(failed, exited),
         outcome=outcome,
         has_no_pod=pod is None,
+        scheduling_error=_scheduling_error(pod),
         start_error=_CANNOT_START.get(str(_state(pod, "waiting").get("reason")), ""),
         first_failure=Outcome.read(manifests.annotations(manifest).get(FIRST_FAILURE)),
         is_deletable=is_deletable,
     )
+
+
+def _scheduling_error(pod: Manifest | None) -> str:
+    """Return the reason of PodScheduled=False. Its message describes nodes, and keeps changing."""
+    scheduled = manifests.condition(pod or {}, "PodScheduled")
+    if scheduled.get("status") != "False":
+        return ""
+    return str(scheduled.get("reason") or "reason unknown")
 
 
 def _failure_reason(condition: Manifest, exited: Manifest) -> str:

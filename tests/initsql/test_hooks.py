@@ -87,6 +87,35 @@ def test_job_is_restricted_and_contains_no_sql() -> None:
     assert "CREATE" not in json.dumps(FIRST.children)
 
 
+def tolerating(instance: Manifest, key: str) -> Manifest:
+    return merged(instance, {"spec": {"tolerations": [{"key": key, "operator": "Exists"}]}})
+
+
+def test_job_pod_has_an_application_name_that_is_not_the_controllers() -> None:
+    labels = JOB["spec"]["template"]["metadata"]["labels"]
+    assert labels["app.kubernetes.io/name"] == "database-hooks-init-sql"
+
+
+def test_job_has_only_the_tolerations_of_the_primary() -> None:
+    primary = tolerating(pod(), "databases")
+    replica = tolerating(pod("replica", instance="hippo-a"), "spot")
+    job, *_ = sync(cluster(), replica, primary, config_map()).children
+    assert job["spec"]["template"]["spec"]["tolerations"] == primary["spec"]["tolerations"]
+
+
+def test_job_has_no_tolerations_if_the_primary_has_none() -> None:
+    assert "tolerations" not in JOB["spec"]["template"]["spec"]
+
+
+def test_existing_job_gets_neither_the_label_nor_tolerations() -> None:
+    older, *_ = deepcopy(FIRST.children)
+    for holder in (older, older["spec"]["template"]):
+        holder["metadata"]["labels"].pop("app.kubernetes.io/name", None)
+    (observed,) = created_children(Decoration((older,)))
+    response = sync(cluster(), tolerating(pod(), "databases"), config_map(), observed)
+    assert [child for child in response.children if child["kind"] == "Job"] == [older]
+
+
 def test_job_role_is_limited_to_named_resources() -> None:
     role = FIRST.children[2]
     found = [(rule["resources"], rule["resourceNames"], rule["verbs"]) for rule in role["rules"]]

@@ -98,3 +98,22 @@ def test_spec_field_is_left_to_pgo():
 def test_missing_label():
     diagnosis = diagnose(cluster(), services().kubernetes, NOW)
     assert_shown(PAGE, "A PostgresCluster has no state", diagnosis.ready.message)
+
+
+def test_job_without_a_pod():
+    response = sync(cluster(), pod(), config_map())
+    assert_shown(PAGE, "The Job gets no Pod", response.annotations[STATE])
+
+
+def test_pod_without_a_node():
+    observed = (cluster(), pod(), config_map())
+    job, *_ = created_children(sync(*observed))
+    unscheduled = {
+        "type": "PodScheduled",
+        "status": "False",
+        "reason": "Unschedulable",
+        "message": "0/3 nodes are available: 3 Insufficient cpu.",
+    }
+    pending = job_pod(job, "waiting") | {"status": {"conditions": [unscheduled]}}
+    response = sync(*observed, job, pending)
+    assert_shown(PAGE, "The Job's Pod cannot be scheduled", response.annotations[STATE])

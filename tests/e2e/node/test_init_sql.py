@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+from contextlib import contextmanager
 from typing import Any
 
 import pytest
+import yaml
 
 from hooks.initsql.status import STATE
 from hooks.shared import manifests
@@ -14,6 +16,8 @@ from tests.e2e.node import postgres_cluster
 from tests.e2e.node.deployment import Deployed
 from tests.e2e.node.postgres_cluster import NAMESPACE, query, request_init_sql, start
 from tests.support.cluster.administrator import Administrator
+from tests.support.docs.output import own_blocks
+from tests.support.docs.pages import DOCS
 from tests.support.postgres.sqlstates import UNDEFINED_TABLE
 from tests.support.server.process import until
 
@@ -66,6 +70,47 @@ def test_sql_is_retried_after_server_crash(admin: Administrator) -> None:
     assert query(admin, "zebra", "SELECT count(*) FROM run") == ["1"]
     [job] = _created(admin, "zebra", "jobs")
     assert manifests.name(job).endswith("-2")
+
+
+def test_job_reports_a_taint_and_tolerates_what_the_primary_does(admin):
+    start(admin, "okapi")
+    toleration = {"key": "databases", "operator": "Exists"}
+    patch = json.dumps([{"op": "add", "path": "/spec/tolerations/-", "value": toleration}])
+    admin.kubectl("patch", "pod/okapi-00-0", "-n", NAMESPACE, "--type=json", "-p", patch)
+    with _tainted(admin, "databases"):
+        with _tainted(admin, "maintenance"):
+            request_init_sql(admin, "okapi", _RUN)
+            until(lambda: _state(admin, "okapi").startswith("JobPending"), seconds=60)
+            _, _, command = _state(admin, "okapi").partition("run kubectl ")
+            until(lambda: "untolerated taint" in admin.kubectl(*command.split()))
+        _becomes_applied(admin, "okapi")
+    assert query(admin, "okapi", "SELECT count(*) FROM run") == ["1"]
+
+
+def test_documented_limit_range_satisfies_a_quota_on_cpu_limits(admin):
+    page = DOCS / "operate" / "troubleshooting-init-sql.md"
+    _, limit_range = own_blocks(page, "The Job gets no Pod")
+    start(admin, "tapir")
+    admin.kubectl("create", "quota", "cpu", "-n", NAMESPACE, "--hard=limits.cpu=4")
+    try:
+        admin.kubectl("wait", "quota/cpu", "-n", NAMESPACE, "--for=jsonpath={.status.used}")
+        request_init_sql(admin, "tapir", _RUN)
+        describe = ("describe", "job", "-n", NAMESPACE)
+        until(lambda: "must specify limits.cpu" in admin.kubectl(*describe))
+        admin.apply(yaml.safe_load(limit_range.text))
+        _becomes_applied(admin, "tapir")
+    finally:
+        admin.kubectl("delete", "quota,limitrange", "--all", "-n", NAMESPACE)
+    assert query(admin, "tapir", "SELECT count(*) FROM run") == ["1"]
+
+
+@contextmanager
+def _tainted(admin, key):
+    admin.kubectl("taint", "nodes", "--all", f"{key}:NoSchedule")
+    try:
+        yield
+    finally:
+        admin.kubectl("taint", "nodes", "--all", f"{key}-")
 
 
 def _cluster(name: str) -> tuple[str, ...]:
