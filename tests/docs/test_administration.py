@@ -26,6 +26,7 @@ from tests.support.accounts.environment import TenantEnvironment
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.kubectl import Kubectl
 from tests.support.docs.manual import Manual
+from tests.support.docs.output import own_blocks
 from tests.support.docs.pages import (
     DATABASES,
     DOCS,
@@ -77,7 +78,7 @@ def test_diagnostic_commands_show_unready_object_and_reason(
 def test_hooks_why_shows_blocking_check_for_ingestion(
     env: TenantEnvironment, manual: Manual
 ) -> None:
-    manifest = yaml.safe_load(blocks(INGESTION, "yaml")[0].text)
+    manifest = yaml.safe_load(own_blocks(INGESTION, "Load a batch with SQL")[0].text)
     env.cluster.load(manifest)
     manual.follow(commands("When it fails", INGESTION)[0])
     assert "-> RouterFound" in manual.output

@@ -59,6 +59,12 @@ def example(api: MemoryCluster, page: Path) -> Manifest:
     return api.create(yaml.safe_load(blocks(page, "yaml")[0].text))
 
 
+def sql_batch(api: MemoryCluster) -> Manifest:
+    """Create the ingestion that the manual's commands refer to."""
+    block, *_ = fenced(section(INGESTION, "Load a batch with SQL"), "yaml")
+    return api.create(yaml.safe_load(block.text))
+
+
 def live(api: MemoryCluster, manifest: Manifest) -> Manifest:
     """Return an object as it is now."""
     kind = next(kind for kind in api.kinds if kind.kind == manifest["kind"])
@@ -66,7 +72,7 @@ def live(api: MemoryCluster, manifest: Manifest) -> Manifest:
 
 
 def test_deletion_command_sets_let_go_annotation(api: MemoryCluster, shell: Shell) -> None:
-    manifest = example(api, INGESTION)
+    manifest = sql_batch(api)
     (block,) = commands("A deletion waits for Druid")
     shell.run_shell(block)
     assert not has_let_go_annotation(manifest)
@@ -74,7 +80,7 @@ def test_deletion_command_sets_let_go_annotation(api: MemoryCluster, shell: Shel
 
 
 def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, shell: Shell) -> None:
-    manifest = example(api, INGESTION)
+    manifest = sql_batch(api)
     manifest = api.replace(merged(manifest, {"metadata": {"finalizers": [OTHER_FINALIZER]}}))
     status = {"taskId": "what-runs", "currentIngestionSpec.json": "{}"}
     manifest = api.replace_status(manifest | {"status": status})
@@ -89,14 +95,14 @@ def test_migration_command_takes_over_from_druid_operator(api: MemoryCluster, sh
 
 
 def test_retry_command_sets_max_retries(api: MemoryCluster, shell: Shell) -> None:
-    manifest = example(api, INGESTION)
+    manifest = sql_batch(api)
     (again,) = commands("A batch task fails")
     shell.run_shell(again)
     assert live(api, manifest)["spec"]["retryPolicy"]["maxRetries"] == 1
 
 
 def test_schedule_command_changes_spec_but_keeps_query(api: MemoryCluster, shell: Shell) -> None:
-    manifest = example(api, INGESTION)
+    manifest = sql_batch(api)
     (block,) = commands("Run a batch on a schedule", INGESTION)
     shell.run_shell(block)
     before = parse_ingestion(manifest)

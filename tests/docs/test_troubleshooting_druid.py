@@ -2,13 +2,14 @@
 
 import pytest
 
+from hooks.ingestion.batch import rows
 from hooks.ingestion.supervisors import stall
 from hooks_demo.druid.server import Fault
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS
 from tests.support.druid.environment import KAFKA, IngestionEnvironment, edited
 from tests.support.druid.errors import TRANSIENT
-from tests.support.druid.supervisors import CLICKS, edit_in_console
+from tests.support.druid.supervisors import CLICKS, edit_in_console, fail_task
 
 PAGE = DOCS / "operate" / "troubleshooting-druid.md"
 
@@ -19,9 +20,9 @@ def env():
         yield environment
 
 
-def assert_reported(env, title):
+def assert_reported(env, title, index=0):
     _, reason = env.condition()
-    assert_shown(PAGE, title, f"{reason}: {env.message()}")
+    assert_shown(PAGE, title, f"{reason}: {env.message()}", index)
 
 
 def test_missing_router(env):
@@ -52,6 +53,27 @@ def test_failed_task(env):
     env.druid.tasks.fail(env.task(), "", reported=False)
     env.settle()
     assert_reported(env, "A batch task fails")
+
+
+@pytest.mark.parametrize(("index", "runner_state"), [(0, "PENDING"), (1, "WAITING")])
+def test_waiting_task(env, index, runner_state):
+    env.start()
+    env.druid.tasks[env.task()].runner_state = runner_state
+    env.sync()
+    assert_reported(env, "A batch does not start", index)
+
+
+def test_batch_warnings():
+    assert_shown(PAGE, "A batch wrote no rows", rows.UNPARSEABLE)
+    assert_shown(PAGE, "A batch wrote no rows", rows.THROWN_AWAY, 1)
+
+
+def test_failing_tasks_of_a_supervisor(env):
+    env.start(KAFKA, "kafka")
+    error = "org.apache.druid.java.util.common.RE: Max parse exceptions[0] exceeded"
+    fail_task(env, error, task_id=f"index_kafka_{CLICKS}_1")
+    env.sync()
+    assert_reported(env, "A supervisor's tasks fail")
 
 
 def test_lost_stream(env):

@@ -72,6 +72,7 @@ READS = frozenset(
         "tasks",
         "running_tasks",
         "supervisor_tasks",
+        "subtasks",
         "last_suspension",
         "rules",
         "compaction",

@@ -1,7 +1,5 @@
 """Supervisors that ingest nothing, on a real Druid and a real broker."""
 
-from contextlib import contextmanager
-
 import pytest
 
 from hooks.ingestion.supervisors import stall
@@ -29,18 +27,6 @@ def document(kafka, datasource):
     return found
 
 
-@contextmanager
-def without_slots(server):
-    """Fill the worker with tasks that do nothing."""
-    (worker,) = server.call("GET", f"{OVERLORD}/workers")
-    task, slots = {"type": "noop", "runTime": 600_000}, worker["worker"]["capacity"]
-    ids = [server.call("POST", f"{OVERLORD}/task", task)["task"] for _ in range(slots)]
-    until(lambda: server.call("GET", f"{OVERLORD}/workers")[0]["currCapacityUsed"] == slots)
-    yield
-    for id_ in ids:
-        server.call("POST", f"{OVERLORD}/task/{id_}/shutdown")
-
-
 def await_warning(env, expected):
     until(lambda: env.sync() and env.warning() == expected)
 
@@ -48,7 +34,7 @@ def await_warning(env, expected):
 @pytest.mark.parametrize("has_records", [True, False], ids=["records", "quiet"])
 def test_task_without_a_slot_warns_until_it_starts(env, server, document, has_records):
     document["spec"]["ioConfig"]["useEarliestOffset"] = has_records
-    with without_slots(server):
+    with server.without_slots():
         env.make(document, "kafka")
         await_warning(env, stall.NO_WORKER)
         assert env.condition() == ("True", "SupervisorRunning")
@@ -79,7 +65,7 @@ def test_offset_out_of_range_warns_until_a_reset(env, kafka, datasource, documen
     """The task starts at 0 before the records expire, and at 150 before the topic is recreated."""
     server = env.druid
     document["spec"]["ioConfig"]["useEarliestOffset"] = accident == "delete_records"
-    with without_slots(server):
+    with server.without_slots():
         env.make(document, "kafka")
         until(lambda: env.sync() and server.tasks(datasource))
         getattr(kafka, accident)(datasource)

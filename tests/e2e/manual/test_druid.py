@@ -30,8 +30,9 @@ def test_router_service_is_listed(reader):
     reader.follow(INGESTION, "Connect to Druid")
 
 
-def test_batch_succeeds(reader):
-    reader.follow(INGESTION, BATCH)
+@pytest.mark.parametrize("title", ["Load a native batch", BATCH])
+def test_batch_succeeds(reader, title):
+    reader.follow(INGESTION, title)
 
 
 def test_statement_in_a_config_map_is_run(reader, admin):

@@ -13,6 +13,7 @@ _VARYING = re.compile(
     (?<=\S\ \ )\ *(\d+[dhms]){1,2}$                 # an age, in the last column of a table
     | \d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z       # a time
     | [0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}     # a UID
+    | (?<=_)[0-9a-f]{32}\b                          # the part of a task ID that derives from one
     """,
     re.M | re.X,
 )

@@ -22,6 +22,7 @@ from hooks.clients.druid import DruidClusters
 from hooks.clients.druid.cluster import Cluster
 from hooks.clients.druid.values import BasicAuth, Router
 from hooks.clients.kubernetes.api import ApiRequest
+from hooks.commands import why
 from hooks.core.conditions import format_time
 from hooks.core.contract import Request, Response, render
 from hooks.core.deadline import Deadline
@@ -364,6 +365,11 @@ class IngestionEnvironment:
     def warning(self) -> str:
         """Return the message of the Warning condition; empty if there is none."""
         return manifests.condition(self.parents["load"], "Warning").get("message", "")
+
+    def why(self) -> str:
+        """Return what `hooks why` prints."""
+        parent = self.parents["load"]
+        return why.text(self.hooks.kind, parent, self.hooks.explain(parent, self.services()), "")
 
     def conditions(self, name: str = "load") -> dict[str, ConditionState]:
         """Return all conditions."""

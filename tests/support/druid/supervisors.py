@@ -38,7 +38,7 @@ def edit_in_console(env: IngestionEnvironment) -> None:
     env.druid.supervisors.submit(copy, skip_unmodified=False)
 
 
-def start_task(env, *, supervisor_id="", partitions=()):
+def start_task(env, *, supervisor_id="", partitions=(), task_id=""):
     """Start a task of the only supervisor."""
     (supervisor,) = env.druid.supervisors.values()
     type_ = f"index_{supervisor.spec['type']}"
@@ -54,4 +54,15 @@ def start_task(env, *, supervisor_id="", partitions=()):
         "ioConfig": {"startSequenceNumbers": start},
     }
     env.wait(5)
-    return env.druid.tasks.add(f"task{env.now.timestamp()}", type_, datasource, payload)
+    task_id = task_id or f"task{env.now.timestamp()}"
+    return env.druid.tasks.add(task_id, type_, datasource, payload)
+
+
+def fail_task(env, error, **options):
+    """Fail a new task, and make the only supervisor report UNHEALTHY_TASKS."""
+    task = start_task(env, **options)
+    env.druid.tasks.fail(task.id, error)
+    (supervisor,) = env.druid.supervisors.values()
+    supervisor.state = supervisor.detailed_state = "UNHEALTHY_TASKS"
+    supervisor.healthy = False
+    return task

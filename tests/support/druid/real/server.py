@@ -132,6 +132,18 @@ class DruidServer:
         finally:
             process.send(signal.SIGCONT)
 
+    @contextmanager
+    def without_slots(self, *, free: int = 0) -> Iterator[None]:
+        """Fill the worker with tasks that do nothing, except for `free` slots."""
+        (worker,) = self.call("GET", f"{_OVERLORD}/workers")
+        slots = worker["worker"]["capacity"] - free
+        task = {"type": "noop", "runTime": 600_000}
+        ids = [self.call("POST", f"{_OVERLORD}/task", task)["task"] for _ in range(slots)]
+        until(lambda: self.call("GET", f"{_OVERLORD}/workers")[0]["currCapacityUsed"] == slots)
+        yield
+        for id_ in ids:
+            self.call("POST", f"{_OVERLORD}/task/{id_}/shutdown")
+
     def stop_overlord(self, *, how: signal.Signals = signal.SIGTERM) -> None:
         """Stop the only Coordinator and Overlord, gracefully or with SIGKILL."""
         self._processes.pop(COORDINATOR).stop(how=how, timeout=30)

@@ -1,0 +1,139 @@
+"""Ingestions that write no rows, wait or fail say why, on a real Druid."""
+
+import json
+import re
+
+import pytest
+import yaml
+
+from hooks.ingestion.batch import rows
+from tests.e2e.druid import specs
+from tests.e2e.druid.specs import ROWS
+from tests.support.docs.output import own_blocks
+from tests.support.docs.pages import INGESTION
+from tests.support.druid.real.releases import STREAMING
+from tests.support.server.process import until
+
+pytestmark = pytest.mark.matrix(druid=[STREAMING.version])
+
+BAD_ROW = {"at": "the first of March", "dock": "D-017", "free": 4}
+
+
+def documented(title):
+    block, *_ = own_blocks(INGESTION, title)
+    return yaml.safe_load(block.text)
+
+
+@pytest.fixture
+def document(datasource):
+    """The ingestion spec of the guide's first example."""
+    native = documented("Load a native batch")["spec"]["ingestion"]["nativeSpec"]
+    native["spec"]["dataSchema"]["dataSource"] = datasource
+    return native
+
+
+def parallel(datasource, folder, records):
+    """Return a batch with one subtask for each record."""
+    for index, record in enumerate(records):
+        (folder / f"{index}.json").write_text(json.dumps(record))
+    batch = specs.native(datasource, {"type": "local", "baseDir": str(folder), "filter": "*.json"})
+    batch["spec"]["tuningConfig"] |= {
+        "maxNumConcurrentSubTasks": 2,
+        "maxRetry": 1,
+        "splitHintSpec": {"type": "maxSize", "maxNumFiles": 1},
+    }
+    return batch
+
+
+def await_message(env, part):
+    until(lambda: env.sync() and part in env.message())
+
+
+def test_wrong_timestamp_column_warns_until_it_is_corrected(env, document):
+    timestamp = document["spec"]["dataSchema"]["timestampSpec"]
+    timestamp["column"] = "bordered"
+    env.make(document)
+    env.until("TaskSucceeded")
+    assert env.message().endswith("succeeded: 0 rows written, 3 unparseable")
+    assert env.warning() == rows.UNPARSEABLE
+    assert "Warning: no rows were written" in env.why()
+
+    timestamp["column"] = "boarded"
+    env.edit(document)
+    env.until("TaskSucceeded")
+    assert env.message().endswith("succeeded: 3 rows written")
+    assert env.warning() == ""
+
+
+def test_wrong_intervals_warn(env, document):
+    document["spec"]["dataSchema"]["granularitySpec"]["intervals"] = ["2025-04-02/P1D"]
+    env.make(document)
+    env.until("TaskSucceeded")
+    assert env.warning() == rows.THROWN_AWAY
+
+
+def test_filter_that_matches_no_row_does_not_warn(env, document):
+    nothing = {"type": "selector", "dimension": "pier", "value": "East"}
+    document["spec"]["dataSchema"]["transformSpec"] = {"filter": nothing}
+    env.make(document)
+    env.until("TaskSucceeded")
+    assert env.message().endswith("succeeded: 0 rows written, 3 thrown away")
+    assert env.warning() == ""
+
+
+def test_documented_limit_fails_before_data_is_replaced(env, server, datasource, document):
+    spec = document["spec"]
+    spec |= documented("Fail before data is replaced")
+    spec["tuningConfig"]["awaitSegmentAvailabilityTimeoutMillis"] = 60_000
+    env.make(document)
+    env.until("TaskSucceeded")
+    until(lambda: server.rows(datasource) == 3)
+    segments = f"/druid/coordinator/v1/metadata/datasources/{datasource}/segments"
+    before = server.call("POST", segments, ["2026/2027"])
+
+    spec["dataSchema"]["timestampSpec"]["column"] = "bordered"
+    spec["ioConfig"]["dropExisting"] = True
+    env.edit(document)
+    env.until("TaskFailed")
+    after = server.call("POST", segments, ["2026/2027"])
+    assert after == before
+
+
+@pytest.mark.parametrize(("free", "subject"), [(0, "is"), (1, "has subtasks that are")])
+def test_batch_without_a_slot_says_so(env, datasource, tmp_path, free, subject):
+    with env.druid.without_slots(free=free):
+        env.make(parallel(datasource, tmp_path, ROWS[:2]))
+        await_message(env, f"{subject} waiting for a task slot")
+        assert env.condition() == ("Unknown", "TaskRunning")
+    env.until("TaskSucceeded")
+    assert env.message().endswith("succeeded: 2 rows written")
+
+
+def test_batch_behind_a_lock_says_so(env, datasource, held):
+    env.make(specs.native(datasource, held.input_source), name="first")
+    env.until("TaskRunning", name="first")
+    until(held.is_requested)
+    env.make(specs.batch(datasource))
+    env.until("TaskRunning")
+    assert env.message().endswith("has not started yet")
+    env.sync()
+    assert "probably for another task's lock" in env.message()
+
+
+def test_parallel_batch_names_its_failed_subtask(env, server, datasource, tmp_path):
+    env.make(parallel(datasource, tmp_path, [BAD_ROW, ROWS[0]]))
+    env.until("TaskFailed")
+    cause = re.search(r"Subtask (\S+) failed: .*Max parse exceptions", env.message())
+    assert cause, env.message()
+    assert server.tasks(datasource)[cause[1]] == "FAILED"
+
+
+def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
+    kafka.produce(datasource, [BAD_ROW])
+    stream = specs.stream(datasource, datasource, kafka.address)
+    stream["spec"]["tuningConfig"]["maxParseExceptions"] = 0
+    env.make(stream, "kafka")
+    await_message(env, "Max parse exceptions")
+    cause = re.search(r"is UNHEALTHY_TASKS: task (\S+) failed", env.message())
+    assert cause, env.message()
+    assert server.tasks(datasource)[cause[1]] == "FAILED"
