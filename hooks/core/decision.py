@@ -97,6 +97,12 @@ class Wait:
             reason, text, evidence=Evidence.NONE, recheck=error.retry_after, remedy=error.remedy
         )
 
+    @classmethod
+    def on_login(cls, error: EffectError, *, reason: str, subject: str = "") -> Wait:
+        """Wait for a login that failed. Unlike an outage, a rejection is the result of a sync."""
+        wait = cls.on(error, reason=reason, subject=subject)
+        return wait if isinstance(error, Unavailable) else replace(wait, evidence=Evidence.OBSTACLE)
+
 
 @dataclass(frozen=True, slots=True)
 class Stuck:

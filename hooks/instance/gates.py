@@ -98,7 +98,7 @@ def logged_in(facts: Facts) -> Verdict[Action]:
             return _report_rejected_login(facts, server)
         if isinstance(server, NotByPassword):
             return _report_external_authentication(facts, server)
-        return Wait.on(server, reason=_connection_failure_reason(server))
+        return Wait.on_login(server, reason=_connection_failure_reason(server))
     if server is None:
         return Wait(RECONCILING, "the server was not contacted", evidence=Evidence.NONE)
     return _check_server_is_usable(server)

@@ -48,6 +48,7 @@ def privilege_conditions(facts: LoginFacts) -> dict[str, Condition | None]:
         return {}
     if isinstance(privileges, EffectError):
         return _not_verified(privileges)
+    privileges = privileges.for_messages(facts.account.server.admin_role)
     is_missing = _is_missing(privileges)
     if isinstance(privileges.needs, EffectError) and not is_missing:
         return _not_verified(privileges.needs, list(drift.excess(privileges)))

@@ -47,9 +47,12 @@ def excess(privileges: Privileges) -> Iterator[Difference]:
     if privileges.large_object_owners:
         yield Difference("ownership of large objects")
     for group in (*privileges.groups, *_called_without_usage(privileges)):
+        # The role's own default privileges apply only to objects that it would own anyway.
         is_ignored = group.scope != "object" and group.is_owned
         if is_ignored or group.included is None or is_manual(privileges, group):
             continue
+        # Without USAGE on the schema, the role cannot name an object. But a view or a default can
+        # still call a routine there; `_called_without_usage` adds the SECURITY DEFINER ones.
         if not group.is_visible and (group.is_definer or group.kind != "ROUTINE"):
             continue
         if group.is_owned:
@@ -80,6 +83,7 @@ def _excess_grants(
 ) -> Iterator[Difference]:
     by_revocation: dict[_Revocation, list[str]] = {}
     for grant in group.grants:
+        # A grant option is excess even on an included privilege, because the role can pass it on.
         is_included = grant.privilege in included or _is_customary(group, grant)
         if grant.is_grantable or not is_included:
             revoker = privileges.revoker(group, grant)
@@ -90,6 +94,7 @@ def _excess_grants(
         description = f"{group.listed(unwanted)}{option} on {objects(group)}"
         if grantee != privileges.role:
             description += f" through {quote_grantee(grantee)}"
+        # A SECURITY DEFINER routine lends its owner's privileges, which justifies affecting PUBLIC.
         if grantee == privileges.role or (grantee is None and group.is_definer):
             revoke = group.revoke(unwanted, _names(group), grantee, option_only=option_only)
             fix = _fix_on(privileges, group, revoke, revoker)
@@ -102,6 +107,7 @@ def _is_customary(group: ObjectGroup, grant: Grant) -> bool:
     """Return whether PUBLIC may only use a schema or an ordinary routine, or read an extension."""
     if group.kind == "ROUTINE":
         return grant.grantee is None and not group.is_definer
+    # Extensions such as PostGIS let PUBLIC read their tables, which would be excess in every login.
     is_extension = group.scope == "object" and not (group.is_expected or group.column)
     is_read = grant.grantee is None and grant.privilege in INCLUDED["ReadOnly"][group.kind]
     return is_read and (group.kind == "SCHEMA" or is_extension)
@@ -150,12 +156,18 @@ def _fix_on(privileges: Privileges, group: ObjectGroup, statement: str, runner: 
     """Advise a statement, adapted if the database owner cannot use the objects' schema."""
     if group.closed_schema and runner == group.owner:
         return fix_as(privileges, privileges.owner, f"{privileges.reopen(group)}; {statement}")
+    # The owner's own objects are unmanaged only if it cannot use their schema, so it would fail.
     needs_superuser = not group.is_managed and runner == group.owner == privileges.owner
     return fix_as(privileges, "" if needs_superuser else runner, statement)
 
 
 def fix_as(privileges: Privileges, runner: str, statement: str) -> str:
-    """Advise a role, or without one a superuser. Any but the team's own may be an administrator."""
+    """Advise that a role run a statement, or a superuser if `runner` is empty.
+
+    The team can plant code and settings in its database, which run with the privileges of whoever
+    connects. Its own roles gain nothing from that. Any other role may have privileges beyond this
+    database, so its advice includes how to connect safely.
+    """
     if runner in (privileges.owner, privileges.role, *privileges.large_object_owners):
         return f"as role {runner!r}, run {statement}"
     who = f"role {runner!r}" if runner else "a superuser"
@@ -178,6 +190,7 @@ def has_no_access(privileges: Privileges) -> bool:
 
 def _gives_access(privileges: Privileges, group: ObjectGroup) -> bool:
     """Return whether the role can use objects that are meant for it, unlike an extension's."""
+    # What PUBLIC can read, such as an extension's table, must not hide that the role is locked out.
     is_meant = group.is_expected or bool(group.column or privileges.direct(group))
     has_privilege = group.is_owned or bool(_usable(group.grants))
     return is_meant and group.is_visible and has_privilege

@@ -140,7 +140,7 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
     if not facts.inherited:
         return Met()
     owner = facts.owner.role
-    cause, fix = role.describe_memberships(facts.inherited, owner)
+    cause, fix = role.describe_memberships(facts.inherited, owner, facts.account.server.admin_role)
     message = f"role {owner!r} {cause}, so the login's row security policies apply to it: {fix}"
     return Stuck(PROVISIONING_FAILED, message)
 
@@ -154,14 +154,14 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
         return Wait.on(privileges)
     if isinstance(probe, PreloadFailed):
         fix = lockout_fix(probe, account.row.database, account.row.role, account.username)
-        return Wait.on(with_fix(probe, fix), reason=PROVISIONING_FAILED)
+        return Wait.on_login(with_fix(probe, fix), reason=PROVISIONING_FAILED)
     # The database is closed to the login and to its owner, whose error has the fix.
     if (
         isinstance(privileges, EffectError)
         and account.secrets.target
         and isinstance(probe, Denied | Unread)
     ):
-        return Wait.on(privileges, reason=PROVISIONING_FAILED)
+        return Wait.on_login(privileges, reason=PROVISIONING_FAILED)
     match = privilege_conditions(facts).get(PRIVILEGES_MATCH)
     note = match.message if match and match.status != "True" else ""
     if isinstance(privileges, Privileges) and account.secrets.target is not None:

@@ -60,7 +60,9 @@ def extensions_installed(facts: TenantFacts) -> Verdict[Provision]:
         return Met()
     if isinstance(probe, EffectError):
         error = with_fix(probe, lockout_fix(probe, row.database, row.role, facts.account.username))
-        return Wait.on(error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}")
+        return Wait.on_login(
+            error, reason=PROVISIONING_FAILED, subject=f"database {row.database!r}"
+        )
     present = row.extensions if probe is UNREAD else probe.extensions
     if not wanted <= present:
         return _install_missing_extensions(facts, present)

@@ -6,6 +6,7 @@ import pytest
 
 from hooks.core.deadline import Deadline
 from hooks.shared import manifests
+from hooks_demo.servers.postgres import HBA
 from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
@@ -102,6 +103,42 @@ def test_failure_is_a_result(env, spec):
     found = env.tenant()
     assert manifests.condition(found, "Ready")["reason"] == "InvalidSpec"
     assert found["status"]["lastHandledSyncRequest"] == "1"
+
+
+@pytest.fixture
+def reject(env):
+    """Returns a function that makes pg_hba.conf reject the logins that match a rule."""
+    yield lambda database, role: env.set_hba_rules(f"host {database} {role} all reject", *HBA)
+    env.set_hba_rules(*HBA)
+    env.sync_instance()
+
+
+def test_login_that_pg_hba_rejects_is_a_result(env, reject):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    reject(env.name, "all")
+    request(env, "1")
+    request(env, "1", LOGINS, "reader")
+    for response in (env.sync_login(), env.sync()):
+        assert "pg_hba.conf" in response.ready["message"]
+        assert handled(response) == "1"
+
+
+def test_admin_login_that_pg_hba_rejects_is_a_result(env, reject):
+    reject("all", env.postgres.admin.name)
+    request(env, "1", INSTANCES, "shared")
+    response = env.sync_instance()
+    assert "pg_hba.conf" in response.ready["message"]
+    assert handled(response) == "1"
+
+
+def test_login_without_the_connect_privilege_is_a_result(env):
+    env.create_ready_tenant()
+    env.as_superuser("REVOKE CONNECT ON DATABASE {me} FROM {me}")
+    request(env, "1")
+    response = env.sync()
+    assert "may not connect" in response.ready["message"]
+    assert handled(response) == "1"
 
 
 def test_new_tenant_that_waits_for_its_instance_has_no_result(env):

@@ -18,7 +18,7 @@ from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Refused, Remedy
 from hooks.core.events import Event
 from hooks.core.instance_options import ALLOWABLE
-from hooks.core.text import quote
+from hooks.core.text import hide_admin, quote
 
 INVALID_PASSWORD = "28P01"  # noqa: S105  a SQLSTATE
 
@@ -77,7 +77,7 @@ def _check_role_attributes(facts: AccountFacts, name: str, role: Role) -> Stuck 
             f"{alter} NO{' NO'.join(names)}", by_admin=disallowed <= _ADMIN_ATTRIBUTES
         )
     elif role.memberships:
-        cause, fix = describe_memberships(role.memberships, name)
+        cause, fix = describe_memberships(role.memberships, name, facts.server.admin_role)
     elif not role.can_login and facts.row.was_enabled and name == facts.username:
         cause = "is set to NOLOGIN"
         fix = _advise_statement(f"{alter} LOGIN")
@@ -109,12 +109,21 @@ def _unlock_statements(facts: AccountFacts) -> str:
     return "; ".join(f'ALTER ROLE "{name}" CONNECTION LIMIT {limit}' for name in names)
 
 
-def describe_memberships(memberships: frozenset[Membership], member: str) -> tuple[str, str]:
+def describe_memberships(
+    memberships: frozenset[Membership], member: str, admin_role: str
+) -> tuple[str, str]:
     """Return the cause and the fix; grants that the admin role can revoke are reported first."""
     revocable = {each for each in memberships if each.is_revocable}
-    shown = revocable or memberships
+    shown = [
+        replace(
+            each,
+            role=hide_admin(each.role, admin_role),
+            through=hide_admin(each.through, admin_role),
+        )
+        for each in revocable or memberships
+    ]
     names = {
-        f'"{each.role}"' + ("" if each.is_direct else f' through "{each.through}"')
+        quote(each.role) + ("" if each.is_direct else f" through {quote(each.through)}")
         for each in shown
     }
     statements = "; ".join(sorted({each.revoke(member) for each in shown}))
@@ -154,7 +163,7 @@ def _check_password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provis
     if not isinstance(facts.probes.direct, Refused):
         return Met(_warn_of_ineffective_lock(facts))
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
-        return Wait.on(
+        return Wait.on_login(
             facts.probes.direct, reason=PROVISIONING_FAILED, subject=f"role {facts.username!r}"
         )
     return _set_password(facts.username)

@@ -212,7 +212,7 @@ def login_works(facts: AccountFacts) -> Verdict[Provision]:
         # The password was accepted, and applications use all connections.
         return client_endpoint.check(facts)
     if isinstance(probe, EffectError):
-        return Wait.on(probe, reason=PROVISIONING_FAILED)
+        return Wait.on_login(probe, reason=PROVISIONING_FAILED)
     if probe is UNREAD:
         return Wait(RECONCILING, "the credentials have not been tested yet")
     if (probe.role, probe.database) != (facts.row.role, facts.row.database):

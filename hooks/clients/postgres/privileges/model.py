@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
 from hooks.clients.postgres.privileges.access import Access
 from hooks.core.errors import EffectError
-from hooks.core.text import quote
+from hooks.core.text import hide_admin, quote
 
 FIRST_USER_OID = 16384
 
@@ -32,6 +32,11 @@ class Grant:
     grantor: str
     is_grantable: bool = False
     is_inherited: bool = True
+
+    def for_messages(self, admin_role: str) -> Grant:
+        """Return a copy with a placeholder for the admin role."""
+        grantee = self.grantee and hide_admin(self.grantee, admin_role)
+        return replace(self, grantee=grantee, grantor=hide_admin(self.grantor, admin_role))
 
 
 GRANTS = """ARRAY(
@@ -96,6 +101,11 @@ class ObjectGroup:
         column = f" ({self.column})" if self.column else ""
         return ", ".join(each + column for each in sorted(set(privileges)))
 
+    def for_messages(self, admin_role: str) -> ObjectGroup:
+        """Return a copy with a placeholder for the admin role."""
+        grants = tuple(grant.for_messages(admin_role) for grant in self.grants)
+        return replace(self, owner=hide_admin(self.owner, admin_role), grants=grants)
+
     def _statement(self, verb: str, privileges: Iterable[str], name: str) -> str:
         action = f"{verb} {self.listed(privileges)} ON {self.kind}"
         if self.scope == "object":
@@ -138,6 +148,10 @@ class Need:
     routine: ObjectGroup | None
     columns: tuple[str, ...] | None
 
+    def for_messages(self, admin_role: str) -> Need:
+        """Return a copy with a placeholder for the admin role."""
+        return replace(self, routine=self.routine and self.routine.for_messages(admin_role))
+
 
 @dataclass(frozen=True, slots=True)
 class Privileges:
@@ -168,6 +182,14 @@ class Privileges:
     needs: tuple[Need, ...] | EffectError = ()
     granted_functions: tuple[FunctionName, ...] = ()
     large_object_owners: tuple[str, ...] = ()
+
+    def for_messages(self, admin_role: str) -> Privileges:
+        """Return a copy with a placeholder for the admin role. Its statements cannot be run."""
+        groups = tuple(group.for_messages(admin_role) for group in self.groups)
+        needs = self.needs
+        if isinstance(needs, tuple):
+            needs = tuple(need.for_messages(admin_role) for need in needs)
+        return replace(self, groups=groups, needs=needs)
 
     def direct(self, group: ObjectGroup) -> list[Grant]:
         """Return the grants that name the role itself."""
