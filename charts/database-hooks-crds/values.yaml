@@ -1,6 +1,9 @@
 # The CRDs have a separate chart because Helm never upgrades a crds/ directory. Uninstalling keeps
 # them, because deleting a CRD deletes every object of its kind.
 
+# Labels for every object. They change no label that the chart sets.
+commonLabels: {}
+
 # PostgreSQLInstance, PostgreSQLTenant and PostgreSQLLogin.
 postgresql: true
 

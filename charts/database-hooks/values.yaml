@@ -1,6 +1,9 @@
 # Install only one release per cluster: controllers and ClusterRoles have fixed names. Requires
 # Metacontroller and the CRDs (charts/database-hooks-crds). See docs/start/install.md.
 
+# Labels for every object and for the Pods. They change no selector, and no label that the chart sets.
+commonLabels: {}
+
 image:
   repository: database-hooks
   tag: ""  # default: the chart's appVersion
@@ -77,4 +80,7 @@ networkPolicy:
 # ServiceMonitor, alerts and dashboard, for the Prometheus operator and Grafana.
 monitoring:
   enabled: false
-  namespace: monitoring
+  namespace: monitoring  # where Prometheus runs, which the NetworkPolicy admits
+  # Labels by which Prometheus selects the ServiceMonitor and the PrometheusRule.
+  # kube-prometheus-stack requires the name of its release, such as {release: kube-prometheus-stack}.
+  labels: {}

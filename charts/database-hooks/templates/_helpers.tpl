@@ -1,7 +1,15 @@
 {{- define "database-hooks.labels" -}}
-app.kubernetes.io/name: database-hooks
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- include "database-hooks.labelsWith" (list . dict) -}}
+{{- end }}
+
+{{- /* The chart's labels override the given ones, which override commonLabels. Arguments: (list root labels). */}}
+{{- define "database-hooks.labelsWith" -}}
+{{- $root := index . 0 -}}
+{{- $common := include "database-hooks.stringMap" $root.Values.commonLabels | fromYaml -}}
+{{- $given := include "database-hooks.stringMap" (index . 1) | fromYaml -}}
+{{- $chart := printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_" -}}
+{{- $own := dict "app.kubernetes.io/name" "database-hooks" "app.kubernetes.io/managed-by" $root.Release.Service "helm.sh/chart" $chart -}}
+{{- mergeOverwrite $common $given $own | toYaml -}}
 {{- end }}
 
 {{- define "database-hooks.image" -}}

@@ -18,10 +18,9 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: database-hooks
-        {{- with omit (include "database-hooks.stringMap" .Values.podLabels | fromYaml) "app.kubernetes.io/name" }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- $commonLabels := include "database-hooks.stringMap" .Values.commonLabels | fromYaml }}
+        {{- $podLabels := include "database-hooks.stringMap" .Values.podLabels | fromYaml }}
+        {{- mergeOverwrite $commonLabels $podLabels (dict "app.kubernetes.io/name" "database-hooks") | toYaml | nindent 8 }}
       annotations:
         {{- $annotations := include "database-hooks.stringMap" .Values.podAnnotations | fromYaml }}
         {{- merge $annotations (dict "kubectl.kubernetes.io/default-container" "hooks") | toYaml | nindent 8 }}

@@ -5,7 +5,7 @@ metadata:
   name: database-hooks
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "database-hooks.labels" . | nindent 4 }}
+    {{- include "database-hooks.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -28,7 +28,7 @@ metadata:
   name: database-hooks
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "database-hooks.labels" . | nindent 4 }}
+    {{- include "database-hooks.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   {{- (include "database-hooks.file" (list . "prometheusrule.yaml") | fromYaml).spec | toYaml | nindent 2 }}
 ---
@@ -38,8 +38,7 @@ metadata:
   name: database-hooks-dashboard
   namespace: {{ .Release.Namespace }}
   labels:
-    grafana_dashboard: "1"
-    {{- include "database-hooks.labels" . | nindent 4 }}
+    {{- include "database-hooks.labelsWith" (list . (dict "grafana_dashboard" "1")) | nindent 4 }}
 data:
   database-hooks.json: |
     {{- include "database-hooks.file" (list . "database-hooks.json") | nindent 4 }}

@@ -6,6 +6,8 @@
 {{- if .Values.druid.enabled }}
 {{- $_ := set $kinds "database-hooks-druid" (list "druid.apache.org" "druidingestions") }}
 {{- end }}
+{{- $edit := dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true" }}
+{{- $view := merge (dict "rbac.authorization.k8s.io/aggregate-to-view" "true") $edit }}
 {{- range $name, $kind := $kinds }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -13,10 +15,7 @@ kind: ClusterRole
 metadata:
   name: {{ $name }}-view
   labels:
-    {{- include "database-hooks.labels" $ | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-view: "true"
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    {{- include "database-hooks.labelsWith" (list $ $view) | nindent 4 }}
 rules:
   - apiGroups: [{{ index $kind 0 }}]
     resources: [{{ index $kind 1 }}]
@@ -27,9 +26,7 @@ kind: ClusterRole
 metadata:
   name: {{ $name }}-edit
   labels:
-    {{- include "database-hooks.labels" $ | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    {{- include "database-hooks.labelsWith" (list $ $edit) | nindent 4 }}
 rules:
   - apiGroups: [{{ index $kind 0 }}]
     resources: [{{ index $kind 1 }}]

@@ -395,7 +395,8 @@ def test_each_deleted_object_is_noticed(admin, prepared):
     on = [
         f"{key}.enabled=true" for key, v in values.items() if isinstance(v, dict) and "enabled" in v
     ]
-    all_crds = [f"{key}=true" for key in yaml.safe_load((CRD_CHART / "values.yaml").read_text())]
+    crd_values = yaml.safe_load((CRD_CHART / "values.yaml").read_text())
+    all_crds = [f"{key}=true" for key, value in crd_values.items() if isinstance(value, bool)]
     rendered = [
         *templated(CHART, *on, "ca.openbao=-----BEGIN CERTIFICATE-----"),
         *templated(CRD_CHART, *all_crds),
