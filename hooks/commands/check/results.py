@@ -103,6 +103,11 @@ at `OPENBAO_ADDRESS`.
 """
 INSTANCE = "Instance"
 """Each Instance passes the checks of `kubectl hooks why`. Its warnings are shown as warnings."""
+MONITORING = "Monitoring"
+"""Only if our ServiceMonitor or PrometheusRule exists, and the cluster has Prometheus objects: one
+of them selects it by its labels and its namespace. Otherwise, this is a warning. A PrometheusAgent
+or ThanosRuler is not considered.
+"""
 PROVISION = "Provision"
 """Only with `--provision`: a throwaway Tenant, which has the label
 `database.ddupan.top/check=provision`, reaches each stage. The stages are `Created`, `Synced`, its

@@ -9,7 +9,16 @@ from hooks.commands import kinds
 from hooks.commands.check import results
 from hooks.commands.check.results import CONTROLLER, Result, failed, not_checked
 from hooks.plugin import controller
-from hooks.plugin.check import cluster, crds, hook_requests, network, parts, pod, prerequisites
+from hooks.plugin.check import (
+    cluster,
+    crds,
+    hook_requests,
+    monitoring,
+    network,
+    parts,
+    pod,
+    prerequisites,
+)
 from hooks.plugin.check.cluster import Workload
 from hooks.plugin.check.external_secrets import EXTERNAL_SECRETS
 from hooks.plugin.check.metacontroller import METACONTROLLER
@@ -133,6 +142,7 @@ def _check_installed(
         in_pod = pool.submit(pod.check, installed, deployment, has_postgresql=has_postgresql)
         # The Pod takes longest, so these do not wait for it, and are repeated if it disagrees.
         early = pool.submit(_for_settings, kubectl, deployment, needs, expected)
+        monitored = pool.submit(monitoring.check, kubectl, deployment.namespace)
         running = prerequisites.pods(kubectl, CONTROLLER, deployment)
         callers = metacontroller.result().workloads
         ingress = pool.submit(network.check, kubectl, deployment, callers)
@@ -148,6 +158,7 @@ def _check_installed(
         external_secrets, shipped = _for_settings(kubectl, deployment, needs, report.settings)
     is_empty = has_postgresql and all(each.name != results.INSTANCE for each in report.others)
     checked = [running, *ingress.result(), *requests, report.plugin, *shipped, *report.others]
+    checked += monitored.result()
     next_step = _PROVISION if is_empty else ""
     return Outcome([*external_secrets, *checked], next_step, installed, has_postgresql)
 

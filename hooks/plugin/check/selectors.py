@@ -47,7 +47,8 @@ def selects(selector: Manifest, labels: Labels) -> bool:
         operator = str(term["operator"])
         if operator in ("Exists", "DoesNotExist"):
             return (key in labels) == (operator == "Exists")
-        return (labels.get(key) in term["values"]) == (operator == "In")
+        # The API server does not require values in the selector of a custom resource.
+        return (labels.get(key) in term.get("values", ())) == (operator == "In")
 
     is_subset = selector.get("matchLabels", {}).items() <= labels.items()
     return is_subset and all(map(holds, selector.get("matchExpressions", ())))
