@@ -147,6 +147,9 @@ def _check_permissions(kubectl: Kubectl, workload: Workload, needs: Needs) -> Re
     denied = access.denied(kubectl, logins)
     if stores and not denied:
         return passed(name, "it may request the tokens that the existing stores need")
+    # A ClusterSecretStore whose ServiceAccount has no namespace logs in from the namespace of each
+    # ExternalSecret, so permission in those with Tenants is enough for now. An empty namespace
+    # sorts first, so min(denied) is such a login if there is one.
     if needs.store_kind == "ClusterSecretStore" and denied and not min(denied).namespace:
         used = {request(each, min(denied).name) for each in _tenant_namespaces(kubectl)}
         if used and not access.denied(kubectl, used):
