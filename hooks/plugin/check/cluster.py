@@ -13,7 +13,9 @@ from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-_CALL_SECONDS = 10
+_CALL_SECONDS = 30
+_LOGIN_SECONDS = 120
+_STDERR = 2
 _FLAG = re.compile(r"-(?!\d)")
 """The start of a flag such as `--workers`, but not of a negative value such as `-1`."""
 
@@ -33,6 +35,17 @@ class BoundedKubectl(Kubectl):
         """Run a command, by default with a timeout."""
         seconds = timeout or _CALL_SECONDS
         return super().call(args, stdin=stdin, stdout=stdout, stderr=stderr, timeout=seconds)
+
+
+def log_in(kubectl: Kubectl) -> None:
+    """Make one request on the user's terminal, so that a credential plugin can prompt for a login.
+
+    The later calls run concurrently and unseen, with the credentials that the plugin has cached.
+    The first of them also reports why this request failed, unless it timed out.
+    """
+    request = "auth", "can-i", "--quiet", "get", "/version"
+    # kubectl's own prompts go to stdout, which is reserved for the results.
+    kubectl.call(request, stdin=None, stdout=_STDERR, timeout=_LOGIN_SECONDS)
 
 
 def cause(error: Failure) -> str:

@@ -80,9 +80,10 @@ class Dependency:
 
 
 def kubernetes(kubectl: Kubectl) -> tuple[Result, bool]:
-    """Check the API server's version, and return whether it responded."""
+    """Log in, check the API server's version, and return whether it responded."""
     name = results.KUBERNETES
     try:
+        cluster.log_in(kubectl)
         text = json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"]
     except Failure as error:
         fix = "check your kubeconfig, its context and your credentials"

@@ -63,10 +63,7 @@ def await_pods(admin, name=NAMESPACE, namespace=NAMESPACE):
 
 def check(admin, *options):
     """Run the command, and return its checks by name and subject, and its next step."""
-    for _ in range(3):  # on a busy machine, a kubectl that times out leaves a part not checked
-        ended = admin.hooks("check", "-o", "json", *options)
-        if "did not finish in" not in ended.stdout:
-            break
+    ended = admin.hooks("check", "-o", "json", *options)
     document = json.loads(ended.stdout)
     has_failed = any(each["state"] == "failed" for each in document["checks"])
     assert ended.returncode == int(has_failed)

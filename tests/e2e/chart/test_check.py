@@ -478,7 +478,7 @@ def test_api_server_that_hangs_or_is_too_old_fails(kubectl, monkeypatch):
     monkeypatch.setattr(prerequisites, "_OLDEST_KUBERNETES", (1, 99))
     too_old, _ = prerequisites.kubernetes(kubectl)
     assert too_old.fix == ("upgrade it to 1.99 or later",)
-    monkeypatch.setattr(cluster, "_CALL_SECONDS", 1)
+    monkeypatch.setattr(cluster, "_LOGIN_SECONDS", 1)
     with Listener(b"HTTP/1.1 200 OK", every=3600) as silent:
         result, has_responded = prerequisites.kubernetes(
             cluster.BoundedKubectl((f"--server={silent.url}",))
