@@ -16,8 +16,8 @@ from hooks.plugin.controller import Controller
 from hooks.plugin.kubectl import Failure
 from hooks.shared.manifests import Manifest
 
-_SECONDS = 30
-"""The checks in the Pod end after 20 seconds."""
+_SECONDS = 50
+"""The checks in the Pod end after 20 seconds, which leaves kubectl the 30 of any other call."""
 _SAME_RELEASE = "install the plugin of the controller's release: see docs/start/plugin.md"
 _FOR_POSTGRESQL = (*results.VAULT, results.STORE, results.INSTANCE)
 
