@@ -202,5 +202,11 @@ def _reapply(kubectl: Kubectl, deployment: Workload) -> tuple[str, ...]:
         return (f"sync it from Git, or run {kubectl.command('apply', '-k')} on your overlay",)
     given = (each.partition("=") for each in kubectl.options)
     options = [f"{_HELM_OPTIONS[name]}={v}" for name, _, v in given if name in _HELM_OPTIONS]
-    words = [release, "charts/database-hooks", "--namespace", deployment.namespace, *options]
-    return (f"sync it from Git, or run helm upgrade {shlex.join(words)} --reset-then-reuse-values",)
+    scope = shlex.join(["--namespace", deployment.namespace, *options])
+    # Our chart may be a dependency of the installed one, and Helm does not record a chart's source.
+    upgrade = f"helm upgrade {shlex.quote(release)} CHART --version VERSION {scope}"
+    caution = (
+        f"name the chart and version that you installed, which helm list {scope} shows:"
+        " Helm deletes the resources that another chart lacks"
+    )
+    return f"sync it from Git, or run {upgrade} --reset-then-reuse-values", caution

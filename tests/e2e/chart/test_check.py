@@ -11,6 +11,7 @@ from typing import NamedTuple
 import pytest
 import yaml
 
+from hooks import __version__
 from hooks.plugin.check import cluster, crds, pod, prerequisites
 from hooks.plugin.check.external_secrets import EXTERNAL_SECRETS
 from hooks.plugin.check.metacontroller import METACONTROLLER
@@ -348,7 +349,9 @@ def test_missing_parts_return_with_the_printed_command(admin):
     ]
     admin.kubectl("delete", "compositecontrollers", "--all")
     checks, _ = check(admin)
-    admin.run_shell(checks["Parts"]["fix"][0].partition("run ")[2])
+    command = checks["Parts"]["fix"][0].partition("run ")[2]
+    command = command.replace("CHART", "charts/database-hooks").replace("VERSION", __version__)
+    admin.run_shell(command)
     assert findings(check(admin).checks) == []
 
 
