@@ -8,6 +8,7 @@ theme:
   font: false  # the system's fonts, instead of a request to Google
   features: [content.code.copy, navigation.footer, navigation.tabs, search.highlight, toc.integrate]
 extra_css: [site.css]
+extra_javascript: [site.js]
 
 plugins:
   - search:

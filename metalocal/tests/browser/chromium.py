@@ -20,13 +20,14 @@ _SECONDS = 120.0
 
 
 class Chromium:
-    """One page of a browser; a context manager."""
+    """One page of a browser without the internet; a context manager."""
 
     def __init__(self, directory: Path) -> None:
         """Start Chromium, which keeps its files in an existing directory."""
         program = shutil.which("chromium")
         assert program is not None, "chromium is needed: apt-get install chromium"
         flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--remote-debugging-port=0"]
+        flags.append("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost")
         self._process = Process(
             [program, *flags, "--window-size=1280,800", f"--user-data-dir={directory}"],
             log=directory / "chromium.log",

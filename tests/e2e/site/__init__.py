@@ -1,0 +1,1 @@
+"""The site of the manual in a real browser."""

@@ -1,0 +1,45 @@
+"""The site's search in Chromium, which cannot reach the internet."""
+
+import json
+import subprocess
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from threading import Thread
+
+import pytest
+
+from metalocal.tests.browser.chromium import Chromium
+from tests.support.docs.output import own_blocks
+from tests.support.docs.pages import ROOT, TROUBLESHOOTING
+
+PASTE = """(text) => {
+  const input = document.querySelector(".md-search__input");
+  const clipboardData = new DataTransfer();
+  clipboardData.setData("text", text);
+  input.focus();
+  input.dispatchEvent(new ClipboardEvent("paste", {clipboardData, cancelable: true}));
+}"""
+
+
+@pytest.fixture(scope="module")
+def site():
+    subprocess.run(["make", "site-check"], cwd=ROOT, check=True)
+    handler = partial(SimpleHTTPRequestHandler, directory=ROOT / "build/site")
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.mark.parametrize("page", ["start/install", "start/concepts"], ids=["text", "diagram"])
+def test_pasted_message_with_flags_finds_its_section_first(site, page, tmp_path):
+    shown = own_blocks(TROUBLESHOOTING, "Resolve a Conflict")
+    message = next(each.text for each in shown if each.language == "output")
+    with Chromium(tmp_path) as browser:
+        browser.open(f"{site}/{page}/")
+        browser.until("document.body?.textContent.includes('Type to start searching')")
+        browser.evaluate(f"({PASTE})({json.dumps(message)})")
+        first = browser.until(
+            "document.querySelector('.md-search-result__link[href*=\"#\"]')?.hash"
+        )
+    assert first == "#resolve-a-conflict"
