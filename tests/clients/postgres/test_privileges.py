@@ -21,7 +21,7 @@ from hooks.clients import Access, Admin, Credentials, Row
 from hooks.clients.postgres.privileges import catalog
 from hooks.clients.postgres.privileges.access import Level
 from hooks.clients.postgres.privileges.owner import OwnerSession
-from hooks.core.errors import Blocked, Taken
+from hooks.core.errors import Blocked, OutOfTime, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.accounts.environment import try_sql
 from tests.support.docs.advice import follow
@@ -167,6 +167,60 @@ def test_access_change_applies_to_open_session(team: Team) -> None:
     assert try_sql(session, "INSERT INTO one VALUES (1)") == DENIED
     assert try_sql(session, "INSERT INTO later VALUES (1)") == DENIED
     assert try_sql(session, "SELECT FROM one", "SELECT FROM later") == SUCCEEDED
+
+
+@pytest.fixture
+def ungranted(team, monkeypatch):
+    """A login that lacks only the grants on the tables t01 to t50, which take 25 batches."""
+    login = team.create_login()
+    team.grant(login, "ReadOnly")
+    team.app.execute("; ".join(f"CREATE TABLE t{number:02} ()" for number in range(1, 51)))
+    team.app.execute(f"REVOKE ALL ON ALL TABLES IN SCHEMA public FROM {login.role}")
+    monkeypatch.setattr(f"{OwnerSession.__module__}._BATCH", 2)
+    return login
+
+
+def after_each_batch(monkeypatch, action):
+    execute = OwnerSession._execute
+
+    def execute_and_act(*arguments, **options):
+        execute(*arguments, **options)
+        action()
+
+    monkeypatch.setattr(OwnerSession, "_execute", execute_and_act)
+
+
+def count_readable(team, login):
+    query = """
+        SELECT count(*) FROM pg_class
+        WHERE relnamespace = 'public'::regnamespace AND has_table_privilege(%s, oid, 'SELECT')
+    """
+    return team.app.execute(query, [login.role]).fetchone()[0]
+
+
+def test_one_read_serves_twenty_batches_even_if_a_table_is_dropped(team, ungranted, monkeypatch):
+    readable_at_each_read = []
+    read_acls = catalog.read_acls
+
+    def count_and_read(*arguments, **options):
+        readable_at_each_read.append(count_readable(team, ungranted))
+        return read_acls(*arguments, **options)
+
+    monkeypatch.setattr(catalog, "read_acls", count_and_read)
+    after_each_batch(monkeypatch, lambda: team.app.execute("DROP TABLE IF EXISTS t03"))
+    with team.owner(ungranted) as owner:
+        owner.grant_on_existing(READ_ONLY)
+    assert readable_at_each_read == [0, 39, 49]
+
+
+def test_interruption_between_batches_loses_no_grant(team, ungranted, monkeypatch):
+    def run_out_of_time():
+        raise OutOfTime("PostgreSQL", "not contacted")
+
+    after_each_batch(monkeypatch, run_out_of_time)
+    with pytest.raises(OutOfTime):
+        team.grant(ungranted, "ReadOnly")
+    assert count_readable(team, ungranted) == 2
 
 
 def test_tables_from_concurrent_migration_are_readable(team: Team) -> None:

@@ -25,6 +25,8 @@ from hooks.core.errors import Blocked
 _ATTEMPTS = 5
 _BATCH = 1000
 """Objects per statement, so that it ends well within statement_timeout."""
+_BATCHES_PER_READ = 20
+"""Each read scans the whole catalog, which on a large schema takes far longer than a batch."""
 _POLLS = 30
 """How often, 0.1 s apart, to check whether the transactions that create tables have ended."""
 
@@ -165,22 +167,22 @@ class OwnerSession:
         A planner starts once those before it are done. Otherwise USAGE on a schema could expose a
         table in it whose privileges are still to be revoked.
         """
+        limit = _BATCH * _BATCHES_PER_READ
         previous: list[plan.Step] = []
         repeats = 0
         while repeats < _ATTEMPTS:
             privileges = catalog.read_acls(
-                self._connection, self._role, access, names=_BATCH, exhaustive=exhaustive
+                self._connection, self._role, access, names=limit, exhaustive=exhaustive
             )
             plans = (plan.steps(privileges, planner, defaults=defaults) for planner in planners)
-            batches = (list(islice(each, _BATCH)) for each in plans)
-            steps = next(filter(None, batches), None)
+            pending = (list(islice(each, limit)) for each in plans)
+            steps = next(filter(None, pending), None)
             if not steps:
                 return
             repeats = repeats + 1 if steps == previous else 0
             previous = steps
-            as_array = [list(step) for step in steps]
-            block = sql.SQL(_APPLY).format(steps=as_array, wait=repeats > 0)
-            self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
+            for start in range(0, len(steps), _BATCH):
+                self._execute(steps[start : start + _BATCH], wait=repeats > 0)
         for group in privileges.groups:
             if group.closed_schema and privileges.direct(group):
                 raise Blocked(
@@ -194,6 +196,12 @@ class OwnerSession:
             "a statement of the owner had no effect: if this persists,"
             f" {in_database(privileges.database, previous[0].statement)}",
         )
+
+    def _execute(self, batch: Sequence[plan.Step], *, wait: bool) -> None:
+        """Commit each step, and skip those whose object has changed since it was read."""
+        as_array = [list(step) for step in batch]
+        block = sql.SQL(_APPLY).format(steps=as_array, wait=wait)
+        self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
 
     def _wait_for(self, transactions: list[str]) -> None:
         for _ in range(_POLLS):
