@@ -54,13 +54,13 @@ class Finalizer(Generic[D]):
             )
         )
         if result.busy and manifests.condition(parent, READY):
-            return busy(request, lock.retry_after)
+            return busy(request, lock.retry_after())
         decision = result.decision.reworded(session.services.credentials.detect_product_and_reword)
         reported = status.deleting(decision, parent, now)
         if isinstance(decision.verdict, Met):
             return Response(reported, finalized=True)
         if result.busy:
-            return Response(reported, contract.unchanged_children(request), lock.retry_after)
+            return Response(reported, contract.unchanged_children(request), lock.retry_after())
         keep = decision.gate in self.keeps_child
         children = contract.unchanged_children(request) if keep else ()
         return Response(reported, children, report.seconds_until_recheck(decision, reported, now))

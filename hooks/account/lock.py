@@ -17,11 +17,11 @@ class Lock:
 
     Attributes:
         take: takes the lock until the session ends, and returns whether the request may act.
-        retry_after: the seconds until the next sync, if it may not.
+        retry_after: returns the seconds until the next sync, once `take` has returned False.
     """
 
     take: Callable[[], bool]
-    retry_after: float
+    retry_after: Callable[[], float]
 
 
 def own_lock(parent: Manifest, session: AccountSession) -> Lock:
@@ -31,4 +31,4 @@ def own_lock(parent: Manifest, session: AccountSession) -> Lock:
         retry_after = MIN_RECHECK
     else:
         retry_after = recheck_after(ready, now=session.services.now, cap=MAX_BACKOFF_TRANSIENT)
-    return Lock(lambda: session.admin().try_lock(manifests.uid(parent)), retry_after)
+    return Lock(lambda: session.admin().try_lock(manifests.uid(parent)), lambda: retry_after)

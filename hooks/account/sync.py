@@ -87,9 +87,9 @@ class AccountSync(Generic[F]):
         if changed := role.password_changed(done, result.facts):
             session.services.events.add(changed)
         if result.busy and report.is_current(request.parent):
-            return busy(request, lock.retry_after)  # the holder of the lock has newer information
+            return busy(request, lock.retry_after())  # the lock's holder has newer information
         response = self.respond(request, result, session.services)
-        return replace(response, recheck=lock.retry_after) if result.busy else response
+        return replace(response, recheck=lock.retry_after()) if result.busy else response
 
     def decide(self, facts: F) -> Decision[Provision]:
         """Return what comes next. The first of these that applies has priority."""

@@ -19,6 +19,8 @@ WAIT_SECONDS = 2.0
 """Enough for the four other workers of Metacontroller to take their turns."""
 STALLED_SECONDS = 15.0
 """For how long no request waits for a lock that one session has held for a whole wait."""
+MOVING_RETRY_SECONDS = 0.5
+"""The delay after a wait in a queue that has moved, whose lock is probably free by then."""
 MAX_RETRY_SECONDS = 10.0
 
 
@@ -31,27 +33,33 @@ class LoginLocks:
     def for_request(self, request: Request, tenant: str, session: AccountSession) -> Lock:
         """Return the lock for a sync or finalize request about a login of this Tenant."""
         key = logins_lock(manifests.namespace(request.parent), tenant)
+        outcome = WaitOutcome.SKIPPED
 
         def take() -> bool:
-            if not self._take_in_turn(key, session.admin()):
+            nonlocal outcome
+            outcome = self._take_in_turn(key, session.admin())
+            if outcome is not WaitOutcome.TAKEN:
                 return False
             # A request that has waited must not grant what was withdrawn meanwhile.
             return is_unchanged(request, LOGINS, session.services)
 
-        return Lock(take, retry_after(manifests.uid(request.parent)))
+        return Lock(take, lambda: retry_after(outcome, manifests.uid(request.parent)))
 
-    def _take_in_turn(self, key: str, admin: Admin) -> bool:
+    def _take_in_turn(self, key: str, admin: Admin) -> WaitOutcome:
         if admin.try_lock(key):
-            return True
+            return WaitOutcome.TAKEN
         if key in self._stalled:
-            return False
+            return WaitOutcome.SKIPPED
         outcome = admin.wait_for_lock(key, WAIT_SECONDS)
         if outcome is WaitOutcome.STALLED:
             self._stalled.add(key)
-        return outcome is WaitOutcome.TAKEN
+        return outcome
 
 
-def retry_after(uid: str) -> float:
-    """Return the seconds until a login tries the lock again; UIDs spread the retries over time."""
+def retry_after(outcome: WaitOutcome, uid: str) -> float:
+    """Return the seconds until a login tries the lock again."""
+    if outcome is WaitOutcome.MOVED:
+        return MOVING_RETRY_SECONDS
+    # The lock may stay held. UIDs spread the retries, which leaves workers for other Tenants.
     fraction = zlib.crc32(uid.encode()) / 2**32
     return round(MIN_RECHECK + fraction * (MAX_RETRY_SECONDS - MIN_RECHECK), 2)

@@ -62,6 +62,27 @@ def held(env):
 
 
 @contextmanager
+def changing_hands(env):
+    """Keep the lock held during the block, and pass it to another session as each wait begins."""
+    atomic = connection.PostgresConnection.atomic
+    with (
+        held(env) as first,
+        env.session(env.postgres.superuser, "postgres") as second,
+        pytest.MonkeyPatch.context() as monkeypatch,
+    ):
+        holders = [first, second]
+
+        def hand_over_and_begin(*arguments):
+            holders[0].execute(UNLOCK)
+            holders.reverse()
+            holders[0].execute(LOCK, [key_of(env)])
+            return atomic(*arguments)
+
+        monkeypatch.setattr(connection.PostgresConnection, "atomic", hand_over_and_begin)
+        yield
+
+
+@contextmanager
 def queued(env, *logins):
     """Keep a request for each login waiting during the block, and let them finish after it."""
     with ThreadPoolExecutor(len(logins)) as pool, held(env):
@@ -166,27 +187,29 @@ def test_lock_that_stays_held_is_not_awaited_for_a_while(env, waits, monkeypatch
     assert env.status_of("a").reason == "Ready"
 
 
-def test_lock_that_changes_hands_is_awaited_again(env, waits, monkeypatch):
-    atomic = connection.PostgresConnection.atomic
-    with held(env) as first, env.session(env.postgres.superuser, "postgres") as second:
-        holders = [first, second]
-
-        def hand_over_and_begin(*arguments):
-            holders[0].execute(UNLOCK)
-            holders.reverse()
-            holders[0].execute(LOCK, [key_of(env)])
-            return atomic(*arguments)
-
-        monkeypatch.setattr(connection.PostgresConnection, "atomic", hand_over_and_begin)
+def test_lock_that_changes_hands_is_awaited_again(env, waits):
+    with changing_hands(env):
         for name in ("a", "b"):
             env.call(env.make_login(name))
     assert waits == [key_of(env)] * 2
+
+
+@pytest.mark.usefixtures("waits")
+def test_login_retries_soon_only_if_the_queue_has_moved(env):
+    env.make_login()
+    with changing_hands(env):
+        moving = env.sync_login()
+    with held(env):
+        stalled = env.sync_login()
+    assert moving.recheck == 0.5
+    assert stalled.recheck >= 2
 
 
 @pytest.mark.usefixtures("patient")
 def test_request_near_its_deadline_responds_as_busy(env):
     with held(env):
         response = env.call(env.make_login(), env.services(20))
+    assert response.recheck >= 2
     assert response.ready["message"] == "another request is reconciling this object"
 
 

@@ -83,8 +83,10 @@ class WaitOutcome(Enum):
     """How a wait for an advisory lock has ended."""
 
     TAKEN = auto()
-    TIMED_OUT = auto()
-    """The queue has moved, but not far enough, or the request has no time to wait."""
+    SKIPPED = auto()
+    """The request has not waited, so it does not know whether the queue moves."""
+    MOVED = auto()
+    """The queue has moved, but not far enough."""
     STALLED = auto()
     """One session has held the lock for the whole wait."""
 
@@ -92,7 +94,7 @@ class WaitOutcome(Enum):
 def wait(connection: PostgresConnection, key: str, seconds: float) -> WaitOutcome:
     """Wait for a session advisory lock in the server's queue, which is first in, first out."""
     if connection.deadline.left() < seconds + CALL_SECONDS:  # no time would be left to act
-        return WaitOutcome.TIMED_OUT
+        return WaitOutcome.SKIPPED
     holders = set(connection.rows(_HOLDERS, [key]))
     timeouts = sql.SQL("SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = {}")
     try:
@@ -100,7 +102,7 @@ def wait(connection: PostgresConnection, key: str, seconds: float) -> WaitOutcom
             connection.rows("SELECT pg_advisory_lock(hashtextextended(%s, 0))", [key])
     except psycopg.errors.LockNotAvailable:
         still_holding = holders.intersection(connection.rows(_HOLDERS, [key]))
-        return WaitOutcome.STALLED if still_holding else WaitOutcome.TIMED_OUT
+        return WaitOutcome.STALLED if still_holding else WaitOutcome.MOVED
     return WaitOutcome.TAKEN
 
 
