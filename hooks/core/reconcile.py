@@ -79,6 +79,15 @@ def _busy(parts: Reconciliation[F, A], facts: F) -> ReconcileResult[F, A]:
 
 
 def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
+    """Act until nothing is left to do. Two rules keep the result true and the loop finite.
+
+    Success is reported only from facts that were read after the last action. The facts that an
+    action returns save a read before the next action, but lack what others have changed meanwhile,
+    such as a Secret that took the name while the database was being created.
+
+    No action runs twice. One that is needed again had no effect or was undone, and repeating it
+    would hold the lock until the deadline without reporting a cause.
+    """
     done: list[A] = []
     updated_facts: F | None = None
     refreshed = False
@@ -93,7 +102,7 @@ def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
             updated_facts = parts.refresh(facts)
             refreshed = True
             continue
-        if verdict.action in done:  # it had no effect
+        if verdict.action in done:
             stuck = Stuck(verdict.reason, verdict.message)
             return ReconcileResult(facts, replace(decision, verdict=stuck))
         try:
@@ -101,7 +110,7 @@ def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
             outcome = "ok"
         except OutOfTime:
             return ReconcileResult(facts, decision)
-        except Taken:
+        except Taken:  # the winner may be another replica, so only a new read shows a conflict
             updated_facts = None
             outcome = "Taken"
         except EffectError as error:
@@ -109,4 +118,4 @@ def _converge(parts: Reconciliation[F, A]) -> ReconcileResult[F, A]:
             return ReconcileResult(facts, replace(decision, verdict=failed(error, verdict)))
         parts.on_effect(verdict.action, outcome)
         done.append(verdict.action)
-        refreshed = False  # until everything, or what others may have changed, is read again
+        refreshed = False

@@ -71,7 +71,11 @@ class Peers:
             if manifests.namespace(other) == namespace:
                 name = f"DruidIngestion {manifests.name(other)}"
             hosts = {_host(self.router_url), _host(self._router_url(other))}
-            # Two different Services are different clusters, but any other host may be an alias.
+            # Two objects that reach one Druid by different names would overwrite each other's
+            # policy forever, so a host that may be an alias, such as an Ingress, counts as a peer.
+            # Only an equal host counts as the same Druid and can block an edit or a removal, or
+            # any team could block another's by using its datasource's name on a Druid of its own.
+            # Two different Services are different clusters, and an empty host means no Router.
             may_be_alias = all(hosts) and not all(one.endswith(".svc") for one in hosts)
             is_same_druid = len(hosts) == 1
             if is_same_druid or may_be_alias:

@@ -149,6 +149,8 @@ def _synchronize(kubectl: Kubectl, references: Sequence[Reference], seconds: flo
     problems = {each: sync.problem(result) for each, result in results.items()}
     ready = [each for each, result in results.items() if not result.problem]
     report(problems, sys.stdout, ready)
-    # Any other login lacks a privilege because the archive has kept a manual revoke.
+    # Success needs every object to be Ready, but complete privileges only for Custom logins, whose
+    # spec lists what the application needs. A ReadOnly or ReadWrite login keeps the source's manual
+    # revokes, which no sync undoes. Failing for those would fail every exact copy of that source.
     custom = (each for each in ready if results[each].manifest["spec"].get("access") == "Custom")
     return len(ready) == len(results) and not any(problems[each] for each in custom)
