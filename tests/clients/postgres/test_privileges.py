@@ -181,7 +181,7 @@ def ungranted(team, monkeypatch):
 
 
 def after_each_batch(monkeypatch, action):
-    execute = OwnerSession._execute
+    execute = OwnerSession._execute  # noqa: SLF001  nothing public runs between two batches
 
     def execute_and_act(*arguments, **options):
         execute(*arguments, **options)
