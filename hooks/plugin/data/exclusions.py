@@ -6,7 +6,7 @@ import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from hooks.plugin.data.entries import OF_DATABASE, PROPERTIES, Entry, plain
+from hooks.plugin.data.entries import OF_DATABASE, PROPERTIES, Entry, plain, summary
 
 UNDETECTED = "uses of an excluded object inside function bodies are not detected"
 _NEVER_NAMED = (*PROPERTIES, "PUBLICATION TABLE")
@@ -48,6 +48,10 @@ class Dependencies:
             and each.part_of not in closure
         ]
 
+    def loses_rows(self, roots: Sequence[Entry]) -> bool:
+        """Return whether a table is among these objects, or cannot be restored without them."""
+        return bool(_tables(self.closure(roots).values()))
+
     def advice(self, roots: Sequence[Entry]) -> str:
         """Return the options that leave out these objects, and what depends on them."""
         dependents = self.dependents(roots)
@@ -60,7 +64,15 @@ def options(entries: Sequence[Entry]) -> str:
     words = [f"--exclude {shlex.quote(str(each))}" for each in entries if each.kind != "POLICY"]
     policies = [str(each) for each in entries if each.kind == "POLICY"]
     steps = [f"change {', '.join(policies)} in the source"] if policies else []
-    return " and ".join([*steps, f"pass {' '.join(words)}"] if words else steps)
+    if words:
+        steps.append(f"pass {' '.join(words)}")
+    tables = _tables(entries)
+    loss = f", which leaves out all rows of {summary(tables)} too" if tables else ""
+    return " and ".join(steps) + loss
+
+
+def _tables(entries: Iterable[Entry]) -> list[str]:
+    return [plain(f"{each.schema}.{each.name}") for each in entries if each.kind == "TABLE"]
 
 
 def match(entries: Iterable[Entry], values: Sequence[str]) -> tuple[list[Entry], list[str]]:

@@ -124,9 +124,10 @@ def _exclude(archive: Archive, values: Sequence[str]) -> tuple[Archive, Plan]:
     see = f"see {_GUIDE}#exclude-an-object"
     plan.warnings += (f"--exclude: the archive has no object {each}; {see}" for each in unmatched)
     if dependents := dependencies.dependents(named):
-        plan.problems.append(
-            f"objects depend on the excluded ones: {exclusions.options(dependents)}"
-        )
+        fix = exclusions.options(dependents)
+        if dependencies.loses_rows(dependents):
+            fix = f"remove that dependency in the source, or {fix}"
+        plan.problems.append(f"objects depend on the excluded ones: {fix}")
     if named:
         plan.notes.append(f"excluded: {summary(named)}; {exclusions.UNDETECTED}")
     return replace(archive, entries=rest), plan
@@ -136,8 +137,12 @@ def _without_obstacles(plan: Plan, kept: Sequence[Entry], target: Database) -> l
     """Report what cannot be created, and return the other entries."""
     blocked: set[str] = set()
     for obstacle, entries in obstacles.find(kept, target).items():
-        remedies = filter(None, (plan.dependencies.advice(entries), obstacle.remedy))
-        plan.problems.append(f"{obstacle.reason}: {', or '.join(remedies)}")
+        exclusion = plan.dependencies.advice(entries)
+        if plan.dependencies.loses_rows(entries):
+            remedies = [obstacle.remedy or "change the source", exclusion]
+        else:
+            remedies = [exclusion, obstacle.remedy]
+        plan.problems.append(f"{obstacle.reason}: {', or '.join(filter(None, remedies))}")
         blocked.update(each.id for each in entries)
     return [each for each in kept if each.id not in blocked]
 
@@ -211,10 +216,10 @@ def _choose_search_path(
     if any(each.name == "citext" for each in wanted):
         fixes = [f"have {summary(in_target)} renamed in this database"] if in_target else []
         if in_archive:
-            fixes.append(
-                f"rename {summary(names)} in the source, or {plan.dependencies.advice(in_archive)}"
-                " and create the excluded objects afterwards"
-            )
+            exclusion = plan.dependencies.advice(in_archive)
+            if not plan.dependencies.loses_rows(in_archive):  # a recreated table would be empty
+                exclusion += " and create the excluded objects afterwards"
+            fixes.append(f"rename {summary(names)} in the source, or {exclusion}")
         plan.losses.append(f"{_CITEXT_LOSS}: {'; '.join(fixes)}")
 
 

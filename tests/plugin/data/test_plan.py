@@ -496,6 +496,38 @@ def test_failed_statement_gets_an_option_only_for_its_object(statement, state, h
     assert ("--exclude" in "".join(advice)) is has_option
 
 
+OVERLOAD = single("FUNCTION", "format(text)")
+IN_C = single("FUNCTION", "c()", "CREATE FUNCTION public.c() RETURNS int\n    LANGUAGE c")
+WITHOUT_ROWS = "pass --exclude 'TABLE s.t', which leaves out all rows of s.t too"
+
+
+@rows(
+    ("used", "options", "first_remedy"),
+    {
+        "overload": (OVERLOAD, {}, "rename public.format(text) in the source"),
+        "function in C": (IN_C, {}, "replace it in the source"),
+        "extension": (extension("absent"), {}, "ask the Instance's administrator for it"),
+        "closed schema": (schema("s"), {"closed_schemas": ["s"]}, "change the source"),
+        "excluded function": (
+            IN_C,
+            {"excluded": ["FUNCTION public.c()"]},
+            "remove that dependency in the source",
+        ),
+    },
+)
+def test_excluding_a_table_is_offered_last_and_names_the_lost_rows(used, options, first_remedy):
+    found = of(extension("citext"), used, replace(TABLE, parents=(used.id,)), **options)
+    (advice,) = found.problems + found.losses
+    assert f": {first_remedy}, or pass " in advice
+    assert advice.endswith(WITHOUT_ROWS)
+
+
+def test_option_for_a_failed_table_names_the_lost_rows():
+    error = f"ERROR:  {CHECK_VIOLATION}: failed"
+    advice, _note = transaction.remedies(of(TABLE), "COPY s.t (a) FROM stdin", error)
+    assert advice.endswith(WITHOUT_ROWS)
+
+
 def test_column_option_of_a_newer_minor_release_advises_another_image():
     statement = "ALTER TABLE ONLY s.t ALTER COLUMN a SET (pg_attver=22161880)"
     error = 'ERROR:  22023: unrecognized parameter "pg_attver"'

@@ -135,3 +135,16 @@ def test_overload_stops_the_restore_of_citext_and_the_remedy_keeps_the_rows(team
     team.assert_documented("An overload empties the search path", refused)
     env.as_owner(procedure)
     assert team.rows("TABLE joined") == [("X",)]
+
+
+@pytest.mark.exhaustive
+def test_overload_in_a_check_warns_that_the_exclusion_loses_the_rows(team):
+    team.prepare(
+        "CREATE FUNCTION log(text, text) RETURNS bool LANGUAGE sql AS 'SELECT true'",
+        "CREATE EXTENSION citext; CREATE TABLE kept (name citext)",
+        "CREATE TABLE checked (name text CHECK (log(name, name)))",
+    )
+    refused = team.restore()
+    team.restore(" ".join(re.findall("--exclude '[^']*'", refused.stderr)))
+    assert refused.stderr.rstrip().endswith("which leaves out all rows of public.checked too")
+    assert team.contents() == ["kept"]
