@@ -57,30 +57,40 @@ def with_adoption_advice(tenant: TenantFacts) -> AccountFacts:
     command = adoption.command_for(facts, facts.spec.identity.name)
     fix = adoption.advice(steps, command, "Tenant", "database")
     if refused := refused_names(facts):
-        fix = Fix(f"adopt the database, whose {'; '.join(refused)}", Remedy.EDIT)
+        problems = "; ".join(each.text for each in refused)
+        fix = Fix(f"adopt the database, whose {problems}", refused[0].remedy)
     elif former := row_of_another_base_path(facts):
         fix = Fix(f"to adopt the database, first {base_path_fix(former)}", Remedy.ADOPT)
     return adoption.with_advice(facts, **{case.name: fix for case in fields(Recovery)})
 
 
-def refused_names(facts: AccountFacts) -> list[str]:
+def refused_names(facts: AccountFacts) -> list[Fix]:
     """Describe each name that differs from the recorded one, unless an adoption can change it."""
     former = former_row(facts)
     if former is None:
         return []
     refused = []
     for field, recorded in names.changed(former, facts.spec).items():
-        problem = f"{field} was {recorded!r}: set it back first"
-        if field == names.INSTANCE:
-            refused.append(f"{problem}, and recreate that PostgreSQLInstance if it was deleted")
-        elif field != names.SECRET:
-            refused.append(problem)
-        elif obstacle := _obstacle_to_new_secret(facts, former):
-            refused.append(f"{problem}, because {obstacle}")
+        if fix := _fix_for_changed_name(field, facts, former):
+            refused.append(Fix(f"{field} was {recorded!r}: {fix.text}", fix.remedy))
     return refused
 
 
-def _obstacle_to_new_secret(facts: AccountFacts, former: Row) -> str | None:
+def _fix_for_changed_name(field: str, facts: AccountFacts, former: Row) -> Fix | None:
+    set_back = "set it back first"
+    if field == names.INSTANCE:
+        recreate = "recreate that PostgreSQLInstance if it was deleted"
+        return Fix(f"{set_back}, and {recreate}", Remedy.EDIT)
+    if field != names.SECRET:
+        return Fix(set_back, Remedy.EDIT)
+    obstacle = _obstacle_to_new_secret(facts, former)
+    if isinstance(obstacle, EffectError):  # the name may be fine, so no edit is advised
+        remedy = obstacle.remedy or Remedy.DESCRIBE
+        return Fix(f"the new name cannot be checked until this is resolved: {obstacle}", remedy)
+    return Fix(f"{set_back}, because {obstacle}", Remedy.EDIT) if obstacle else None
+
+
+def _obstacle_to_new_secret(facts: AccountFacts, former: Row) -> str | EffectError | None:
     """Return why the adoption cannot record the Secret name of the spec; None if it can."""
     steps = required(facts)
     if "moved" in steps or "lost" in steps:  # both record all names that belong to Kubernetes
@@ -89,7 +99,7 @@ def _obstacle_to_new_secret(facts: AccountFacts, former: Row) -> str | None:
         return "the registry does not record the database as retained"
     for read in (facts.secrets.target, facts.credential_finding):
         if isinstance(read, EffectError):
-            return f"the new name could not be checked ({read})"
+            return read
     if not _is_secret_name_free(facts):
         return f"the name {facts.spec.secret_name!r} is taken"
     if not _has_current_password(facts, former):

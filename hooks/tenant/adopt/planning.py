@@ -105,7 +105,7 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     source = f"{recorded.namespace}/{recorded.name}"
     renaming = _secret_renaming(facts, recorded)
     description = {
-        "lost": f"recreate the missing {subject}, empty",
+        "lost": f"recreate the missing {subject}, empty{renaming}",
         "moved": f"take over {subject} from Tenant {source}, with a new password",
         "retained": f"take over {subject} from a previous Tenant of this name{renaming}",
         "instance": f"assign {subject} to the recreated PostgreSQLInstance {facts.instance.name}",
@@ -125,9 +125,14 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
 
 
 def _secret_renaming(facts: AccountFacts, recorded: Row) -> str:
-    if recorded.secret_name == facts.spec.secret_name:
+    """External Secrets deletes the previous target of an ExternalSecret of the same name."""
+    is_renamed = recorded.secret_name != facts.spec.secret_name
+    if not is_renamed or not facts.spec.identity.has_name_of(recorded):
         return ""
-    return f", and change its Secret from {recorded.secret_name!r} to {facts.spec.secret_name!r}"
+    return (
+        f", and change its Secret from {recorded.secret_name!r} to {facts.spec.secret_name!r},"
+        " which deletes the old Secret even if it was kept with --cascade=orphan"
+    )
 
 
 def _with_credential(draft: Plan, facts: AccountFacts, findings: Findings) -> Plan:

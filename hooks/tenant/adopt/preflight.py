@@ -66,7 +66,7 @@ def _has_foreign_credential(facts: AccountFacts, draft: Plan, owner_uids: set[st
 
 
 def _check_former_row(facts: AccountFacts, former: Row, instances: frozenset[str]) -> Iterator[str]:
-    yield from steps.refused_names(facts)
+    yield from (each.text for each in steps.refused_names(facts))
     if former.state == "deleting":
         yield "the database's deletion has begun: let it finish, or delete its registry row"
     if former.instance_uid != facts.instance.uid and former.instance_uid in instances:

@@ -72,3 +72,24 @@ def test_renamed_secret_has_the_same_credentials(reader):
     before = reader.operation.secret("team-a", "shared-billing-postgresql")
     reader.follow(SECRETS, "Rename the Secret")
     assert reader.operation.secret("team-a", "billing-database") == before
+
+
+@pytest.mark.release
+def test_renaming_deletes_an_orphaned_secret_as_the_plan_says(reader):
+    admin = reader.operation.administrator
+    provision(reader, "ledger")
+    reader.run("kubectl -n team-a delete pgtenant ledger --cascade=orphan")
+    renamed = tenant()
+    renamed["metadata"]["name"] = "ledger"
+    renamed["spec"]["credential"] = {"secretName": "ledger-database"}
+    admin.apply(renamed)
+    reader.run("kubectl -n team-a wait pgtenant/ledger --for=condition=Ready=False")
+
+    dry_run = reader.run("kubectl hooks adopt pgtenant/ledger -n team-a")
+    before = reader.run("kubectl -n team-a get secret")
+    reader.run("kubectl hooks adopt pgtenant/ledger -n team-a --apply retained")
+    after = reader.run("kubectl -n team-a get secret")
+
+    assert "which deletes the old Secret" in dry_run
+    assert "shared-ledger-postgresql" in before
+    assert "shared-ledger-postgresql" not in after

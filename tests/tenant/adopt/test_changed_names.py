@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hooks.core.errors import Unavailable
+from hooks.core.errors import Remedy, Unavailable
 from hooks.shared import manifests
 from hooks.tenant.adopt import plan
 from hooks_demo.servers.postgres import Credentials
@@ -47,10 +47,6 @@ def recreated(*conflicts, credential=STORED, **changes):
         "managed row": (recreated(replace(RENAMED, state="managed")), f"{OLD_SECRET} the registry"),
         "existing Secret": (recreated(RENAMED, secret=builders.SECRET), f"{OLD_SECRET} the name"),
         "registered Secret": (recreated(NEIGHBOUR, RENAMED), f"{OLD_SECRET} the name"),
-        "unread Secret": (
-            recreated(RENAMED, secret=Unavailable("Kubernetes", "no connection")),
-            f"{OLD_SECRET} the new name could not be checked",
-        ),
         "empty vault": (recreated(RENAMED, credential=None), f"{OLD_SECRET} OpenBao lacks"),
         "restored vault": (
             recreated(replace(RENAMED, rotation=LATER_VERSION)),
@@ -66,9 +62,30 @@ def test_status_names_the_field_that_the_adoption_refuses(facts, problem):
     assert problem in refused.problems[0]
 
 
-def test_plan_shows_the_new_secret_name():
-    (step,) = plan(recreated(RENAMED), INSTANCE_UIDS).steps
-    assert step.description.endswith(f"change its Secret from 'old' to '{ROW.secret_name}'")
+@rows(
+    ("read", "error"),
+    {
+        "vault": ("credential", Unavailable("OpenBao", "sealed")),
+        "Secret": ("secret", Unavailable("Kubernetes", "no connection")),
+    },
+)
+def test_failed_read_is_reported_instead_of_advising_the_old_name(read, error):
+    facts = recreated(RENAMED, **{read: error})
+    verdict = builders.evaluate(facts).verdict
+    refused = plan(facts, INSTANCE_UIDS)
+    assert verdict.remedy is not Remedy.EDIT
+    for message in (verdict.message, refused.problems[0]):
+        assert message.endswith(str(error))
+        assert "set it back" not in message
+
+
+@pytest.mark.parametrize("database", [OBSERVED_SERVER.database, None], ids=["retained", "lost"])
+def test_plan_shows_the_new_secret_name_and_the_deletion_of_the_old(database):
+    server = replace(OBSERVED_SERVER, row=None, conflicts=(RENAMED,))
+    if database is None:
+        server = replace(server, database=None, role=None)
+    (step,) = plan(builders.facts(FRESH, server=server, credential=STORED), INSTANCE_UIDS).steps
+    assert f"from 'old' to '{ROW.secret_name}', which deletes the old Secret" in step.description
 
 
 def test_no_adoption_is_advised_while_another_tenant_has_the_recorded_secret_name():
