@@ -22,6 +22,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import deque
 from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import IO, TYPE_CHECKING
@@ -58,6 +59,9 @@ class Account:
 # Below Linux's ephemeral port range, so that no outgoing connection takes a free port before its
 # server listens on it.
 _FIRST_PORT, _LAST_PORT = 15_000, 32_000
+_MAX_RESERVATIONS = 100
+_reservations: deque[int] = deque()
+"""The file descriptors that reserve this process's latest ports, oldest first."""
 
 
 class ServerFailed(Exception):
@@ -65,13 +69,32 @@ class ServerFailed(Exception):
 
 
 def free_port() -> int:
-    """Return a port that is free on 127.0.0.1 and, if IPv6 is available, on ::1."""
+    """Return a port that is free on 127.0.0.1 and, if IPv6 is available, on ::1.
+
+    No other call returns it, in any process, until this one exits or has taken 100 more ports.
+    """
     hosts = [host for host in ("127.0.0.1", "::1") if _bindable(host, 0)]
     for _ in range(1000):
         port = _FIRST_PORT + secrets.randbelow(_LAST_PORT - _FIRST_PORT)
-        if all(_bindable(host, port) for host in hosts):
+        if _reserve(port) and all(_bindable(host, port) for host in hosts):
             return port
     raise ServerFailed(f"no free port from {_FIRST_PORT} to {_LAST_PORT}")
+
+
+def _reserve(port: int) -> bool:
+    """Hold the UDP port of this number as a lock, which leaves the TCP port to its server.
+
+    Call it before probing the TCP port: a probe could make the bind of another's server fail.
+    """
+    with socket.socket(type=socket.SOCK_DGRAM) as reservation:
+        try:
+            reservation.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        _reservations.append(reservation.detach())
+    if len(_reservations) > _MAX_RESERVATIONS:
+        os.close(_reservations.popleft())
+    return True
 
 
 def _bindable(host: str, port: int) -> bool:
