@@ -27,6 +27,8 @@ NODE_PACKAGES := $(IMAGE_PACKAGES) busybox containerd containernetworking-plugin
 # .ci/run runs suites in parallel, and apt-get fails if another one is running.
 APT_INSTALL := flock /run/database-hooks-apt.lock \
 	sh -c 'apt-get update -qq && apt-get install -qq --no-install-recommends "$$@"' sh
+# What is piped to make is for the demo. pip would read it as the answer to a login prompt.
+WITHOUT_PIPE := test -t 0 || exec </dev/null;
 CALLS := tests/fixtures/calls
 CHROMIUM := /usr/bin/chromium
 USE_CONTAINER := open the checkout in its dev container (.devcontainer/devcontainer.json)
@@ -52,9 +54,9 @@ endif
 $(STAMP): requirements-dev.txt | platform
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 8))' || \
 		{ echo "Python 3.10 or later is needed; set PYTHON=/path/to/python3" >&2; exit 1; }
-	@$(PYTHON) -m hooks_demo.virtualenv $(VENV)
+	@$(WITHOUT_PIPE) $(PYTHON) -m hooks_demo.virtualenv $(VENV)
 	@echo "Installing the pinned requirements into $(VENV)"
-	@$(BIN)/python -m hooks_demo.requirements
+	@$(WITHOUT_PIPE) $(BIN)/python -m hooks_demo.requirements
 	@touch $@
 
 venv: $(STAMP) ## Install the pinned requirements

@@ -24,6 +24,7 @@ from rich.markup import escape
 
 from hooks import shipped
 from hooks_demo import sandbox
+from hooks_demo.files import DemoFiles, UnusablePaths
 from hooks_demo.progress import is_in_progress
 from hooks_demo.sandbox import Choices, Sandbox
 from hooks_demo.screen import Screen
@@ -51,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=Path,
         metavar="PATH",
         default=[shipped.root() / "samples"],
-        help="manifest files or directories (default: the bundled samples)",
+        help="manifest files, directories, or - for standard input (default: the bundled samples)",
     )
     parser.add_argument("-R", "--recursive", action="store_true", help="also read subdirectories")
     parser.add_argument(
@@ -74,17 +75,17 @@ def main(arguments: argparse.Namespace) -> int:
         0; 1 if an object is not Ready with --once; 2 if the demo cannot start.
     """
     console = Console(soft_wrap=True, highlight=False)
-    missing = [path for path in arguments.paths if not path.exists()]
-    for path in missing:
-        console.print(f"{path}: no such file or directory")
-    if missing:
-        return 2
-    files = Files(tuple(arguments.paths), arguments.recursive)
-    for each in files.skipped_entries():
-        console.print(str(each))
     print_once = _once_printer(console)
+    try:
+        files = DemoFiles(arguments.paths, print_once, recursive=arguments.recursive)
+    except UnusablePaths as error:
+        print_once(str(error))
+        return 2
+    for each in files.skipped_entries():
+        print_once(str(each))
     code = _check_files(files, print_once, has_node=not arguments.api_server)
-    if code and arguments.once:
+    awaits_edits = bool(files.paths) and not arguments.once
+    if code and not awaits_edits:
         return code
     choices = Choices(
         installed=True, api_server=arguments.api_server, druid_url=arguments.druid_url
@@ -99,6 +100,8 @@ def main(arguments: argparse.Namespace) -> int:
                 _print_overview(running, console)
                 if not arguments.once:  # it deletes these files when it exits
                     _print_usage(running, console)
+                if awaits_edits:
+                    console.print("Files are reapplied when you edit them.")
                 demo = Demo.of(running, files, partial(_print_supplied, print_once), print_once)
                 view = View(demo, console)
                 try:
@@ -163,7 +166,6 @@ def _print_usage(running: Sandbox, console: Console) -> None:
     if not running.pods:
         console.print(f"Use kubectl: export KUBECONFIG={running.kubeconfig}")
     console.print(f"Explain the status of an object: {running.hooks} why KIND NAMESPACE/NAME")
-    console.print("Files are reapplied when you edit them.")
 
 
 @dataclass(slots=True)

@@ -77,6 +77,8 @@ def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
     is_core = kind in _CORE_KINDS and "/" not in str(manifest["apiVersion"])
     if kind not in GROUPS and not is_core:
         return "the demo does not apply this kind"
+    if kind == "Secret" and "sops" in manifest:
+        return "it is encrypted with SOPS"
     if kind != POSTGRES_CLUSTER.kind:
         return ""
     in_spec = lookup(manifest, "spec", FIELD)

@@ -60,7 +60,7 @@ class Files:
 
         A file that changes between two calls is still being written, so it is reported later.
         """
-        stamps = {path: _stamp(path) for path in self._files() if not is_call(path)}
+        stamps = {path: _stamp(path) for path in self._manifest_files()}
         before, self._last_polled = self._last_polled, stamps
         if stamps == self._reported or (self._reported and stamps != before):
             return False
@@ -70,6 +70,9 @@ class Files:
     def calls(self) -> list[Path]:
         """Return the files with recorded calls."""
         return [path for path in self._files() if is_call(path)]
+
+    def _manifest_files(self) -> list[Path]:
+        return [path for path in self._files() if not is_call(path)]
 
     def _files(self) -> Iterator[Path]:
         for path in self.paths:
@@ -99,12 +102,10 @@ class Files:
         """
         found: list[FileManifest] = []
         problems: list[Problem] = []
-        for path in self._files():
-            if is_call(path):
-                continue
+        for path in self._manifest_files():
             here: list[Manifest] = []
             try:
-                here.extend(_documents(path))
+                here.extend(_manifests(self._documents(path)))
             except (OSError, ValueError) as error:
                 problems.append(Problem(path, str(error)))
                 here = self._last_valid.get(path, here)
@@ -112,6 +113,12 @@ class Files:
                 self._last_valid[path] = here
             found.extend(FileManifest(path, manifest) for manifest in here)
         return found, problems
+
+    def _documents(self, path: Path) -> list[object]:
+        if path.stem == _KUSTOMIZATION:
+            build = f"pass the output of `kubectl kustomize {path.parent}`"
+            raise ValueError(f"not a manifest: {build}")
+        return kubernetes_yaml.read(path.read_bytes())
 
 
 def _has_manifests(directory: Path) -> bool:
@@ -126,10 +133,8 @@ def _stamp(path: Path) -> tuple[int, int]:
     return (status.st_mtime_ns, status.st_size)
 
 
-def _documents(path: Path) -> Iterator[Manifest]:
-    if path.stem == _KUSTOMIZATION:
-        raise ValueError(f"not a manifest: pass the output of `kubectl kustomize {path.parent}`")
-    for number, document in enumerate(kubernetes_yaml.read(path.read_bytes()), 1):
+def _manifests(documents: list[object]) -> Iterator[Manifest]:
+    for number, document in enumerate(documents, 1):
         if document is None:
             continue
         items = document.get("items") if isinstance(document, dict) else None

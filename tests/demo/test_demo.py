@@ -87,10 +87,10 @@ def test_variables_of_the_user_do_not_change_the_result(files):
     assert "everything is Ready" in output
 
 
-def test_tenant_of_the_readme_gets_an_instance(tmp_path, capsys):
+def test_tenant_of_the_readme_gets_an_instance(monkeypatch, capsys):
     (block,) = blocks(ROOT / "README.md", "yaml")
-    (tmp_path / "tenant.yaml").write_text(block.text)
-    code = main(["demo", "--once", str(tmp_path)])
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(block.text.encode())))
+    code = main(["demo", "--once", "-"])
     output = capsys.readouterr().out
     assert code == 0, output
     assert "The files have no PostgreSQLInstance, so the demo supplies 'shared'." in output
@@ -185,7 +185,7 @@ def test_subdirectories_are_skipped_unless_recursive(
 ) -> None:
     inside = tmp_path / "team-a"
     inside.mkdir()
-    (inside / "a.yaml").write_text("a: 1")
+    (inside / "a.yaml").write_text("{kind: Secret, metadata: {name: a}}")
     code = main(["demo", "--once", str(tmp_path)])
     assert code == 2
     assert capsys.readouterr().out == (

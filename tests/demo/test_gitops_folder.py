@@ -50,6 +50,12 @@ spec: {type: ExternalName, externalName: localhost, ports: []}
 {apiVersion: route.openshift.io/v1, kind: Route, metadata: {name: shop}}
 ---
 {apiVersion: monitoring.coreos.com/v1, kind: PodMonitor, metadata: {name: shop}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: encrypted}
+data: {token: "ENC[AES256_GCM,data:YQ==,type:str]"}
+sops: {encrypted_regex: ^(data|stringData)$}
 """
 
 
@@ -80,6 +86,7 @@ def folder(tmp_path_factory):
     (folder / "secrets.yaml").write_text(SECRETS)
     (folder / "others.yaml").write_text(OTHERS)
     (folder / "kustomization.yaml").write_text("resources: [databases.yaml]")
+    (folder / "values.yaml").write_text("replicas: 2")
     return folder
 
 
@@ -98,7 +105,7 @@ def test_folder_becomes_ready(result):
 
 def test_each_skipped_object_is_named_once(result):
     titles = map(manifests.title, yaml.safe_load_all(OTHERS))
-    for name in ("kustomization.yaml", "Job migrate", *titles):
+    for name in ("kustomization.yaml", "values.yaml", "Job migrate", *titles):
         assert result.stdout.count(f"{name}: skipped") == 1
 
 

@@ -85,6 +85,11 @@ def test_cluster_without_init_sql_is_skipped(given):
     assert selection.skipped == ["PostgresCluster hippo: skipped: it has no init SQL"]
 
 
+def test_secret_that_sops_has_encrypted_is_skipped():
+    selection = select([manifest("v1 Secret") | {"sops": {"version": "3.9.0"}}], has_node=True)
+    assert selection.skipped == ["Secret hippo: skipped: it is encrypted with SOPS"]
+
+
 def test_cluster_is_skipped_without_a_node():
     selection = select([cluster(labels={LABEL: "enabled"}) | SCRIPT], has_node=False)
     assert len(selection.skipped) == 1

@@ -22,7 +22,7 @@ class Mirror:
         if any(each in f"{flask.request.user_agent} {flask.request.path}" for each in self.refused):
             flask.abort(403)
         if self.password != getattr(flask.request.authorization, "password", None):
-            flask.abort(403)
+            flask.abort(401)
         if file:
             return (self.wheels / file).read_bytes()
         prefix = project.replace("-", "_") + "-"

@@ -71,6 +71,13 @@ def test_uv_installs_from_the_mirror(make, tmp_path):
     assert installers(tmp_path, "mirrored") == ["uv"]
 
 
+def test_login_prompt_of_pip_does_not_read_what_is_piped_to_make(make, mirror, tmp_path):
+    mirror.password = "not configured"
+    then_print_input = ("/bin/sh", "-c", '"$@" >/dev/null 2>&1; cat', "sh")
+    unread = run(*then_print_input, *make, cwd=tmp_path, stdin=b"kind: Secret\n")
+    assert unread == "kind: Secret\n"
+
+
 @pytest.fixture
 def make_without_pip(make, tmp_path):
     """The interpreter is a copy, so it does not lead to an installation that has pip."""
