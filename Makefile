@@ -59,9 +59,10 @@ $(STAMP): requirements-dev.txt | platform
 	@$(WITHOUT_PIPE) $(BIN)/python -m hooks_demo.requirements
 	@touch $@
 
-venv: $(STAMP) ## Install the pinned requirements
+venv: $(STAMP) ## Install the pinned requirements, and the programs hooks and metalocal
+	@$(BIN)/python -m hooks_demo.launchers
 
-demo: $(STAMP) ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: real API server)
+demo: venv ## Run samples/ locally (ONCE=1: exit when Ready; APISERVER=1: real API server)
 	@$(BIN)/python -m hooks demo $(if $(ONCE),--once) $(if $(APISERVER),--api-server) \
 		$(if $(DRUID_URL),--druid-url $(DRUID_URL)) $(SAMPLES)
 

@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from hooks_demo import launchers
 from metalocal.processes import free_port
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, METALOCAL, ROOT, commands, fenced, section
 from tests.support.docs.shell import Shell
-from tests.support.tools.programs import PYTHON
 
 pytestmark = pytest.mark.servers
 
@@ -37,9 +37,7 @@ def home(tmp_path: Path) -> Path:
         (calls / name).write_text(text.replace("8080", str(port)))
     programs = tmp_path / "bin"
     programs.mkdir()
-    for name in ("hooks", "metalocal"):
-        (programs / name).write_text(f'#!/bin/sh\nexec {PYTHON} -m {name} "$@"\n')
-        (programs / name).chmod(0o755)
+    launchers.write(programs)
     return tmp_path
 
 
@@ -52,7 +50,7 @@ def run_shell(home: Path, text: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         ["/bin/sh", "-ec", text],
         cwd=home,
-        env={"PATH": path, "PYTHONPATH": str(ROOT)},
+        env={"PATH": path},
         capture_output=True,
         text=True,
         check=False,

@@ -71,6 +71,16 @@ def test_uv_installs_from_the_mirror(make, tmp_path):
     assert installers(tmp_path, "mirrored") == ["uv"]
 
 
+def test_demo_leaves_programs_that_run_the_checkout_from_any_directory(make, tmp_path):
+    for name in ("hooks", "metalocal"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "__main__.py").write_text("def main(): print(__package__)")
+    *command, _venv = make
+    run(*command, "demo", cwd=tmp_path)
+    output = run("/bin/sh", "-ec", ". .venv/bin/activate; cd /; hooks; metalocal", cwd=tmp_path)
+    assert output.split() == ["hooks", "metalocal"]
+
+
 def test_login_prompt_of_pip_does_not_read_what_is_piped_to_make(make, mirror, tmp_path):
     mirror.password = "not configured"
     then_print_input = ("/bin/sh", "-c", '"$@" >/dev/null 2>&1; cat', "sh")
