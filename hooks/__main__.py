@@ -32,11 +32,13 @@ class Command:
         module: the name of its module in hooks/commands, or None for a command of hooks_demo.
         summary: its help text; empty for a deprecated command.
         example: an example invocation.
+        is_internal: only other programs run it, so the help lists it separately.
     """
 
     module: str | None
     summary: str = ""
     example: str = ""
+    is_internal: bool = False
 
     @property
     def is_deprecated(self) -> bool:
@@ -105,21 +107,25 @@ COMMANDS = {
         "create the hook token and the TLS certificate if they are missing (used by the init"
         " container)",
         "hooks make-secrets database-hooks",
+        is_internal=True,
     ),
     "paused": Command(
         "paused",
         "print the setting PAUSED, as true or false (used by kubectl hooks)",
         "hooks paused",
+        is_internal=True,
     ),
     "self-check": Command(
         "check.in_pod",
         "check the vault, the store and the Instances, and print JSON (used by kubectl hooks)",
         "hooks self-check",
+        is_internal=True,
     ),
     "run-init-sql": Command(
         "run_init_sql",
         "run the init SQL of a PostgresCluster (used by its Job)",
         "see the command in the spec of an init SQL Job",
+        is_internal=True,
     ),
     **{name: Command("deprecated") for name in ("check", "replay", "sandbox", "registry")},
 }
@@ -190,15 +196,17 @@ def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentPars
     parser = argparse.ArgumentParser(
         prog="hooks",
         description="Manage PostgreSQL databases, init SQL and Druid ingestion from Kubernetes.",
-        epilog=f"example: {COMMANDS['why'].example}",
+        epilog=f"example: {COMMANDS['why'].example}\n\n{_internal_help()}",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--version", action="version", version=f"database-hooks {__version__}")
     commands = parser.add_subparsers(required=True, metavar="COMMAND", dest="command")
     selected = None
     for name, command in COMMANDS.items():
         help_texts: dict[str, Any] = {}
-        if not command.is_deprecated:
+        if not command.is_deprecated and not command.is_internal:
             help_texts["help"] = command.summary
+        if not command.is_deprecated:
             help_texts["description"] = f"{command.summary[:1].upper()}{command.summary[1:]}."
             help_texts["epilog"] = f"example: {command.example}"
         subparser = commands.add_parser(name, **help_texts)
@@ -208,6 +216,11 @@ def _parsers(typed: str) -> tuple[argparse.ArgumentParser, argparse.ArgumentPars
             subparser.set_defaults(run=module.main, command=name)
             selected = subparser
     return parser, selected
+
+
+def _internal_help() -> str:
+    names = ", ".join(name for name, command in COMMANDS.items() if command.is_internal)
+    return f"internal commands, which the Pods and kubectl hooks run:\n  {names}"
 
 
 if __name__ == "__main__":

@@ -184,6 +184,15 @@ def test_command_help_includes_example(command: str, capsys: pytest.CaptureFixtu
     assert f"example: {COMMANDS[command].example}" in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.parametrize("internal", ["make-secrets", "paused", "self-check", "run-init-sql"])
+def test_help_lists_internal_commands_after_those_for_people(internal, capsys):
+    with pytest.raises(SystemExit):
+        main(["--help"])
+    for_people, _, rest = capsys.readouterr().out.partition("internal commands")
+    assert internal not in for_people
+    assert internal in rest
+
+
 def test_help_of_sync_names_the_plugins_command(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         main(["sync", "--help"])
