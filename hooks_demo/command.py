@@ -1,7 +1,7 @@
 """`hooks demo`: start the environment, apply the user's files, and show each object's status.
 
-A terminal gets a live table; other outputs get one line per change. An edited file is applied
-again, and an object that was removed from the files is deleted.
+A terminal gets a live table; other outputs get one line per change, and the table at the end. An
+edited file is applied again, and an object that was removed from the files is deleted.
 """
 
 from __future__ import annotations
@@ -21,13 +21,18 @@ from pathlib import Path
 from rich.console import Console
 from rich.live import Live
 from rich.markup import escape
+from rich.text import Text
 
 from hooks import shipped
+from hooks.shared import manifests
+from hooks.shared.manifests import Manifest
 from hooks_demo import sandbox
 from hooks_demo.files import DemoFiles, UnusablePaths
+from hooks_demo.pods.postgres_clusters import POSTGRES_CLUSTER
 from hooks_demo.progress import is_in_progress
 from hooks_demo.sandbox import Choices, Sandbox
-from hooks_demo.screen import Screen
+from hooks_demo.screen import Screen, table
+from hooks_demo.script_failures import ScriptFailures
 from hooks_demo.selection import GROUPS, select
 from hooks_demo.servers.programs import NotDownloaded
 from hooks_demo.session import TENANT, Demo, Line
@@ -42,6 +47,7 @@ ONCE_SECONDS = 120.0
 """With --once, the limit for everything else, including a dependency that is unavailable."""
 LASTING_SECONDS = 20.0
 """In a pipe, a state gets its message after this long: advice for a passing one would mislead."""
+_PIPE_COLUMNS = 1000  # enough for the longest name, which the default of 80 would cut off
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -177,6 +183,8 @@ class View:
     _lines: dict[tuple[str, str], Line] = field(default_factory=dict)
     _unexplained_since: dict[tuple[str, str], float] = field(default_factory=dict)
     _logins: dict[tuple[str, str], str] = field(default_factory=dict)
+    _failures_by_uid: dict[str, ScriptFailures] = field(default_factory=dict)
+    _notes: dict[tuple[str, str], list[str]] = field(default_factory=dict)
     _is_in_progress: bool = False
 
     def watch(self, stopped: threading.Event, *, once: bool) -> int:
@@ -203,6 +211,8 @@ class View:
     def _live(self) -> Iterator[Live | None]:
         if not self.console.is_terminal:
             yield None
+            unlimited = Console(file=self.console.file, width=_PIPE_COLUMNS)
+            unlimited.print(table(self._lines.values()))
             return
         with Live(console=self.console, auto_refresh=False) as live:
             yield live
@@ -231,7 +241,22 @@ class View:
             self._print((), (), shown)
             rows = list(lines.values())
             live.update(Screen(rows, "", ()) if once else self._screen(rows), refresh=True)
+        for each in objects:
+            if each["kind"] == POSTGRES_CLUSTER.kind:
+                self._explain_script(each, once=once)
         return bool(edited or updated or deleted)
+
+    def _explain_script(self, cluster: Manifest, *, once: bool) -> None:
+        """Print why a cluster's init SQL failed; with `once`, keep that for the result."""
+        line = Line.of(cluster)
+        uid = manifests.uid(cluster)
+        failures = self._failures_by_uid.setdefault(uid, ScriptFailures(self.demo.sandbox))
+        new_notes = failures.update(cluster)
+        if once:
+            self._notes[line.kind, line.name] = failures.notes
+            return
+        for note in new_notes:
+            self.console.print(Text(f"{line.kind} {line.name}: {note}"))
 
     def _print(
         self,
@@ -272,14 +297,14 @@ class View:
 
     def _finish(self, *, is_ready: bool) -> int:
         """Log in to every database, print the result, and return the exit code."""
-        logged_in = [self._log_in(name, command) for (_, name), command in self._logins.items()]
+        logged_in = [self._log_in(*key, command) for key, command in self._logins.items()]
         if is_ready and all(logged_in):
             self.console.print("[green]everything is Ready[/green]")
             return 0
         self._print_failures()
         return 1
 
-    def _log_in(self, name: str, command: str) -> bool:
+    def _log_in(self, kind: str, name: str, command: str) -> bool:
         query = "SELECT current_user || ' in database ' || current_database()"
         result = subprocess.run(
             [*shlex.split(command), "-XAtwc", query], capture_output=True, text=True, check=False
@@ -288,7 +313,8 @@ class View:
             error = escape(result.stderr.strip())
             self.console.print(f"[red]cannot log in[/red] to {name}: {error}")
             return False
-        self.console.print(f"[green]logged in[/green] as {escape(result.stdout.strip())}")
+        identity = escape(result.stdout.strip())
+        self.console.print(f"[green]logged in[/green] as {identity} ({kind} {name})")
         return True
 
     def _print_failures(self) -> None:
@@ -297,6 +323,8 @@ class View:
         for line in self._lines.values():
             if line.ready != "True":
                 self.console.print(f"[red]not Ready[/red] {_explained(line)}")
+                for note in self._notes.get((line.kind, line.name), ()):
+                    self.console.print(Text(f"  {note}"))
 
 
 def _is_ready(line: Line) -> bool:

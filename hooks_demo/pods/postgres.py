@@ -13,13 +13,15 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, Self
 
 from hooks.shared import manifests
 from hooks_demo.pods.containers import Container
-from hooks_demo.servers.postgres import PostgresServer
+from hooks_demo.servers.postgres import PostgresServer, major_version
 from metalocal.cluster.edits import edit, edit_status
 from metalocal.cluster.kinds import POD, ApiError
 
@@ -35,6 +37,9 @@ Role = Literal["primary", "master", "replica", "standby_leader"]
 LABEL = "postgres-operator.crunchydata.com"
 DATABASE = "database"
 _IMAGE = "registry.example.com/postgres:17"
+_LOG_PREFIX = "%m [%p] %h %a: "
+_SCRIPT_ERROR = re.compile(r"(?m)^\d.*? \[local\] (?!psql: ).*?: ((?:ERROR|FATAL):  .*(?:\n\t.*)*)")
+"""An error with its continuation lines, of a session on the socket other than the user's psql."""
 
 
 class MemberServer(PostgresServer):
@@ -46,6 +51,11 @@ class MemberServer(PostgresServer):
         self.socket_directory.mkdir(mode=0o700)
         self._chown(self.socket_directory)
 
+    @cached_property
+    def major_version(self) -> int:
+        """The major version of PostgreSQL."""
+        return major_version(self.programs)
+
     def demote(self) -> None:
         """Restart as a standby without a primary."""
         self._write(self._data / "standby.signal", b"")
@@ -54,6 +64,10 @@ class MemberServer(PostgresServer):
     def promote(self) -> None:
         """Leave recovery."""
         self.sql("SELECT pg_promote()")
+
+    def script_errors(self) -> list[str]:
+        """Return the errors that init SQL has caused so far. They can quote a password."""
+        return [each.replace("\n\t", "\n") for each in _SCRIPT_ERROR.findall(self.log_text())]
 
     def container(self) -> Container:
         """Return a container in which psql connects to this server."""
@@ -69,7 +83,8 @@ class MemberServer(PostgresServer):
     def _configure(self, settings: Mapping[str, str], hba: Sequence[str]) -> None:
         sockets = {"unix_socket_directories": str(self.socket_directory)}
         super()._configure(
-            {**settings, **sockets}, [f"local all {self.superuser.name} trust", *hba]
+            {**settings, **sockets, "log_line_prefix": _LOG_PREFIX},
+            [f"local all {self.superuser.name} trust", *hba],
         )
 
 

@@ -11,12 +11,10 @@ import contextlib
 import threading
 from typing import TYPE_CHECKING
 
-import psycopg
-from psycopg import sql
-
 from hooks.shared import config_maps, manifests
 from hooks_demo.pods.change_worker import ChangeWorker
 from hooks_demo.pods.postgres import MemberServer, PodContext, PostgresPod
+from hooks_demo.pods.postgres_users import create_users
 from metalocal.cluster.edits import edit_status
 from metalocal.cluster.kinds import ApiError, ApiKind
 
@@ -42,27 +40,6 @@ def as_stored(manifest: Manifest) -> Manifest:
     ):
         return manifest | {"apiVersion": POSTGRES_CLUSTER.api_version}
     return manifest
-
-
-def _create_users(server: MemberServer, cluster: Manifest) -> None:
-    """Create the roles and databases of spec.users; by default, one named after the cluster."""
-    name = manifests.name(cluster)
-    given = cluster["spec"].get("users")
-    users = given if isinstance(given, list) else [{"name": name, "databases": [name]}]
-    for user in (each for each in users if isinstance(each, dict) and each.get("name")):
-        role = sql.Identifier(str(user["name"]))
-        databases = user.get("databases")
-        statements = [sql.SQL("CREATE ROLE {} LOGIN").format(role)]
-        for database in map(
-            sql.Identifier, map(str, databases if isinstance(databases, list) else ())
-        ):
-            statements += [
-                sql.SQL("CREATE DATABASE {}").format(database),
-                sql.SQL("GRANT ALL ON DATABASE {} TO {}").format(database, role),
-            ]
-        for statement in statements:
-            with contextlib.suppress(psycopg.ProgrammingError):  # it exists, or the name is invalid
-                server.sql(statement)
 
 
 class PostgresClusters:
@@ -110,6 +87,11 @@ class PostgresClusters:
         cluster = self._context.cluster.get(POSTGRES_CLUSTER, namespace, name)
         return self._members[manifests.uid(cluster or {})]
 
+    def server_of(self, cluster: Manifest) -> MemberServer | None:
+        """Return the server of a PostgresCluster; None if it has not started or was removed."""
+        member = self._members.get(manifests.uid(cluster))
+        return member.server if member else None
+
     def _report_reconciled(self, cluster: Manifest) -> None:
         done = {"observedGeneration": manifests.generation(cluster), "usersRevision": "simulated"}
         edit_status(self._context.cluster, POSTGRES_CLUSTER, cluster, lambda old: old.update(done))
@@ -118,7 +100,7 @@ class PostgresClusters:
         server = self._start_server(self._directory / manifests.uid(cluster))
         owner = manifests.namespace(cluster), manifests.name(cluster)
         try:
-            _create_users(server, cluster)
+            create_users(server, cluster)
             return PostgresPod(self._context, server, owner=owner)
         except BaseException:
             server.stop()

@@ -20,6 +20,7 @@ from hooks.__main__ import main
 from hooks_demo.screen import Screen, table
 from hooks_demo.session import Line
 from hooks_demo.shipped import ROOT
+from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import blocks
 from tests.support.server.process import children_of, until
 from tests.support.variables import wrong_variables
@@ -94,13 +95,16 @@ def test_tenant_of_the_readme_gets_an_instance(monkeypatch, capsys):
     output = capsys.readouterr().out
     assert code == 0, output
     assert "The files have no PostgreSQLInstance, so the demo supplies 'shared'." in output
-    assert "logged in as orders in database orders" in output
+    assert_shown(ROOT / "docs/reference/demo.md", "When a single run ends", output)
 
 
 PUBLISHED = """
 apiVersion: postgres-operator.crunchydata.com/v1
 kind: PostgresCluster
-metadata: {name: hippo, labels: {database.ddupan.top/init-sql: enabled}}
+metadata:
+  name: hippo
+  labels: {database.ddupan.top/init-sql: enabled}
+  annotations: {postgres-operator.crunchydata.com/autoCreateUserSchema: "true"}
 spec:
   users: [{name: shop, databases: [app]}]
   databaseInitSQL: {name: sql, key: init.sql}
@@ -112,6 +116,8 @@ data:
   init.sql: |
     \\c app
     GRANT CREATE ON SCHEMA public TO shop;
+    SET ROLE shop;
+    CREATE TABLE shop.orders ();
 ---
 {apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps}}
 ---
@@ -124,6 +130,19 @@ def test_v1_cluster_with_users_becomes_ready_beside_objects_of_gitops_tools(tmp_
     (tmp_path / "cluster.yaml").write_text(PUBLISHED)
     code = main(["demo", "--once", str(tmp_path)])
     assert code == 0, capsys.readouterr().out
+
+
+@pytest.mark.exhaustive
+def test_running_demo_prints_the_masked_error_of_each_edit_of_a_script(files, demo):
+    file = files / "cluster.yaml"
+    statement = "CREATE TABLE shop.orders ()"
+    file.write_text(PUBLISHED.replace(statement, "ALTER ROLE shop PASSWORD 'not-closed"))
+    demo.until("PostgresCluster default/hippo: SQLFailed")
+    file.write_text(PUBLISHED.replace(statement, "ALTER ROLE shop SET PASSWORD 'tiger'"))
+    demo.until("PostgresCluster default/hippo: ERROR:  syntax error at or near \"'***'\"")
+    file.write_text(PUBLISHED.replace(statement, r"\c absent"))
+    demo.until('PostgresCluster default/hippo: FATAL:  database "absent" does not exist')
+    assert "".join(demo.lines).count("ERROR:") == 1  # the unterminated script has none of its own
 
 
 @pytest.mark.exhaustive
