@@ -54,9 +54,11 @@ def test_fixtures_are_current():
 
 
 @pytest.mark.exhaustive
-def test_calls_that_earlier_releases_recorded_still_replay(tmp_path):
+@pytest.mark.variants("release")
+@pytest.mark.parametrize("commit", ["26768e6e", "91887609"], ids=["0.10.0", "0.10.1"])
+def test_calls_that_earlier_releases_recorded_still_replay(commit, tmp_path):
     """The fixtures of 0.10.0 have requests that were recorded as early as 0.3.0."""
-    export = ["/bin/sh", "-c", 'git archive 26768e6e "$0" | tar -x -C "$1"', CALLS, tmp_path]
+    export = ["/bin/sh", "-c", f'git archive {commit} "$0" | tar -x -C "$1"', CALLS, tmp_path]
     subprocess.run(export, cwd=ROOT, check=True)
     result = hooks_test(tmp_path / CALLS)
     assert result.returncode == 0, result.stdout + result.stderr
