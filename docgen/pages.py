@@ -170,19 +170,57 @@ def _index(titles: Iterable[str]) -> str:
     return " ·\n".join(f"[{title}](#{slug(title)})" for title in titles)
 
 
+_OBJECT_ALERTS = """\
+`DatabaseObjectNotReady`, `DatabaseObjectWarning` and `DatabaseObjectStuck` have the label
+`resource`, and the first also has `reason`. Each alert either names one object, with the labels
+`namespace` and `name`, or is a summary without them. The list below shows the text of a summary.
+
+- An Instance's alert has no `namespace`.
+- One summary replaces the alerts if more than ten objects of a resource have the same problem and
+  `reason`. It ends when all have recovered. After 15 minutes with ten or fewer, each of the rest
+  gets its own alert.
+- Without kube-state-metrics, and for init SQL, there are only summaries, and no
+  `DatabaseObjectStuck`. These resolve up to 15 minutes after the fix, or 30 for a warning.
+- `DatabaseObjectStuck` ignores running and suspended batches, and every object during a pause.
+- These alerts are never pending, because a recording rule measures their delay. It starts again
+  if `reason` changes, kube-state-metrics cannot be scraped, or Prometheus is down for five minutes.
+- If kube-state-metrics stops, its objects count as deleted for a day, and do not cause
+  `DatabaseHooksNotCalled`. Monitor it, for example with the stack's alert `TargetDown`."""
+
+
 def monitoring() -> Iterator[str]:
     """List the metrics and the alerts."""
     yield "# Metrics and alerts"
-    yield "To collect them, see docs/operate/operations.md#monitoring."
+    yield "To collect them, see docs/operate/monitoring.md."
     yield "## Metrics"
     yield table("Metric, Type, Labels, Description", _metrics())
+    yield "Series named `hooks:...` come from recording rules, for the alerts and the dashboard."
+    yield "## Alerts about objects"
+    yield _OBJECT_ALERTS
     yield "## Alerts"
-    (group,) = _load("metacontroller/components/monitoring/prometheusrule.yaml")["spec"]["groups"]
-    for rule in group["rules"]:
-        text = "{summary}. {description}".format(**rule["annotations"])
+    alerts, _ = _load("metacontroller/components/monitoring/prometheusrule.yaml")["spec"]["groups"]
+    for rule in alerts["rules"]:
+        delay = f", after {rule['for']}" if "for" in rule else ""
         yield f"### {rule['alert']}"
-        yield f"Severity `{rule['labels']['severity']}`, after {rule['for']}."
-        yield re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"`<\1>`", text)
+        yield f"Severity `{rule['labels']['severity']}`{delay}."
+        yield _alert_text("{summary}. {description}".format(**rule["annotations"]))
+
+
+def _alert_text(template: str) -> str:
+    """Render a Go template with each condition false, and with placeholders for the labels."""
+    text = ""
+    in_else: list[bool] = []
+    for part in re.split(r"(\{\{.*?\}\})", template):
+        action = part.strip("{}- ") if part.startswith("{{") else ""
+        if action.startswith(("if ", "with ")):
+            in_else.append(False)
+        elif action == "else":
+            in_else[-1] = True
+        elif action == "end":
+            in_else.pop()
+        elif all(in_else):
+            text += f"`<{action.removeprefix('$labels.')}>`" if action else part
+    return text
 
 
 def _metrics() -> Iterator[tuple[str, ...]]:

@@ -12,7 +12,7 @@ import pytest
 
 from hooks.serving.telemetry import Metrics
 from tests.support.manifests.files import BASE, COMPONENTS, Manifest, load
-from tests.support.manifests.monitoring import DASHBOARD, RULES
+from tests.support.manifests.monitoring import DASHBOARD, RECORDS, RULES
 
 DIRECTORIES = sorted(path for path in COMPONENTS.iterdir() if path.is_dir())
 ACCOUNT = {"kind": "ServiceAccount", "name": "database-hooks", "namespace": "database-hooks"}
@@ -144,7 +144,7 @@ KUBE_STATE = VALUES["kube-state-metrics"]["customResourceState"]["config"]
 
 
 def expressions() -> list[str]:
-    return [rule["expr"] for rule in RULES] + [
+    return [rule["expr"] for rule in RULES + RECORDS] + [
         target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]
     ]
 
@@ -160,18 +160,20 @@ def samples() -> dict[str, set[str]]:
     metrics.count_unready("r", "Conflict")
     for family in metrics.registry.collect():
         for sample in family.samples:
-            found.setdefault(sample.name, set()).update(sample.labels)
+            found.setdefault(sample.name, {"pod"}).update(sample.labels)
     for kind in KUBE_STATE["spec"]["resources"]:
         for metric in kind["metrics"]:
             labels = {*kind["commonLabels"], *metric["each"]["info"]["labelsFromPath"]}
             found[f"{kind['metricNamePrefix']}_{metric['name']}"] = labels
+    for rule in RECORDS:
+        found[rule["record"]] = found["hooks_object_info"] | {"problem"}
     return found
 
 
 @pytest.mark.parametrize("expression", expressions())
 def test_alerts_and_panels_use_existing_metrics_and_labels(expression: str) -> None:
     known = samples()
-    used = re.findall(r"\b(hooks_\w+)(?:\{([^}]*)\})?", expression)
+    used = re.findall(r"\b(hooks[_:][\w:]+)(?:\{([^}]*)\})?", expression)
     assert used
     for name, matchers in used:
         assert name in known
@@ -188,6 +190,14 @@ def test_every_alert_has_summary_description_and_severity() -> None:
     for rule in RULES:
         assert set(rule["annotations"]) == {"summary", "description"}
         assert rule["labels"]["severity"] in {"warning", "critical"}
+
+
+def test_each_legend_has_every_label_that_distinguishes_its_lines() -> None:
+    graphs = [panel for panel in DASHBOARD["panels"] if panel["type"] == "timeseries"]
+    for target in (target for panel in graphs for target in panel["targets"]):
+        (grouping,) = re.findall(r"by \(([^)]*)\)", target["expr"])
+        shown = re.findall(r"\{\{(\w+)\}\}", target["legendFormat"])
+        assert set(shown) == set(grouping.split(", ")) - {"le"}
 
 
 def test_dashboard_panels_have_unique_ids_and_positions() -> None:

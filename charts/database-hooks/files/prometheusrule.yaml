@@ -33,32 +33,37 @@ spec:
               enforcement of connection limits have stopped too. See
               docs/operate/operations.md#pause-the-controller.
         - alert: DatabaseObjectNotReady
-          # Prefers hooks_object_info, which requires metacontroller/kube-state-metrics.yaml. The
-          # fallback counts responses: an object that is not Ready is synced about every five
-          # minutes.
-          expr: >-
-            count by (resource, reason) (hooks_object_info{ready="False"})
-            or sum by (resource, reason) (increase(hooks_unready_total[15m])) > 0
-            unless on (resource) hooks_object_info
-          for: 30m
+          expr: max without (problem) (hooks:problem_alerts:count{problem="NotReady"})
           labels:
             severity: warning
           annotations:
-            summary: "At least one {{ $labels.resource }} is not Ready: {{ $labels.reason }}"
+            summary: >-
+              {{ if $labels.name }}The {{ $labels.resource }}
+              {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.name }} is
+              {{- else if gt $value 1.0 }}{{ $value }} {{ $labels.resource }}s are
+              {{- else }}At least one {{ $labels.resource }} is{{ end }} not Ready: {{ $labels.reason }}
             description: >-
+              Run `kubectl hooks why {{ if $labels.name }}
+              {{- if eq $labels.resource "ingestion" }}druidin{{ else }}pg{{ $labels.resource }}{{ end -}}
+              /{{ $labels.name }}{{ with $labels.namespace }} -n {{ . }}{{ end }}{{ else }}-A{{ end }}`.
               This has lasted 30 minutes. A failed Druid batch keeps the alert firing until it is
               fixed or deleted. See docs/operate/troubleshooting.md#why-is-an-object-not-ready.
         - alert: DatabaseObjectWarning
-          # A Ready object is synced at least every twelve minutes, by any one replica.
-          expr: sum by (resource) (increase(hooks_warnings_total[30m])) > 0
-          for: 1h
+          expr: max without (problem) (hooks:problem_alerts:count{problem="Warning"})
           labels:
             severity: warning
           annotations:
-            summary: At least one Ready {{ $labels.resource }} has a warning
+            summary: >-
+              {{ if $labels.name }}The {{ $labels.resource }}
+              {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.name }} has
+              {{- else if gt $value 1.0 }}{{ $value }} {{ $labels.resource }}s have
+              {{- else }}At least one Ready {{ $labels.resource }} has{{ end }} a warning
             description: >-
-              The Warning condition of the object gives the problem and the fix. The alert resolves
-              up to 30 minutes after the fix. See docs/operate/troubleshooting.md#warnings.
+              Run `kubectl hooks why {{ if $labels.name }}
+              {{- if eq $labels.resource "ingestion" }}druidin{{ else }}pg{{ $labels.resource }}{{ end -}}
+              /{{ $labels.name }}{{ with $labels.namespace }} -n {{ . }}{{ end }}{{ else }}-A{{ end }}`.
+              This has lasted an hour. The Warning condition gives the problem and the fix. See
+              docs/operate/troubleshooting.md#warnings.
         - alert: DatabaseRotationOverdue
           # An object with an overdue rotation is synced at least every ten minutes or so.
           expr: sum by (resource) (increase(hooks_rotation_overdue_total[15m])) > 0
@@ -71,18 +76,30 @@ spec:
               Applications keep their current credentials. kubectl hooks list shows the objects and the
               cause. See docs/guides/rotation.md#if-a-rotation-is-delayed.
         - alert: DatabaseHooksNotCalled
-          expr: >-
-            sum(increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[30m])) == 0
-            and sum(increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[1d])) > 0
+          # Requests are expected if objects exist. For a resource that kube-state-metrics does not
+          # report, earlier requests are the only evidence of objects. A Pod that was never called
+          # has no series of requests, so the rule cannot compare them with 0.
+          expr: |-
+            group(
+              hooks:objects:count
+              or (
+                increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[1d]) > 0
+                unless on (resource) last_over_time(hooks:objects:count[1d])
+              )
+            )
+            and on () hooks_build_info
+            unless on () increase(hooks_duration_seconds_count{hook=~"sync|finalize"}[30m]) > 0
+            unless on () hooks_paused > 0
           for: 10m
           labels:
             severity: critical
           annotations:
-            summary: Metacontroller has stopped sending hook requests
+            summary: Metacontroller is not sending hook requests
             description: >-
-              Requests arrived in the last 24 hours, but none in the last 30 minutes. If all objects
-              were deleted, silence the alert for a day. Otherwise see
-              docs/operate/troubleshooting.md#no-status-or-an-old-one.
+              No request arrived in the last 30 minutes, so statuses are frozen, including Ready.
+              Run `kubectl hooks check`, and see
+              docs/operate/troubleshooting.md#no-status-or-an-old-one. If all objects were deleted
+              and kube-state-metrics did not report them, silence the alert for a day.
         - alert: DatabaseHooksUnauthorized
           expr: sum by (resource) (rate(hooks_duration_seconds_count{result="Unauthorized"}[5m])) > 0
           for: 10m
@@ -152,3 +169,86 @@ spec:
             description: >-
               The p99 latency is close to REQUEST_SECONDS, because PostgreSQL, OpenBao, Druid or the
               Kubernetes API is slow. See docs/operate/troubleshooting.md#everything-is-slow.
+        - alert: DatabaseObjectStuck
+          expr: max without (problem) (hooks:problem_alerts:count{problem="Unknown"})
+          labels:
+            severity: warning
+          annotations:
+            summary: >-
+              {{ if $labels.name }}The {{ $labels.resource }}
+              {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.name }} has
+              {{- else if gt $value 1.0 }}{{ $value }} {{ $labels.resource }}s have
+              {{- else }}At least one {{ $labels.resource }} has{{ end }} no status, or Ready is Unknown
+            description: >-
+              Run `kubectl hooks why {{ if $labels.name }}
+              {{- if eq $labels.resource "ingestion" }}druidin{{ else }}pg{{ $labels.resource }}{{ end -}}
+              /{{ $labels.name }}{{ with $labels.namespace }} -n {{ . }}{{ end }}{{ else }}-A{{ end }}`.
+              This has lasted an hour. See docs/operate/troubleshooting.md#no-status-or-an-old-one
+              and docs/operate/troubleshooting.md#reconciling.
+    # The input of the alerts about objects, and of the dashboard. Each rule reads those above it.
+    - name: database-hooks-objects
+      rules:
+        # One series per object, however many replicas of kube-state-metrics report it. Prometheus
+        # gives an Instance the namespace of kube-state-metrics. Without honorLabels, it does so for
+        # every object, and moves the object's own namespace to exported_namespace.
+        - record: hooks:object:info
+          expr: |-
+            group by (resource, name, ready, reason, warning) (hooks_object_info{resource="instance"})
+            or group by (resource, namespace, name, ready, reason, warning) (
+              label_replace(
+                hooks_object_info{resource!="instance"}, "namespace", "$1", "exported_namespace", "(.+)"
+              )
+            )
+        - record: hooks:objects:count
+          expr: count by (resource) (hooks:object:info)
+        # For a resource that kube-state-metrics does not report, the controller's responses yield a
+        # problem without a name. An object is synced at least every five minutes if it is not
+        # Ready, and every twelve if it is.
+        - record: hooks:problem:info
+          labels:
+            problem: NotReady
+          expr: |-
+            group by (resource, namespace, name, reason) (hooks:object:info{ready="False"})
+            or (
+              group by (resource, reason) (increase(hooks_unready_total[15m]) > 0)
+              unless on (resource) hooks:objects:count
+            )
+        - record: hooks:problem:info
+          labels:
+            problem: Warning
+          expr: |-
+            group by (resource, namespace, name) (hooks:object:info{warning="True", ready!="False"})
+            or (
+              group by (resource) (increase(hooks_warnings_total[30m]) > 0)
+              unless on (resource) hooks:objects:count
+            )
+        - record: hooks:problem:info
+          labels:
+            problem: Unknown
+          expr: |-
+            group by (resource, namespace, name) (
+              hooks:object:info{ready!~"True|False", reason!~"TaskRunning|Suspended"}
+            )
+            unless on () hooks_paused > 0
+        - record: hooks:problems:count
+          expr: count by (problem, resource, reason) (hooks:problem:info)
+        # When each problem began: the previous value, or else now. The alerts use this instead of
+        # `for`, which would start again, with nothing firing, whenever a count crosses ten.
+        - record: hooks:problem_start:seconds
+          expr: (hooks:problem_start:seconds and hooks:problem:info) or hooks:problem:info * time()
+        # The problems that have lasted long enough for an alert.
+        - record: hooks:lasting_problem:info
+          expr: |-
+            hooks:problem:info and (
+              hooks:problem_start:seconds{problem="NotReady"} == hooks:problem_start:seconds offset 30m
+              or hooks:problem_start:seconds == hooks:problem_start:seconds offset 1h
+            )
+        # A summary outlasts the peak, or the last ten objects to recover would each send an alert.
+        - record: hooks:problem_summaries:count
+          expr: |-
+            hooks:problems:count
+            and max_over_time(hooks:problems:count[15m]) > 10
+            and on (problem, resource, reason) hooks:lasting_problem:info
+        # One series per alert: the summaries, and the problems that no summary covers.
+        - record: hooks:problem_alerts:count
+          expr: hooks:problem_summaries:count or on (problem, resource, reason) hooks:lasting_problem:info

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from pathlib import Path
 
 import pytest
 
+from tests.e2e.monitoring.promtool import FIRING, assert_results, promtool, result
 from tests.support.manifests.monitoring import DASHBOARD, RULES
 
 UP = {'hooks_build_info{version="1"}': "1x600"}
@@ -15,6 +15,9 @@ CALLS = "hooks_duration_seconds_count"
 FINE = UP | {CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x600"}
 CONFLICT = 'hooks_unready_total{resource="tenant",reason="Conflict"'
 OBJECT = 'hooks_object_info{resource="tenant",namespace="team-a",name="orders"'
+READY = OBJECT + ',ready="True",reason="Ready"}'
+BATCH = 'hooks_object_info{resource="ingestion",namespace="druid",name="load",ready="Unknown"'
+SYNCS = CALLS + '{resource="tenant",hook="sync",result="OK"}'
 
 
 def failing(result: str) -> dict[str, str]:
@@ -44,7 +47,7 @@ DAYS = {
     "kube-state-metrics knows that all are Ready, though one was not a moment ago": (
         FINE
         | {
-            OBJECT + ',ready="True",reason="Ready"}': "1x600",
+            READY: "1x600",
             CONFLICT + ',pod="a"}': "0+1x600",
         },
         [],
@@ -52,7 +55,7 @@ DAYS = {
     "kube-state-metrics knows Tenants, and not the SQL that failed": (
         FINE
         | {
-            OBJECT + ',ready="True",reason="Ready"}': "1x600",
+            READY: "1x600",
             'hooks_unready_total{resource="initsql",reason="SQLFailed"}': "0+1x600",
         },
         ["DatabaseObjectNotReady"],
@@ -69,7 +72,7 @@ DAYS = {
         UP
         | {
             "hooks_paused": "0x400 1x199",
-            CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x400",
+            SYNCS: "0+1x400",
             CALLS + '{resource="tenant",hook="sync",result="Paused"}': "_x400 0+4x200",
         },
         ["DatabaseHooksPaused"],
@@ -77,8 +80,46 @@ DAYS = {
     "a pause of fifty minutes": (FINE | {"hooks_paused": "0x550 1x49"}, []),
     "no pod": ({}, ["DatabaseHooksDown"]),
     "no calls any more": (
-        UP | {CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x500 500x100"},
+        UP | {SYNCS: "0+1x500 500x100"},
         ["DatabaseHooksNotCalled"],
+    ),
+    "objects exist, and no pod was ever called": (
+        UP | {READY: "1x600"},
+        ["DatabaseHooksNotCalled"],
+    ),
+    "new pods are not called, without kube-state-metrics": (
+        UP | {SYNCS: "0+1x500 stale"},
+        ["DatabaseHooksNotCalled"],
+    ),
+    "objects exist, and no pod": ({READY: "1x600"}, ["DatabaseHooksDown"]),
+    "an installation without objects": (UP, []),
+    "the last object was deleted": (UP | {READY: "1x500 stale", SYNCS: "0+1x500 500x100"}, []),
+    "an object has had no status for an hour": (
+        FINE | {OBJECT + "}": "_x535 1x65"},
+        ["DatabaseObjectStuck"],
+    ),
+    "an object has had no status for fifty minutes": (FINE | {OBJECT + "}": "_x550 1x50"}, []),
+    "an object stays Unknown, with changing reasons": (
+        FINE
+        | {
+            BATCH + ',reason="Stopping"}': "_x530 1x39 stale",
+            BATCH + ',reason="Submitting"}': "_x570 1x30",
+        },
+        ["DatabaseObjectStuck"],
+    ),
+    "an object is Unknown now, and was so an hour ago": (
+        FINE | {BATCH + ',reason="Submitting"}': "_x530 1x19 stale _x39 1x10"},
+        [],
+    ),
+    "a batch is running": (FINE | {BATCH + ',reason="TaskRunning"}': "1x600"}, []),
+    "a batch is suspended": (FINE | {BATCH + ',reason="Suspended"}': "1x600"}, []),
+    "an object gets no status and no call during a pause": (
+        UP | {"hooks_paused": "1x600", OBJECT + "}": "1x600"},
+        ["DatabaseHooksPaused"],
+    ),
+    "an object has no status just after a long pause": (
+        FINE | {"hooks_paused": "1x595 0x4", OBJECT + "}": "1x600"},
+        [],
     ),
     "another token": (failing("Unauthorized"), ["DatabaseHooksUnauthorized"]),
     "a bug": (failing("InternalError"), ["DatabaseHooksFailing"]),
@@ -115,23 +156,6 @@ DAYS = {
 }
 
 
-def promtool(*arguments: str | Path) -> None:
-    ended = subprocess.run(
-        ["promtool", *map(str, arguments)],  # noqa: S607  from PATH
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert ended.returncode == 0, ended.stdout + ended.stderr
-
-
-@pytest.fixture
-def rules(tmp_path: Path) -> Path:
-    path = tmp_path / "rules.yaml"
-    path.write_text(json.dumps({"groups": [{"name": "database-hooks", "rules": RULES}]}))
-    return path
-
-
 def test_every_alert_has_a_scenario() -> None:
     assert {alert for _, alerts in DAYS.values() for alert in alerts} == {
         rule["alert"] for rule in RULES
@@ -139,23 +163,10 @@ def test_every_alert_has_a_scenario() -> None:
 
 
 @pytest.mark.parametrize("day", DAYS)
-def test_scenario_fires_expected_alerts(day: str, rules: Path, tmp_path: Path) -> None:
+def test_scenario_fires_expected_alerts(day: str, tmp_path: Path) -> None:
     series, alerts = DAYS[day]
-    expected = [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]
-    test = {
-        "interval": "1m",
-        "input_series": [{"series": name, "values": values} for name, values in series.items()],
-        "promql_expr_test": [
-            {
-                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
-                "eval_time": "600m",
-                "exp_samples": expected,
-            }
-        ],
-    }
-    path = tmp_path / "test.yaml"
-    path.write_text(json.dumps({"rule_files": [str(rules)], "tests": [test]}))
-    promtool("test", "rules", path)
+    expected = {f'{{alertname="{alert}"}}': 1 for alert in alerts}
+    assert_results(tmp_path, series, result(f"count by (alertname) ({FIRING})", 600, expected))
 
 
 def test_every_dashboard_query_parses(tmp_path: Path) -> None:

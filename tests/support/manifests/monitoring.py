@@ -6,5 +6,7 @@ import json
 
 from tests.support.manifests.files import COMPONENTS, load
 
-RULES = load(COMPONENTS / "monitoring" / "prometheusrule.yaml")[0]["spec"]["groups"][0]["rules"]
+GROUPS = load(COMPONENTS / "monitoring" / "prometheusrule.yaml")[0]["spec"]["groups"]
+RULES = [rule for group in GROUPS for rule in group["rules"] if "alert" in rule]
+RECORDS = [rule for group in GROUPS for rule in group["rules"] if "record" in rule]
 DASHBOARD = json.loads((COMPONENTS / "monitoring" / "database-hooks.json").read_text())
