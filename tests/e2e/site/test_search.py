@@ -23,7 +23,8 @@ PASTE = """(text) => {
 
 @pytest.fixture(scope="module")
 def site():
-    subprocess.run(["make", "site-check"], cwd=ROOT, check=True)
+    build = ["make", "site-check"]
+    subprocess.run(build, cwd=ROOT, check=True)
     handler = partial(SimpleHTTPRequestHandler, directory=ROOT / "build/site")
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         Thread(target=server.serve_forever).start()
