@@ -141,6 +141,8 @@ def _measure(directory: Path, scale: Scale) -> list[Result]:
             results += round_trips.measure(few, 2000)
         with _step("hooks list"):
             results += inventory.measure(many, scale.databases)
+    with _step("a new login"), start_testbed(directory / "wide") as wide:
+        results += logins.measure_creation(wide, scale.tables)
     with _step("hooks adopt"), start_testbed(directory / "rebuilt") as rebuilt:
         results += adoption.measure(rebuilt, scale.adopted)
     return results + druid_specs.measure()

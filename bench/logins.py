@@ -1,7 +1,7 @@
 """An idle sync of a PostgreSQLLogin, which reads its privileges, compared with its Tenant's.
 
 A Custom login is compared with a ReadOnly one, and many logins with named tables show the CPU that
-their frequent resyncs take.
+their frequent resyncs take. A new login on many tables shows the cost of the grants.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from functools import partial
 
 from bench.client import Call, Client
 from bench.processes import cpu_by_program
-from bench.results import Result, Series, alternate, compare
+from bench.results import Result, Series, alternate, compare, timed
 from bench.testbed import API_VERSION, Testbed, encode, is_ready
 from bench.write_counters import WriteCounters
 from hooks.login.privileges import NAMED_RECHECK
@@ -32,6 +32,7 @@ NAMED_TABLES = 10
 ROUNDS = 2
 MAX_SLOWDOWN = 1.2
 CPU_CALLS = 10
+NEW_LOGINS = 3
 
 # The most work for the query: each table is looked up by name, and because there is a sequence
 # outside the list, the column defaults of each are read.
@@ -75,6 +76,20 @@ def measure(testbed: Testbed, tenant: Manifest, times: int, many_tables: int) ->
             "writes anywhere in a login's idle syncs", str(written), target="0", met=not written
         ),
     ]
+
+
+def measure_creation(testbed: Testbed, tables: int) -> list[Result]:
+    """Time new logins until they are Ready, in a database that already has many tables."""
+    (tenant,) = testbed.populate([0])
+    _create_tables(testbed, tenant, 0, tables)
+    testbed.sandbox.postgres.sql("VACUUM ANALYZE", database=manifests.name(tenant))
+    durations = Series()
+    for number in range(NEW_LOGINS):
+        login = _apply_login(testbed, tenant, f"new{number}", access="ReadWrite")
+        durations.add(timed(partial(_provision, testbed, [login])))
+        created = testbed.sandbox.cluster.get(*login) or {}
+        assert is_ready(created), created
+    return [Result(f"create a login, {tables} tables", str(durations))]
 
 
 def measure_named(testbed: Testbed, count: int) -> list[Result]:
