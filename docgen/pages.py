@@ -146,8 +146,8 @@ def events() -> Iterator[str]:
     """List the reasons of Events."""
     yield "# Events"
     yield (
-        "The controller records Events with these reasons. All but `NotReady` and"
-        " `SupervisorStalled` have the type"
+        "The controller records Events with these reasons. All but `NotReady`,"
+        " `NoRowsWritten` and `SupervisorStalled` have the type"
         " `Normal`. To read them, see docs/operate/troubleshooting.md#events."
     )
     rows = ((code(reason), text) for reason, text in _names("core/events").items())
