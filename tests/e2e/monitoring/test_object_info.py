@@ -5,39 +5,29 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 import requests
-import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
 from hooks.core.conditions import READY, Condition, set_conditions
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.servers.certificates import Authority
-from metalocal.processes import Process, free_port
+from tests.e2e.monitoring.kube_state import kube_state_metrics, needs_kube_state_metrics
 from tests.support.cluster import control_plane as control_planes
 from tests.support.cluster.administrator import Administrator
 from tests.support.cluster.control_plane import ControlPlane
 from tests.support.docs.pages import ROOT
 from tests.support.manifests.files import SAMPLES, load
 from tests.support.server.process import until
-from tests.support.tools.programs import path_from_env, program
+from tests.support.tools.programs import program
 
-PROGRAM = path_from_env("KUBE_STATE_METRICS_BIN")
-pytestmark = pytest.mark.skipif(not PROGRAM, reason="set KUBE_STATE_METRICS_BIN")
+pytestmark = needs_kube_state_metrics
 
-VALUES = yaml.safe_load((ROOT / "metacontroller" / "kube-state-metrics.yaml").read_text())
 NOW = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
-CRD_RULE = {
-    "apiGroups": ["apiextensions.k8s.io"],
-    "resources": ["customresourcedefinitions"],
-    "verbs": ["list", "watch"],
-}
-"""The chart adds this rule when customResourceState is enabled."""
 SHOWN = ("resource", "namespace", "name", "ready", "reason", "warning")
 
 
@@ -47,53 +37,6 @@ def control_plane(
 ) -> Iterator[ControlPlane]:
     with control_planes.started(tmp_path_factory.mktemp("control-plane"), authority) as started:
         yield started
-
-
-@contextmanager
-def kube_state_metrics(
-    directory: Path, control_plane: ControlPlane, administrator: Administrator
-) -> Iterator[str]:
-    """Run it with the permissions and configuration from the values; yield its address."""
-    values = VALUES["kube-state-metrics"]
-    assert values["customResourceState"]["enabled"]
-    name = "kube-state-metrics"
-    role = {
-        "apiVersion": "rbac.authorization.k8s.io/v1",
-        "kind": "ClusterRole",
-        "metadata": {"name": name},
-        "rules": [CRD_RULE, *values["rbac"]["extraRules"]],
-    }
-    administrator.apply(role)
-    administrator.kubectl("create", "serviceaccount", name)
-    account = f"--serviceaccount=default:{name}"
-    administrator.kubectl("create", "clusterrolebinding", name, f"--clusterrole={name}", account)
-    token = administrator.kubectl("create", "token", name)
-    config = directory / "config.yaml"
-    config.write_text(yaml.safe_dump(values["customResourceState"]["config"]))
-    port = free_port()
-    flags = {
-        "kubeconfig": control_plane.kubeconfig_of(directory / "kubeconfig", token),
-        "custom-resource-state-config-file": config,
-        "custom-resource-state-only": "true",
-        "host": "127.0.0.1",
-        "port": port,
-        "telemetry-host": "127.0.0.1",
-        "telemetry-port": free_port(),
-    }
-    process = Process(
-        [str(PROGRAM), *(f"--{flag}={value}" for flag, value in flags.items())],
-        log=directory / "kube-state-metrics.log",
-        env={"PATH": os.defpath, "HOME": str(directory)},
-    )
-    try:
-        url = f"http://127.0.0.1:{port}"
-        process.wait_until(
-            lambda: requests.get(f"{url}/healthz", timeout=5).ok,
-            despite=(requests.RequestException,),
-        )
-        yield f"{url}/metrics"
-    finally:
-        process.stop()
 
 
 def series(url: str) -> set[tuple[str, ...]]:

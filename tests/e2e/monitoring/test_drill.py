@@ -1,0 +1,155 @@
+"""From a broken object to its alert and its repair, with a real Prometheus and controller."""
+
+import re
+
+import pytest
+
+from tests.e2e.apiserver.ingestions import druid, sample
+from tests.e2e.manual.reader import Reader
+from tests.e2e.monitoring.dashboard import COUNTS, TABLE, expanded, panel_query
+from tests.e2e.monitoring.kube_state import kube_state_metrics, needs_kube_state_metrics
+from tests.e2e.monitoring.prometheus import running
+from tests.support.cluster.operation import run_installation
+from tests.support.cluster.tenants import API
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, blocks
+from tests.support.manifests.monitoring import DASHBOARD
+from tests.support.server.process import until
+
+pytestmark = needs_kube_state_metrics
+
+PAGE = DOCS / "operate" / "monitoring.md"
+
+
+def tenant(name, database):
+    return {
+        "apiVersion": API,
+        "kind": "PostgreSQLTenant",
+        "metadata": {"name": name, "namespace": "team-a"},
+        "spec": {"instanceRef": "shared", "database": database, "deletionPolicy": "Delete"},
+    }
+
+
+def batch(timestamp_column):
+    manifest = sample("native-batch")
+    schema = manifest["spec"]["ingestion"]["nativeSpec"]["spec"]["dataSchema"]
+    schema["timestampSpec"]["column"] = timestamp_column
+    return manifest
+
+
+@pytest.fixture(scope="module")
+def operation(installation):
+    """An installation with a Ready Instance, the Ready Tenant `orders`, and Druid."""
+    with (
+        run_installation(installation) as started,
+        started.rollouts(),
+        druid(started, "druid", seconds=0.2),
+    ):
+        started.administrator.apply(*installation.sample("postgresqlinstance-minimal"))
+        started.administrator.apply(tenant("orders", "orders"))
+        started.await_ready("pgtenant", "orders", "team-a")
+        yield started
+
+
+@pytest.fixture(scope="module")
+def prometheus(installation, operation, tmp_path_factory):
+    directory = tmp_path_factory.mktemp("monitoring")
+    with (
+        kube_state_metrics(directory, installation.control_plane, operation.administrator) as url,
+        running(directory, installation, url) as started,
+    ):
+        until(lambda: started.query("hooks_build_info and on () hooks:objects:count"))
+        yield started
+
+
+@pytest.fixture(scope="class")
+def alerts(operation, prometheus):
+    """The firing alerts, once a Tenant has a Conflict and a batch has rejected all rows."""
+    admin = operation.administrator
+    admin.apply(tenant("billing", "orders"), batch("baorded"))
+    expected = {"DatabaseObjectNotReady", "DatabaseObjectWarning"}
+    until(lambda: expected <= {alert["labels"]["alertname"] for alert in prometheus.firing()})
+    yield prometheus.firing()
+    admin.kubectl("delete", "pgtenant/billing", "-n", "team-a")
+    admin.kubectl("delete", "druidin", "--all", "-n", "druid")
+    until(lambda: not prometheus.firing())
+
+
+def run_command_of(alert, operation):
+    (command,) = re.findall("`(.*?)`", alert["annotations"]["description"])
+    return Reader(operation).run(command, exit_codes=(0, 1))
+
+
+def counts(prometheus, namespace=".*"):
+    results = [prometheus.query(panel_query(title, namespace)) for title in COUNTS]
+    return [int(series["value"][1]) for (series,) in results]
+
+
+def legend(target, labels):
+    return re.sub(r"\{\{(\w+)\}\}", lambda name: labels[name[1]], target["legendFormat"])
+
+
+@pytest.mark.usefixtures("alerts")
+class TestBrokenObjects:
+    def test_each_has_one_alert_with_its_name(self, alerts):
+        labels = [alert["labels"] for alert in alerts]
+        assert [(each["alertname"], each["namespace"], each["name"]) for each in labels] == [
+            ("DatabaseObjectNotReady", "team-a", "billing"),
+            ("DatabaseObjectWarning", "druid", "ferry-boardings"),
+        ]
+
+    def test_manual_shows_the_alert(self, alerts):
+        conflict, _ = alerts
+        fields = sorted(conflict["labels"].items())
+        fields += [(name, conflict["annotations"][name]) for name in ("summary", "description")]
+        assert_shown(PAGE, "Read an alert", "\n".join(f"{name}: {text}" for name, text in fields))
+
+    def test_command_shows_the_conflict(self, alerts, operation):
+        conflict, _ = alerts
+        printed = run_command_of(conflict, operation)
+        assert_shown(PAGE, "Read an alert", printed, 1)
+
+    def test_command_shows_why_the_rows_were_rejected(self, alerts, operation):
+        _, warning = alerts
+        printed = run_command_of(warning, operation)
+        assert "timestampSpec" in printed
+
+    def test_query_of_the_manual_counts_the_objects(self, prometheus):
+        (query,) = blocks(PAGE, "promql")
+        lines = [
+            f'{{resource="{series["metric"]["resource"]}"}} {series["value"][1]}'
+            for series in prometheus.query(query.text)
+        ]
+        assert_shown(PAGE, "Verify monitoring", "\n".join(sorted(lines)))
+
+    @pytest.mark.parametrize(
+        ("namespace", "expected"),
+        [(".*", [4, 3, 2]), ("team-a", [2, 1, 1]), ("monitoring", [0, 0, 0])],
+    )
+    def test_dashboard_has_the_true_counts(self, prometheus, namespace, expected):
+        assert counts(prometheus, namespace) == expected
+
+    @pytest.mark.parametrize(
+        ("namespace", "names"), [(".*", ["billing", "ferry-boardings"]), ("team-a", ["billing"])]
+    )
+    def test_dashboard_lists_them(self, prometheus, namespace, names):
+        rows = prometheus.query(panel_query(TABLE, namespace))
+        assert sorted(row["metric"]["name"] for row in rows) == names
+
+    def test_no_two_lines_of_a_panel_have_the_same_legend(self, prometheus):
+        for panel in DASHBOARD["panels"]:
+            legends = [
+                legend(target, series["metric"])
+                for target in panel["targets"]
+                if "legendFormat" in target
+                for series in prometheus.query(expanded(target))
+            ]
+            assert len(set(legends)) == len(legends), panel["title"]
+
+
+@pytest.mark.usefixtures("alerts")
+class TestRepair:
+    def test_alerts_end(self, operation, prometheus):
+        operation.administrator.apply(tenant("billing", "billing"), batch("boarded"))
+        until(lambda: counts(prometheus) == [4, 4, 0])
+        until(lambda: not prometheus.firing())
