@@ -196,7 +196,8 @@ def _role_problems(facts: AccountFacts, name: str, role: Role | None) -> Iterato
             fix = f"allow it in the Instance's {ALLOWED_ATTRIBUTES}; or {fix}"
         yield f"{subject} has the disallowed attribute {attribute}: {fix}"
     if role.memberships:
-        cause, fix = describe_memberships(role.memberships, name)
+        # Only administrators see a plan, so it hides no name.
+        cause, fix = describe_memberships(role.memberships, name, admin_role="")
         yield f"{subject} {cause}: grant it directly what the application needs; then {fix}"
     if role.expired:
         yield f"{subject} has expired: as the admin role, run {alter} VALID UNTIL 'infinity'"
