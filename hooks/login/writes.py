@@ -157,7 +157,7 @@ class TakeRights:
                 f"to keep objects that {role!r} owns, follow {KEEP_OBJECTS}; otherwise, {drop}"
             )
             with as_owner(self.owner, role, session, instead=instead) as owner:
-                owner.revoke_all()
+                owner.revoke_all(session.admin_credentials().username)
 
 
 @dataclass(frozen=True, slots=True)

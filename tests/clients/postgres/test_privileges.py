@@ -99,7 +99,7 @@ class Team:
 
     def revoke(self, login: Row) -> None:
         with self.owner(login) as owner:
-            owner.revoke_all()
+            owner.revoke_all("admin")
 
     def create_reader(self, access: Level = "ReadOnly") -> Reader:
         """Create a login with this access level, and open a session as it."""

@@ -9,7 +9,7 @@ from hooks.clients.postgres.privileges.access import NO_ACCESS
 from hooks.clients.postgres.privileges.model import Privileges
 from hooks.clients.postgres.roles.owned_objects import removal_advice
 from hooks.core.errors import Blocked
-from hooks.core.text import quote
+from hooks.core.text import ADMIN_ROLE, quote
 
 _MAX_STATEMENTS = 5
 
@@ -27,10 +27,14 @@ _POLICIES = """
 """
 
 # One example, owned objects first. Grants on the database itself are recorded with dbid 0.
+# The identity of default privileges names their role, which may be the admin role.
 _REMAINING = """
-    SELECT deptype::text, o.type || ' ' || o.identity FROM (
+    SELECT deptype::text, o.type || ' ' || CASE WHEN classid = 'pg_default_acl'::regclass
+        THEN replace(o.identity, 'for role ' || quote_ident(%(admin)s) || ' ', %(hidden)s)
+        ELSE o.identity END
+    FROM (
         SELECT s.* FROM pg_shdepend s JOIN pg_database d ON d.datname = current_database()
-        WHERE refclassid = 'pg_authid'::regclass AND refobjid = quote_ident(%s)::regrole
+        WHERE refclassid = 'pg_authid'::regclass AND refobjid = quote_ident(%(role)s)::regrole
             AND (dbid = d.oid OR classid = d.tableoid AND objid = d.oid)
         ORDER BY deptype <> 'o', objid, objsubid LIMIT 1
     ) s, pg_identify_object(classid, objid, objsubid) o
@@ -43,11 +47,12 @@ def remove_from_policies(connection: PostgresConnection, role: str) -> None:
         connection.rows(f"ALTER {policy} TO {others}" if others else f"DROP {policy}")
 
 
-def require_none(connection: PostgresConnection, role: str) -> None:
+def require_none(connection: PostgresConnection, role: str, admin_role: str) -> None:
     """Raise Blocked, with the cause and the fix, if anything here still depends on the role."""
-    for dependency, example in connection.rows(_REMAINING, [role]):
+    values = {"role": role, "admin": admin_role, "hidden": f"for role {ADMIN_ROLE} "}
+    for dependency, example in connection.rows(_REMAINING, values):
         privileges = catalog.read_acls(connection, role, NO_ACCESS, exhaustive=True)
-        revokes = _delegated_revokes(privileges)[:_MAX_STATEMENTS]
+        revokes = _delegated_revokes(privileges.for_messages(admin_role))[:_MAX_STATEMENTS]
         where = f"in database {privileges.database!r}, such as {example}"
         if dependency == "o":
             cause = f"the login owns objects {where}:"

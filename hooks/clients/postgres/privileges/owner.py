@@ -116,16 +116,17 @@ class OwnerSession:
             self._apply(access, planners)
 
     @translating("cannot revoke the login's privileges")
-    def revoke_all(self) -> None:
+    def revoke_all(self, admin_role: str) -> None:
         """Remove the role from all ACLs and policies. Objects that it owns are never dropped.
 
         Raises:
-            Blocked: something remains that the owner cannot remove; the message has the fix.
+            Blocked: something remains that the owner cannot remove; the message has the fix, and
+                does not name `admin_role`.
         """
         with self._exclusively():
             self._apply(NO_ACCESS, [plan.revoke_all()], exhaustive=True)
             dependencies.remove_from_policies(self._connection, self._role)
-        dependencies.require_none(self._connection, self._role)
+        dependencies.require_none(self._connection, self._role, admin_role)
 
     @contextmanager
     def _exclusively(self) -> Iterator[None]:
