@@ -8,6 +8,7 @@ import yaml
 
 from hooks.__main__ import main
 from hooks.initsql import job
+from hooks.initsql.instances import ObservedInstances
 from hooks.initsql.spec import parse
 from hooks.shared import manifests
 from hooks_demo.samples import opaque_secret
@@ -70,7 +71,9 @@ def forged_metadata(cluster, script):
     """Return the name, labels and owner of the Job that the controller returns for a cluster."""
     spec = parse(cluster)
     attempt = job.Attempt(spec.digest(script["data"]["init.sql"]), 1)
-    genuine, *_ = job.new(spec, attempt, [], job.Config("a", "Never", (), 1, "1", "1"))
+    genuine, *_ = job.new(
+        spec, attempt, ObservedInstances(), job.Config("a", "Never", (), 1, "1", "1")
+    )
     return genuine["metadata"] | {"ownerReferences": [controller_reference(cluster)]}
 
 

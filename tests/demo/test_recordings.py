@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import subprocess
 import sys
@@ -53,6 +54,15 @@ def test_fixtures_are_current():
     assert [path.name for path in stale] == [], "run make recordings"
 
 
+def expect_name_label(path):
+    """Add the label that a new Job has since 0.10.2. Calls with an existing Job do not change."""
+    call = json.loads(path.read_text())
+    (job,) = [each for each in call["answer"]["attachments"] if each["kind"] == "Job"]
+    for holder in (job, job["spec"]["template"]):
+        holder["metadata"]["labels"]["app.kubernetes.io/name"] = "database-hooks-init-sql"
+    path.write_text(json.dumps(call))
+
+
 @pytest.mark.exhaustive
 @pytest.mark.variants("release")
 @pytest.mark.parametrize("commit", ["26768e6e", "91887609"], ids=["0.10.0", "0.10.1"])
@@ -60,6 +70,7 @@ def test_calls_that_earlier_releases_recorded_still_replay(commit, tmp_path):
     """The fixtures of 0.10.0 have requests that were recorded as early as 0.3.0."""
     export = ["/bin/sh", "-c", f'git archive {commit} "$0" | tar -x -C "$1"', CALLS, tmp_path]
     subprocess.run(export, cwd=ROOT, check=True)
+    expect_name_label(tmp_path / CALLS / "initsql-first-sync.call.json")
     result = hooks_test(tmp_path / CALLS)
     assert result.returncode == 0, result.stdout + result.stderr
 
