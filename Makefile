@@ -131,8 +131,8 @@ e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-a
 e2e-manual: $(STAMP) pgbouncer ## Follow the guides on a real kube-apiserver, and compare the output that they show
 	@$(PYTEST) -m e2e tests/e2e/manual
 
-e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector in Chromium
-	@$(PYTEST) -m e2e metalocal/tests/browser
+e2e-browser: $(STAMP) $(CHROMIUM) ## Test metalocal's inspector and the site's search in Chromium
+	@$(PYTEST) -m e2e metalocal/tests/browser tests/e2e/site
 
 $(CHROMIUM):
 	@test "$$(id -u)" = 0 || { echo "chromium is needed" >&2; exit 1; }

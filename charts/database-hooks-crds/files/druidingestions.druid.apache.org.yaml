@@ -676,7 +676,8 @@ spec:
                     succeeded, or the supervisor is suspended or connected to its stream and
                     healthy, and Druid matches the spec. Suspended: the supervisor is suspended, or
                     the batch is not submitted because of suspend. Warning: present while the
-                    supervisor ingests no rows, with the likely cause.
+                    supervisor ingests no rows, or if the batch rejected all of its rows, with the
+                    likely cause.
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map

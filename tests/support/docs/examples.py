@@ -14,13 +14,13 @@ from tests.support.manifests.files import (
 
 
 def examples(page: Path) -> list[Manifest]:
-    """Return the objects in a page's YAML blocks, excluding CI jobs and Helm values."""
+    """Return the objects in a page's YAML blocks, but not CI jobs, Helm values or Druid's tuning."""
     return [
         document
         for block in blocks(page, "yaml")
         if not block.text.startswith("# values.yaml")
         for document in yaml.safe_load_all(block.text)
-        if document is not None and not {"jobs", "settings"} & document.keys()
+        if document is not None and not {"jobs", "settings", "tuningConfig"} & document.keys()
     ]
 
 
