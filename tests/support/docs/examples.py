@@ -14,7 +14,7 @@ from tests.support.manifests.files import (
 
 
 def examples(page: Path) -> list[Manifest]:
-    """Return the objects in a page's YAML blocks, but not CI jobs, Helm values or Druid's tuning."""
+    """Return a page's YAML objects, but not CI jobs, Helm values or Druid's tuning."""
     return [
         document
         for block in blocks(page, "yaml")
