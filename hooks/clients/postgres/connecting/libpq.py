@@ -180,5 +180,5 @@ def _pq_set_error_verbosity() -> Callable[[int | None, int], int]:
 
 
 def _set_error_verbosity(pgconn: pq.abc.PGconn, verbosity: int) -> None:
-    pointer = pgconn.pgconn_ptr  # type: ignore[attr-defined]  # the typed protocol leaves it out
+    pointer = pgconn.pgconn_ptr
     _pq_set_error_verbosity()(pointer, verbosity)
