@@ -129,10 +129,17 @@ def test_parallel_batch_names_its_failed_subtask(env, server, datasource, tmp_pa
 
 
 def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
-    kafka.produce(datasource, [BAD_ROW])
+    kafka.produce(datasource, ROWS)
     stream = specs.stream(datasource, datasource, kafka.address)
     stream["spec"]["tuningConfig"]["maxParseExceptions"] = 0
+    # Druid needs three failures, and counts only the tasks that the supervisor has seen running.
+    stream["spec"]["ioConfig"]["replicas"] = 3
     env.make(stream, "kafka")
+    env.until("SupervisorRunning")
+    status = f"/druid/indexer/v1/supervisor/{datasource}/status"
+    until(lambda: len(server.call("GET", status)["payload"]["activeTasks"]) == 3)
+
+    kafka.produce(datasource, [BAD_ROW])
     await_message(env, "Max parse exceptions")
     cause = re.search(r"is UNHEALTHY_TASKS: task (\S+) failed", env.message())
     assert cause, env.message()
