@@ -7,14 +7,8 @@ import pytest
 from hooks.core.deadline import Deadline
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import HBA
-from tests.support.accounts.controller import INSTANCES, LOGINS, NAMESPACE, TENANTS
-from tests.support.builders import merged
+from tests.support.accounts.controller import INSTANCES, LOGINS, TENANTS
 from tests.support.faults import FaultInjector
-
-
-def request(env, value, kind=TENANTS, name=""):
-    found = env.get(kind, name or env.name, NAMESPACE if kind.namespaced else None)
-    env.cluster.replace(merged(found, {"metadata": {"annotations": {"sync-requested-at": value}}}))
 
 
 def handled(response):
@@ -27,12 +21,12 @@ def test_each_kind_repeats_the_request(env):
     responses = [env.sync(), env.sync_login()]
     assert [handled(each) for each in responses] == [None, None]
     for kind, name in ((INSTANCES, "shared"), (TENANTS, ""), (LOGINS, "reader")):
-        request(env, f"for {kind.kind}", kind, name)
+        env.request_sync(f"for {kind.kind}", kind, name)
     responses = [env.sync_instance(), env.sync(), env.sync_login()]
     assert [handled(each) for each in responses] == [
         f"for {kind.kind}" for kind in (INSTANCES, TENANTS, LOGINS)
     ]
-    request(env, "x" * 254)
+    env.request_sync("x" * 254)
     response = env.sync()
     assert handled(response) == "for PostgreSQLTenant"
 
@@ -40,7 +34,7 @@ def test_each_kind_repeats_the_request(env):
 def test_request_waits_for_the_secret(env):
     env.create_ready_tenant()
     env.put(username=env.name, password="another")
-    request(env, "1")
+    env.request_sync("1")
     response = env.sync()
     assert handled(response) is None
     env.project()
@@ -51,12 +45,12 @@ def test_request_waits_for_the_secret(env):
 
 def test_request_waits_until_the_credential_can_be_read(env):
     env.create_ready_tenant()
-    request(env, "1")
+    env.request_sync("1")
     env.sync()
     env.put(username=env.name, password="another")
     env.openbao.seal()
     idle = env.sync()
-    request(env, "2")
+    env.request_sync("2")
     delayed = env.sync()
     env.openbao.unseal()
     assert delayed.ready["status"] == "True"
@@ -74,7 +68,7 @@ def test_request_waits_until_the_credential_can_be_read(env):
 def test_busy_sync_does_not_handle_the_request(env):
     env.create_ready_tenant()
     env.as_superuser("ALTER ROLE {me} PASSWORD 'changed'")
-    request(env, "1")
+    env.request_sync("1")
     seen = []
     env.sync(wrap=FaultInjector(before=lambda _: seen.append(env.call(env.tenant()))).services)
     assert {handled(each) for each in seen} == {None}
@@ -84,7 +78,7 @@ def test_busy_sync_does_not_handle_the_request(env):
 
 def test_sync_that_runs_out_of_time_does_not_handle_the_request(env):
     env.create_ready_tenant()
-    request(env, "1")
+    env.request_sync("1")
 
     def without_time_for_the_server(services):
         return replace(services, postgres=env.services(0).postgres, deadline=Deadline(0))
@@ -98,7 +92,7 @@ def test_sync_that_runs_out_of_time_does_not_handle_the_request(env):
 def test_failure_is_a_result(env, spec):
     env.make_tenant()
     env.force_spec(**spec)
-    request(env, "1")
+    env.request_sync("1")
     env.settle()
     found = env.tenant()
     assert manifests.condition(found, "Ready")["reason"] == "InvalidSpec"
@@ -117,8 +111,8 @@ def test_login_that_pg_hba_rejects_is_a_result(env, reject):
     env.create_ready_tenant()
     env.create_ready_login()
     reject(env.name, "all")
-    request(env, "1")
-    request(env, "1", LOGINS, "reader")
+    env.request_sync("1")
+    env.request_sync("1", LOGINS, "reader")
     for response in (env.sync_login(), env.sync()):
         assert "pg_hba.conf" in response.ready["message"]
         assert handled(response) == "1"
@@ -126,7 +120,7 @@ def test_login_that_pg_hba_rejects_is_a_result(env, reject):
 
 def test_admin_login_that_pg_hba_rejects_is_a_result(env, reject):
     reject("all", env.postgres.admin.name)
-    request(env, "1", INSTANCES, "shared")
+    env.request_sync("1", INSTANCES, "shared")
     response = env.sync_instance()
     assert "pg_hba.conf" in response.ready["message"]
     assert handled(response) == "1"
@@ -135,7 +129,7 @@ def test_admin_login_that_pg_hba_rejects_is_a_result(env, reject):
 def test_login_without_the_connect_privilege_is_a_result(env):
     env.create_ready_tenant()
     env.as_superuser("REVOKE CONNECT ON DATABASE {me} FROM {me}")
-    request(env, "1")
+    env.request_sync("1")
     response = env.sync()
     assert "may not connect" in response.ready["message"]
     assert handled(response) == "1"
@@ -143,7 +137,7 @@ def test_login_without_the_connect_privilege_is_a_result(env):
 
 def test_new_tenant_that_waits_for_its_instance_has_no_result(env):
     env.make_tenant(instanceRef="later")
-    request(env, "1")
+    env.request_sync("1")
     response = env.sync()
     assert handled(response) is None
     assert env.reason() == "Reconciling"

@@ -19,7 +19,7 @@ from hooks.clients import Endpoint, SessionInfo
 from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import Evidence, Met, Verdict, Wait
-from hooks.core.errors import EffectError, OutOfTime, Refused
+from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused
 from hooks.core.options import PREFIX
 
 POSTPONED_RECHECK = 30.0
@@ -78,7 +78,8 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
         problem += "; the Secret keeps its previous address"
     if endpoint == instance.endpoint:
         return Met(problem)
-    evidence = Evidence.OBSTACLE if isinstance(probe, Refused) else Evidence.NONE
+    is_rejected = isinstance(probe, Refused | Misconfigured)
+    evidence = Evidence.OBSTACLE if is_rejected else Evidence.NONE
     return Wait(reason, problem, evidence=evidence)
 
 

@@ -188,6 +188,33 @@ def test_ready_follows_an_outage_of_the_pooler(env, pooler):
     assert env.status_of("new").reason == "Ready"
 
 
+@pytest.mark.parametrize(
+    ("settings", "cause"),
+    [
+        ({"auth_query": "SELECT * FROM missing($1)"}, "rejected the login"),
+        ({"route": "dbname=postgres"}, "correct its routing"),
+    ],
+)
+def test_failed_login_is_the_result_of_a_sync_request(env, pooler, authority, settings, cause):
+    point_to(env, pooler.address)
+    with Pooler(env.postgres, authority, **settings) as misconfigured:
+        point_to(env, misconfigured.address)
+        env.request_sync("1")
+        response = env.sync()
+    assert cause in response.ready["message"]
+    assert response.status.get("lastHandledSyncRequest") == "1"
+
+
+def test_sync_request_waits_for_an_unreachable_pooler(env, pooler):
+    point_to(env, pooler.address)
+    with dead_address() as dead:
+        point_to(env, dead)
+        env.request_sync("1")
+        response = env.sync()
+    assert "does not respond" in response.ready["message"]
+    assert "lastHandledSyncRequest" not in response.status
+
+
 @pytest.mark.parametrize("pooler", [{"default_pool_size": 1}], indirect=True)
 def test_tenant_stays_ready_when_pool_is_full(env, pooler):
     point_to(env, pooler.address)

@@ -239,6 +239,12 @@ class Controller:
         found["metadata"]["annotations"] = merged(dict(manifests.annotations(found)), changes)
         self.cluster.replace(found)
 
+    def request_sync(self, value: str, kind: ApiKind = TENANTS, name: str = "") -> None:
+        """Set the annotation that `kubectl hooks sync` sets."""
+        found = self.get(kind, name or self.name, NAMESPACE if kind.namespaced else None)
+        annotations = {"sync-requested-at": value}
+        self.cluster.replace(merged(found, {"metadata": {"annotations": annotations}}))
+
     def tenant(self, name: str = "") -> Manifest:
         """Return a Tenant as it is now."""
         return self.get(TENANTS, name or self.name, NAMESPACE)

@@ -67,7 +67,8 @@ def pooled_environment(openbao, authority, directory, max_connections, programs=
 
 
 class Pooler(PgBouncer):
-    def __init__(self, server, authority, **settings):
+    def __init__(self, server, authority, route="", **settings):
+        self._route = route
         self._server, self._settings = server, settings
         super().__init__(server, authority, "", "")
         self.address = f"localhost:{self.port}"
@@ -97,7 +98,7 @@ class Pooler(PgBouncer):
             del config["pgbouncer"]["auth_dbname"]
         if version() < (1, 24):
             del config["pgbouncer"]["max_user_client_connections"]
-        config["databases"]["*"] = f"host={server.host} port={server.port}"
+        config["databases"]["*"] = f"host={server.host} port={server.port} {self._route}"
         local = {"listen_addr": "127.0.0.1", "listen_port": self.port, "unix_socket_dir": ""}
         config.read_dict({"pgbouncer": local | self._settings})
         config.write(written)
