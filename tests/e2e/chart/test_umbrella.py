@@ -7,12 +7,11 @@ import pytest
 import yaml
 
 from hooks import __version__
-from metalocal.processes import free_port
 from tests.e2e.chart.checking import await_pods, check, supply_platform
+from tests.e2e.chart.operating import own_servers
 from tests.e2e.chart.rendering import objects
 from tests.support.cluster import kubelet, pod
-from tests.support.cluster.administrator import administrator
-from tests.support.cluster.installation import NAMESPACE, Installation
+from tests.support.cluster.installation import NAMESPACE
 
 CHARTS = ("database-hooks-crds", "database-hooks")
 OWN = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "platform"}}
@@ -37,23 +36,26 @@ def write_umbrella(directory):
 
 
 @pytest.fixture(scope="module")
-def admin(control_plane, postgres, openbao, tmp_path_factory):
+def installation(control_plane, authority, tmp_path_factory):
+    with own_servers(control_plane, authority, tmp_path_factory) as result:
+        yield result
+
+
+@pytest.fixture(scope="module")
+def admin(installation):
     """An administrator who has installed the chart `umbrella` as the release `platform`."""
-    directory = tmp_path_factory.mktemp("umbrella")
-    admin = administrator(directory, control_plane, openbao, "helm")
-    address = f"127.0.0.1:{free_port()}"
-    installation = Installation(directory, control_plane, admin, postgres, openbao, address)
+    admin = installation.administrator
     supply_platform(installation)
     write_umbrella(admin.checkout / "umbrella")
     admin.run_shell(
         "helm dependency update umbrella",
         f"helm install platform ./umbrella --namespace {NAMESPACE} --create-namespace"
-        f" --set database-hooks.postgresql.settings.OPENBAO_ADDRESS={openbao.address}"
+        f" --set database-hooks.postgresql.settings.OPENBAO_ADDRESS={installation.openbao.address}"
         " --set-file database-hooks.ca.openbao=openbao.crt",
     )
     deployment = admin.get("deployment", NAMESPACE, "-n", NAMESPACE)
     with (
-        pod.running(deployment, directory, installation) as process,
+        pod.running(deployment, installation.directory, installation) as process,
         kubelet.running(installation, process),
     ):
         await_pods(admin)
