@@ -70,6 +70,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> I
         until(lambda: _up_to_date(created))
         relay.go_silent()
         yield created
+        # Otherwise the active server waits for the silent standby when it stops.
+        relay.close()
 
 
 def _up_to_date(cluster: Cluster) -> bool:
