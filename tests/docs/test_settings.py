@@ -52,7 +52,7 @@ def test_settings_used_by_components_exist() -> None:
 
 @pytest.mark.parametrize("page", pages(), ids=label)
 def test_documented_helm_values_exist(page: Path) -> None:
-    charts = [yaml.safe_load(path.read_text()) for path in ROOT.glob("charts/*/values.yaml")]
+    charts = load(*ROOT.glob("charts/*/values.yaml"))
     other_charts, _ = commands(PREREQUISITES)
     pieces = set(code(page)) - {other_charts, *split_commands(other_charts)}
     given = {path for piece in pieces for path in re.findall(r"--set(?:-file)? ([\w.]+)=", piece)}

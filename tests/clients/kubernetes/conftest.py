@@ -7,7 +7,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-import yaml
 
 from hooks.clients import Kubernetes
 from hooks.clients.kubernetes import connect
@@ -16,14 +15,13 @@ from hooks_demo.servers.certificates import Authority
 from metalocal.cluster.memory import MemoryCluster
 from metalocal.http_server import HttpServer, Response
 from tests.support.api_server import TOKEN, Server
+from tests.support.manifests.files import crd
 from tests.support.server.process import TEST_SECONDS, kubeconfig
-
-CRDS = Path(__file__).parents[3] / "crds"
 
 
 @pytest.fixture
 def cluster() -> MemoryCluster:
-    crds = [yaml.safe_load(file.read_text()) for file in sorted(CRDS.glob("postgresql*.yaml"))]
+    crds = [crd("PostgreSQLInstance"), crd("PostgreSQLLogin"), crd("PostgreSQLTenant")]
     return MemoryCluster(
         crds, lambda: datetime(2026, 1, 1, tzinfo=UTC), namespaces=["shop", "hooks"]
     )

@@ -72,6 +72,7 @@ def fenced(source: str, *languages: str) -> list[Block]:
     return found
 
 
+@cache
 def prose(page: Path) -> str:
     """Return a page without its code blocks."""
     return _FENCE.sub("", text(page))
@@ -93,9 +94,10 @@ def links(page: Path) -> list[str]:
     return _LINK.findall(prose(page))
 
 
-def headings(page: Path) -> list[str]:
+@cache
+def headings(page: Path) -> tuple[str, ...]:
     """Return the headings of a page."""
-    return _HEADING.findall(prose(page))
+    return tuple(_HEADING.findall(prose(page)))
 
 
 def anchors(page: Path) -> list[str]:
@@ -103,6 +105,7 @@ def anchors(page: Path) -> list[str]:
     return [slug(title) for title in headings(page)]
 
 
+@cache
 def section(page: Path, title: str) -> str:
     """Return a page from a heading to the next of the same or a higher level."""
     source = text(page)

@@ -20,14 +20,13 @@ SAMPLES = ROOT / "samples"
 BASE = ROOT / "metacontroller" / "base"
 COMPONENTS = ROOT / "metacontroller" / "components"
 
+_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # libyaml is several times faster
+
 
 def load(*paths: Path) -> list[Manifest]:
     """Return every document of the files."""
-    return [
-        document
-        for path in paths
-        for document in yaml.safe_load_all(path.read_text(encoding="utf-8"))
-    ]
+    texts = [path.read_text(encoding="utf-8") for path in paths]
+    return [document for text in texts for document in yaml.load_all(text, _LOADER)]
 
 
 def json_patch(path: Path) -> list[Manifest]:
