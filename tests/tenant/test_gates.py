@@ -578,9 +578,8 @@ def ready_condition(**changes: object) -> dict[str, object]:
     }
 
 
-NOT_READY_BEFORE = Previous(
-    "ExternalSecretCreated", has_data=True, ready={"status": "False", "reason": "x"}
-)
+NOT_PROJECTED = {"status": "False", "reason": "CredentialProjectionFailed"}
+NOT_READY_BEFORE = Previous("ExternalSecretCreated", has_data=True, ready=NOT_PROJECTED)
 
 
 @rows(
@@ -637,8 +636,15 @@ def test_each_projection_failure_has_distinct_message(
 @rows(
     ("created", "before", "expected"),
     {
-        "just-created": (-59, {"status": "False"}, "Reconciling"),
-        "created-long-ago": (-61, {"status": "False"}, "CredentialProjectionFailed"),
+        "just-created": (-59, NOT_PROJECTED, "Reconciling"),
+        "created-long-ago": (-61, NOT_PROJECTED, "CredentialProjectionFailed"),
+        "had-no-status": (-61, {}, "CredentialProjectionFailed"),
+        "was-adopted-just-now": (-7200, {"status": "False", "reason": "Conflict"}, "Reconciling"),
+        "waited-for-its-tenant": (
+            -7200,
+            {"status": "False", "reason": "TenantNotReady"},
+            "Reconciling",
+        ),
         "was-ready-until-now": (-7200, {"status": "True"}, "Reconciling"),
         "was-ready-30-seconds-ago": (
             -7200,

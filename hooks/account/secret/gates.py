@@ -193,7 +193,10 @@ def _is_same_credential(one: Credentials, other: Credentials) -> bool:
 
 
 def _is_in_grace_period(facts: AccountFacts, external: Manifest) -> bool:
-    """Return whether the ExternalSecret or this object changed state in the last minute."""
+    """Return whether the ExternalSecret or this object changed state in the last minute.
+
+    An object that was Ready, or had another failure such as a Conflict, changes state in this sync.
+    """
     previous = facts.previous.ready
     times = (
         manifests.metadata(external).get("creationTimestamp"),
@@ -202,7 +205,8 @@ def _is_in_grace_period(facts: AccountFacts, external: Manifest) -> bool:
     )
     moments = filter(None, map(manifests.timestamp, times))
     recent = any(facts.now - moment.timestamp() < GRACE_SECONDS for moment in moments)
-    return recent or previous.get("status") == "True"
+    was_decided = previous.get("status") in ("True", "False")
+    return recent or (was_decided and previous.get("reason") != CREDENTIAL_PROJECTION_FAILED)
 
 
 def login_works(facts: AccountFacts) -> Verdict[Provision]:
