@@ -18,12 +18,15 @@ from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 
-def list_databases(services: Services, controller_namespace: str, instance: str) -> list[Manifest]:
-    """Return the entries of `hooks list -o json`. The Instance does not have to be Ready."""
+def list_databases(services: Services, controller_namespace: str, instance: str) -> Manifest:
+    """Return the output of `hooks list -o json`. The Instance does not have to be Ready."""
     with _connect(services, controller_namespace, instance) as session:
         admin = session.admin()
         databases = admin.inventory.usage()
         tenants = admin.tenants.rows.all_rows()
+        missing = _without_database(tenants, databases)
+        if missing:  # a database may have been created between the two reads
+            missing = _without_database(missing, admin.inventory.usage())
         logins = admin.logins.rows.all_rows()
         sizes = admin.inventory.sizes([each.oid for each in databases])
         slots = admin.inventory.inactive_replication_slots() if tenants else []
@@ -66,7 +69,31 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
             ],
         }
 
-    return list(map(entry, databases))
+    def missing_entry(row: Row) -> Manifest:
+        return {
+            "database": row.database,
+            "role": row.role,
+            "tenant": _name(row),
+            "instance": row.instance_name,
+            "state": "retained" if row.state == "unmanaged" else "managed",
+            "rotation": rotations[row.uid],
+            "logins": logins_in[row.database],
+        }
+
+    # Scripts connect to each entry of `databases`, so the missing ones have their own list.
+    return {
+        "instance": instance,
+        "databases": list(map(entry, databases)),
+        "missingDatabases": list(map(missing_entry, missing)),
+    }
+
+
+def _without_database(rows: Sequence[Row], databases: Sequence[Usage]) -> list[Row]:
+    """Return the rows whose database once existed, and was not dropped by the controller."""
+    existing = {each.name for each in databases}
+    provisioned = (row for row in rows if row.database_oid and row.state != "deleting")
+    missing = (row for row in provisioned if row.database not in existing)
+    return sorted(missing, key=lambda row: row.database)
 
 
 def database_sizes(services: Services, controller_namespace: str, instance: str) -> dict[str, int]:

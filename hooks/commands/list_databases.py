@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from collections.abc import Sequence
 
 from hooks import wiring
 from hooks.clients import INSTANCES
@@ -50,11 +49,10 @@ def main(arguments: argparse.Namespace) -> int:
                 listed = ", ".join(instances) or "none"
                 return print_errors(f"specify a PostgreSQLInstance: found {listed}")
             instance = instances[0]
-        databases = list_databases(services, namespace, instance)
+        document = list_databases(services, namespace, instance)
     except EffectError as error:
         return print_errors(str(error), code=EXIT_FAILURE)
-    document = {"instance": instance, "databases": databases}
-    output = json.dumps(document, indent=2) if arguments.output == "json" else render(databases)
+    output = json.dumps(document, indent=2) if arguments.output == "json" else render(document)
     sys.stdout.write(f"{output}\n")
     return 0
 
@@ -67,17 +65,27 @@ def _name(word: str | None) -> str | None:
     return named[0].name
 
 
-def render(databases: Sequence[Manifest]) -> str:
-    """Return the table of databases, then those of rotations, leftover logins and slots."""
+def render(document: Manifest) -> str:
+    """Return the table of databases, then those of missing ones, rotations, leftovers and slots."""
     usage = [("DATABASE", "OWNER", "TENANT", "STATE", "SIZE", "CONNECTIONS", "LIMIT")]
+    missing = [("MISSING DATABASE", "ROLE", "TENANT", "STATE")]
     rotating = [["CREDENTIAL", "AGE", "NEXT ROTATION", "DELAYED BY"]]
     leftovers = [["LOGIN WITHOUT AN OBJECT", "DATABASE", "TO DISABLE IT"]]
     slots = [["INACTIVE REPLICATION SLOT", "DATABASE", "RETAINED WAL", "TO DROP IT"]]
-    for each in databases:
+    for each in document["databases"]:
         limits = {each["roleConnectionLimit"], each["databaseConnectionLimit"]} - {None}
         cells = each["database"], each["owner"], each["tenant"] or "-", each["state"]
         limit = str(min(limits, default="-"))
         usage.append((*cells, size(each["sizeBytes"]), str(each["connections"]), limit))
+        slots += (
+            [slot["name"], each["database"], size(slot["retainedBytes"]), slot["fix"]]
+            for slot in each["inactiveReplicationSlots"]
+        )
+    missing += (
+        (each["database"], each["role"], each["tenant"], each["state"])
+        for each in document["missingDatabases"]
+    )
+    for each in (*document["databases"], *document["missingDatabases"]):
         accounts = {f"pgtenant {each['tenant']}": each["rotation"]}
         accounts |= {f"pglogin {login['name']}": login["rotation"] for login in each["logins"]}
         rotating += (
@@ -90,8 +98,5 @@ def render(databases: Sequence[Manifest]) -> str:
             for login in each["logins"]
             if login["leftoverFix"]
         )
-        slots += (
-            [slot["name"], each["database"], size(slot["retainedBytes"]), slot["fix"]]
-            for slot in each["inactiveReplicationSlots"]
-        )
-    return "\n\n".join(table(rows) for rows in (usage, rotating, leftovers, slots) if rows[1:])
+    tables = (usage, missing, rotating, leftovers, slots)
+    return "\n\n".join(table(rows) for rows in tables if rows[1:])

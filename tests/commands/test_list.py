@@ -30,6 +30,28 @@ def test_list_shows_database_usage_and_state(env):
     assert listed(env)[name]["state"] == "retained"
 
 
+def test_list_shows_tenant_whose_database_was_dropped(env):
+    env.create_ready_tenant()
+    name = env.name
+    env.as_superuser("DROP DATABASE {me}")
+    table = run_cli(env, "list").output
+    document = json.loads(run_cli(env, "list", "-o", "json").output)
+    missing = {each["database"]: each for each in document["missingDatabases"]}
+    assert re.search(rf"\nMISSING DATABASE (.*\n)+{name} +{name} +team-a/{name} +managed\n", table)
+    assert missing[name]["role"] == name
+    assert name not in listed(env)
+
+
+@pytest.mark.exhaustive
+def test_list_shows_retained_role_whose_database_was_dropped(env):
+    env.create_ready_tenant(deletionPolicy="Retain")
+    env.delete()
+    env.settle()
+    env.as_superuser("DROP DATABASE {me}")
+    table = run_cli(env, "list").output
+    assert re.search(rf"\n{env.name} +{env.name} +team-a/{env.name} +retained\n", table)
+
+
 def test_list_shows_no_size_for_inaccessible_database(shared_env):
     shared_env.as_superuser('CREATE DATABASE "a\nb"', 'REVOKE ALL ON DATABASE "a\nb" FROM PUBLIC')
     entry = listed(shared_env)["a\nb"]
