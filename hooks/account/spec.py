@@ -24,6 +24,7 @@ from hooks.clients import (
 )
 from hooks.clients.postgres.admin import Accounts
 from hooks.clients.postgres.registry.rows import Rows
+from hooks.core import other_clusters
 from hooks.core.decision import Stuck
 from hooks.core.errors import Remedy
 from hooks.core.names import DNS_SUBDOMAIN, IDENTIFIER, IDENTIFIER_RULE, MAX_NAME
@@ -137,6 +138,11 @@ class Fix:
     def conflict(self, problem: str) -> Stuck:
         """Return a Conflict whose message ends with this advice."""
         return Stuck(CONFLICT, f"{problem} {self.text}", self.remedy)
+
+    def with_caution(self) -> Fix:
+        """Return the advice for a database or role that another cluster may be using."""
+        caution = other_clusters.database_caution("it")
+        return Fix(f"{caution}; in a recovery or a move, {self.text}", self.remedy)
 
 
 @dataclass(frozen=True, slots=True)

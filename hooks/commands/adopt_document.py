@@ -22,7 +22,8 @@ FIELDS = {
     "toApply": "For an Instance, the arguments that apply the remaining steps, or null",
     "toReview": "For an Instance, the arguments for each Tenant that needs another step",
     "tenants": "Each has `namespace`, `database`, `databaseExists`, `sizeBytes` (for an"
-    " Instance), `notes` and `logins`. Tenants and logins have the fields below.",
+    " Instance), `notes`, `logins`, and `caution`: that another cluster may be using the database,"
+    " or null. Tenants and logins have the fields below.",
     "name, uid": "The object; `uid` is null if it does not exist or was not observed",
     "steps, stepNames": "The required steps, each with `name` and `description`; only their names",
     "unapprovedSteps": "The steps that `--apply` lacks, for a login including those of its Tenant",
@@ -53,9 +54,11 @@ class Describer:
     def tenant(self, target: Target, plan: Plan) -> Manifest:
         """Return the entry of a Tenant, which contains those of its logins."""
         row = plan.row
+        is_adopted = not (plan.problems or plan.unapproved(self.approved))
         return {
             "namespace": target.namespace,
             "name": target.name,
+            "caution": None if is_adopted else plan.caution,
             "database": row.database if row else None,
             "databaseExists": bool(row and row.database_oid),
             "sizeBytes": self.sizes.get(row.database) if row else None,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from hooks.commands.tables import size, table
+from hooks.core import messages, other_clusters
 from hooks.shared.manifests import Manifest
 
 SINGLE_STEPS = frozenset({"revert", "credential", "imported"})
@@ -47,7 +48,9 @@ def with_logins(tenant: Manifest) -> list[tuple[str, Manifest]]:
 
 
 def remarks(entry: Manifest, tenant: Manifest, *, is_dry_run: bool) -> Iterator[str]:
-    """Yield the problems and notes of a Tenant or login and, if it is left out, its risk."""
+    """Yield the caution, problems and notes of an entry and, if it is left out, its risk."""
+    if caution := entry.get("caution"):
+        yield caution
     yield from (*entry["problems"], *entry.get("notes", ()))
     has_failed = entry["problems"] or tenant["problems"] or tenant["result"] == "skipped"
     if has_failed or (entry["unapprovedSteps"] and not is_dry_run):
@@ -79,6 +82,11 @@ def overview(tenants: Sequence[Manifest]) -> str:
 
 def remaining(document: Manifest, command: Callable[[Sequence[str]], str]) -> Iterator[str]:
     """Yield the commands for the unapproved steps; `command` formats the arguments of one."""
+    # An older controller reports no caution.
+    contested = [each for each in document["tenants"] if each.get("caution")]
+    if contested:
+        names = messages.few(f"{each['namespace']}/{each['name']}" for each in contested)
+        yield f"\n# Caution: {other_clusters.database_caution(f'the databases of {names}')}"
     if document["toReview"]:
         yield "\n# These Tenants need other steps. Review each without --apply first:"
         yield from map(command, document["toReview"])

@@ -19,6 +19,7 @@ import yaml
 from hooks.account.secret import stores
 from hooks.clients.kubernetes import account
 from hooks.commands import print_errors
+from hooks.core import other_clusters
 from hooks.settings import Settings
 from hooks.settings.ca_files import certificates
 from hooks.shared.manifests import Manifest
@@ -59,6 +60,22 @@ case $(for policy in $policies; do bao policy read "$policy"; done) in
     ;;
 esac
 """
+_WARN_OF_SHARED_PATH = """\
+# Warn if a controller on another auth mount has this path. What cannot be read is skipped.
+printf '%s\\n' "$methods" | while read -r mount type _; do
+  [ "$type" = kubernetes ] && [ "$mount" != {mount}/ ] || continue
+  role=auth/${{mount}}role/{role}
+  policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
+  case $(for policy in $policies; do bao policy read "$policy" 2>/dev/null || true; done) in
+    *'"{path}/*"'*)
+      echo "warning: $role also has the path {path}, so each cluster can read the other's" \\
+        "passwords. That is right only if one replaces the other; a separate environment needs" \\
+        "its own OPENBAO_BASE_PATH (see {page})" >&2
+      ;;
+  esac
+done
+"""
+"""Follows `_ENABLE_AUTH`, which lists the methods."""
 _ALL_NAMESPACES_POLICY = """\
 # Anyone who can create a namespace can read everything under {path}/<its name>/,
 # retained passwords included, in every cluster that shares this path. So store nothing else under
@@ -118,7 +135,11 @@ def for_controller(settings: Settings) -> str:
     """Return the script that allows the controller to write credentials."""
     policy = controller_policy(settings.openbao_mount, settings.openbao_base_path)
     name = _policy_name(settings)
-    parts = [_ENABLE_AUTH.format(mount=auth_mount(settings)), _policy(name, policy)]
+    parts = [
+        _ENABLE_AUTH.format(mount=auth_mount(settings)),
+        _warn_of_shared_path(settings),
+        _policy(name, policy),
+    ]
     if settings.openbao_auth == _METHOD:
         role, namespace = settings.openbao_role, settings.controller_namespace
         parts.append(_check_role_owner(settings, role, below='*"'))
@@ -199,6 +220,15 @@ def _check_role_owner(settings: Settings, role: str, *, below: str) -> str:
         role=quote(f"auth/{auth_mount(settings)}/role/{role}"),
         path=f"{settings.openbao_mount}/data/{settings.openbao_base_path}",
         below=below,
+    )
+
+
+def _warn_of_shared_path(settings: Settings) -> str:
+    return _WARN_OF_SHARED_PATH.format(
+        mount=auth_mount(settings),
+        role=quote(settings.openbao_role or "database-hooks"),
+        path=f"{settings.openbao_mount}/data/{settings.openbao_base_path}",
+        page=other_clusters.PAGE,
     )
 
 

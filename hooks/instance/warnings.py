@@ -10,7 +10,7 @@ from hooks.clients import TENANTS, Admin, Credentials, RegistryInfo, ServerInfo,
 from hooks.clients.postgres.databases.inventory import ReplicationSlot
 from hooks.clients.postgres.databases.lifecycle import TIMEOUTS_SINCE
 from hooks.clients.postgres.roles.limits import AccountLimits
-from hooks.core import messages
+from hooks.core import messages, other_clusters
 from hooks.core.advice import in_database
 from hooks.core.decision import Decision, Met, Stuck, Wait
 from hooks.core.errors import EffectError, read_or_error
@@ -96,7 +96,8 @@ def _notes(facts: Facts, decision: Decision[Action]) -> Iterator[str]:
     if isinstance(facts.inherited, tuple) and facts.inherited:
         yield (
             f"databases of {messages.few(facts.inherited)} belong to another PostgreSQLInstance"
-            " of this name: if this Instance replaces it, list the adoption steps with"
+            f" of this name: {other_clusters.database_caution('them')}; if this Instance replaces"
+            " that one, list the adoption steps with"
             f" {messages.adopt_instance_command(facts.spec.name)}"
         )
     if isinstance(facts.leftover_logins, dict) and facts.leftover_logins:

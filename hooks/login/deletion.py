@@ -56,7 +56,7 @@ def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
         )
     replaced = isinstance(left.instance, Instance) and row.instance_uid != left.instance.uid
     if replaced and isinstance(facts.tenant_row, Row) and facts.tenant_row.state == "managed":
-        fix = left.recovery.instance_replaced
+        fix = left.recovery.instance_replaced.with_caution()
         if facts.tenant_row.uid != facts.tenant_uid:
             fix = _HANDED_OVER
         return fix.conflict(

@@ -22,7 +22,7 @@ from hooks.plugin.selection import Selection
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
-_MAX_MESSAGE = 300
+_MAX_MESSAGE = 600
 _NO_STATUS, _OUTDATED = "NotCalled", "Outdated"
 _INIT_SQL = f"{kinds.GROUP}/init-sql"
 _NO_CRD = "doesn't have a resource type"

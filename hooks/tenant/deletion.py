@@ -39,7 +39,7 @@ def deletion_state_observed(facts: DeletionFacts) -> Verdict[Removal]:
 
 def deletion_recorded(facts: DeletionFacts) -> Verdict[Removal]:
     """The deletion is recorded in the status and the registry before anything is dropped."""
-    fix = facts.recovery.instance_replaced
+    fix = facts.recovery.instance_replaced.with_caution()
     return deletion.recorded(facts, instance_replaced=fix, message="deleting: the policy is Delete")
 
 

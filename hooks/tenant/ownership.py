@@ -8,12 +8,14 @@ from hooks.account.ownership import registration
 from hooks.account.reasons import CONFLICT, IMMUTABLE_FIELD
 from hooks.account.spec import AccountSpec
 from hooks.clients import Row
+from hooks.core import other_clusters
 from hooks.core.decision import Stuck, Verdict
 from hooks.core.errors import Remedy
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.steps import (
     former_row,
     has_credential_of_another_instance,
+    may_belong_to_other_cluster,
     refused_names,
     retained_row,
     with_adoption_advice,
@@ -69,24 +71,29 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
         return None
     row = _blocking_row(facts)
     spec = facts.spec
-    problem = "is registered for a previous Tenant of this name"
+    subject = _describe_claimed_name(spec, row)
+    fix = spec.recovery.row_lost
+    is_contested = may_belong_to_other_cluster(facts)
+    problem = f"is registered for {'another' if is_contested else 'a previous'} Tenant of this name"
     instead = "choose another name"
     if not spec.identity.has_name_of(row):
         who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
         problem = f"is registered for {who}"
         if row != retained_row(facts):
-            message = f"{_describe_claimed_name(spec, row)} {problem}: choose another name"
-            return Stuck(CONFLICT, message, Remedy.EDIT)
+            return Stuck(CONFLICT, f"{subject} {problem}: choose another name", Remedy.EDIT)
     elif row.state == "unmanaged":
         problem = "was retained by a previous Tenant of this name"
         if facts.server.database is None and row.database == spec.database:
             problem = f"{problem}, and dropped since"
     elif facts.previous.provisioned:
-        problem = "is now registered for another Tenant of this name, possibly in another cluster"
-        instead = "deleting this Tenant drops nothing"
-    return spec.recovery.row_lost.conflict(
-        f"{_describe_claimed_name(spec, row)} {problem}: {instead}; or"
-    )
+        problem = "is now registered for another Tenant of this name"
+        if is_contested:
+            problem = f"{problem}, so deleting this Tenant drops nothing"
+        else:
+            instead = "deleting this Tenant drops nothing"
+    if is_contested:
+        return fix.with_caution().conflict(f"{subject} {problem}:")
+    return fix.conflict(f"{subject} {problem}: {instead}; or")
 
 
 def _blocking_row(facts: AccountFacts) -> Row:
@@ -116,8 +123,8 @@ def _report_unmanaged_objects(facts: AccountFacts) -> Stuck | None:
             "set spec.database to the database that it owns, and import that"
             " (docs/operate/import.md)"
         )
-    return Stuck(
-        CONFLICT,
-        f"a {what} of this name exists on the server and was not created for this Tenant: choose"
-        f" another name, or {fix}",
-    )
+    problem = f"a {what} of this name exists on the server and was not created for this Tenant"
+    if may_belong_to_other_cluster(facts):
+        caution = other_clusters.database_caution("it")
+        return Stuck(CONFLICT, f"{problem}: {caution}; in a recovery or a move, {fix}")
+    return Stuck(CONFLICT, f"{problem}: choose another name, or {fix}")

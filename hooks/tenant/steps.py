@@ -134,6 +134,28 @@ def retained_row(facts: AccountFacts) -> Row | None:
     return next((row for row in rows if (row.state, row.database, row.role) == wanted), None)
 
 
+def database_to_adopt(facts: AccountFacts) -> str:
+    """Return the recorded name of the database, or else the one in the spec."""
+    former = former_row(facts)
+    return former.database if former else facts.spec.database
+
+
+def may_belong_to_other_cluster(facts: AccountFacts) -> bool:
+    """Return whether an adoption, or the advice that precedes it, could harm another cluster.
+
+    A retained database counts only if that advice is to assume another Instance's settings.
+    """
+    former = former_row(facts)
+    if former is None:
+        is_import = not (facts.server.conflicts or facts.previous.provisioned)
+        return is_import and facts.server.has_our_comment
+    if former.instance_uid == facts.instance.uid:
+        return False
+    has_other_base_path = former.kv_path != facts.spec.config.kv_path(former.namespace, former.name)
+    has_other_settings = has_other_base_path or bool(refused_names(facts))
+    return has_other_settings or former.is_in_use_outside(facts.instance.uid)
+
+
 def row_of_another_base_path(facts: AccountFacts) -> Row | None:
     """Return the row of the Tenant's name, if its credential is not where this controller looks."""
     row = facts.row_of_name

@@ -19,6 +19,8 @@ from hooks.__main__ import main
 from hooks.clients.kubernetes import account
 from hooks_demo.servers.openbao import OpenBaoServer
 from metalocal.http_server import HttpServer
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS
 from tests.support.openbao import accept_any_token, jwt, run_script, shell_of
 from tests.support.server.process import environ
 
@@ -255,6 +257,51 @@ def test_each_namespace_of_two_clusters_reads_only_its_own_path(
             log_in("all-blue", "pr-1", audience="https://kubernetes.default.svc")
         with pytest.raises(Forbidden):
             log_in("all-blue", "pr-1", account="another")
+
+
+@pytest.fixture
+def first_cluster(shell, onboard):
+    """The mount `first` has a controller with the default path, and `onboarded` has none yet."""
+    mounts = ("first", "onboarded")
+    run_checked(shell, "; ".join(f"bao auth enable -path={each} kubernetes" for each in mounts))
+    run_checked(shell, onboard(OPENBAO_AUTH_MOUNT="first"))
+    yield
+    run_checked(shell, "; ".join(f"bao auth disable {each}" for each in mounts))
+
+
+@pytest.mark.usefixtures("first_cluster")
+def test_script_warns_and_continues_if_another_mount_has_the_base_path(shell, onboard):
+    result = run_script(shell, f"exec 2>&1 >/dev/null\n{onboard()}")
+    role = run_script(shell, "bao read auth/onboarded/role/database-hooks")
+    warnings = [line for line in result.output.splitlines() if "auth/first/" in line]
+    shown = "\n".join(warnings).replace("auth/first/", "auth/kubernetes/")
+    assert result.code == 0
+    assert role.code == 0
+    assert_shown(DOCS / "operate/clusters.md", "Add a cluster that shares the vault", shown, 1)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("first_cluster")
+@pytest.mark.parametrize(
+    "settings",
+    [{"OPENBAO_BASE_PATH": "postgresql-staging"}, {"OPENBAO_AUTH_MOUNT": "first"}],
+    ids=["own base path", "same cluster again"],
+)
+def test_script_does_not_warn_without_a_shared_base_path(shell, onboard, settings):
+    result = run_script(shell, f"exec 2>&1\n{onboard(**settings)}")
+    assert result.code == 0
+    assert "warning: auth/first/" not in result.output
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("first_cluster")
+def test_administrator_of_one_mount_gets_no_error(shell, onboard, openbao):
+    write = '{ capabilities = ["create", "update", "read"] }'
+    paths = ("sys/auth", "auth/onboarded/*", "sys/policies/acl/database-hooks")
+    token = openbao.token("".join(f'path "{path}" {write}\n' for path in paths))
+    result = run_script(shell | {"BAO_TOKEN": token}, f"exec 2>&1\n{onboard()}")
+    assert result.code == 0
+    assert "denied" not in result.output
 
 
 def test_all_namespaces_policy_is_named_after_the_auth_mount(onboard):

@@ -488,8 +488,10 @@ def test_recreated_instance_reports_adopt_command(
     make_tenant(ready, "orders")
     add_row(ready, "orders", instance_uid=str(uuid.uuid4()))
     hint = (
-        "databases of team-a belong to another PostgreSQLInstance of this name: if this Instance"
-        f" replaces it, list the adoption steps with {ADOPT}"
+        "databases of team-a belong to another PostgreSQLInstance of this name: another cluster may"
+        " be using them, and a separate environment needs its own namespace or Tenant name,"
+        " database and role (see docs/operate/clusters.md); if this Instance replaces that one,"
+        f" list the adoption steps with {ADOPT}"
     )
     ready.call()
     assert ready.status().reason == "Ready"

@@ -49,6 +49,7 @@ READS = frozenset(
         "unrecorded",
         "challenge",
         "database_owner",
+        "connections",
         "dependents",
         "server_address",
         "in_database",

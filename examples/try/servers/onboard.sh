@@ -10,6 +10,19 @@ if ! printf '%s\n' "$methods" | grep '^kubernetes/ ' >/dev/null; then
   bao write auth/kubernetes/config kubernetes_host=https://kubernetes.default.svc ||
     { bao auth disable kubernetes; exit 1; }
 fi
+# Warn if a controller on another auth mount has this path. What cannot be read is skipped.
+printf '%s\n' "$methods" | while read -r mount type _; do
+  [ "$type" = kubernetes ] && [ "$mount" != kubernetes/ ] || continue
+  role=auth/${mount}role/database-hooks
+  policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
+  case $(for policy in $policies; do bao policy read "$policy" 2>/dev/null || true; done) in
+    *'"secret/data/postgresql/*"'*)
+      echo "warning: $role also has the path secret/data/postgresql, so each cluster can read the other's" \
+        "passwords. That is right only if one replaces the other; a separate environment needs" \
+        "its own OPENBAO_BASE_PATH (see docs/operate/clusters.md)" >&2
+      ;;
+  esac
+done
 bao policy write database-hooks - <<'END'
 path "secret/data/postgresql/*" { capabilities = ["create", "update", "read"] }
 path "secret/metadata/postgresql/*" { capabilities = ["create", "update", "read", "delete"] }

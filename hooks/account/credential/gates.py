@@ -14,6 +14,7 @@ from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING
 from hooks.account.secret.gates import is_serving
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Secret, StoredCredential
+from hooks.core import other_clusters
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Taken
 from hooks.core.reads import ABSENT
@@ -130,7 +131,8 @@ def foreign_credential(facts: AccountFacts) -> Stuck:
     return Stuck(
         CONFLICT,
         f"OpenBao path {facts.spec.kv_path} has another owner (its custom metadata does not name"
-        f" this {noun}): choose another {noun} name, or find out whose credential it is",
+        f" this {noun}): {other_clusters.path_caution('it')}; otherwise choose another {noun} name,"
+        " or find out whose credential it is",
     )
 
 

@@ -109,7 +109,10 @@ def verify(
     spec = facts.spec
     kind = facts.spec.identity.kind
     if row.instance_uid != facts.instance.uid:
-        return spec.recovery.instance_replaced.conflict(
+        fix = spec.recovery.instance_replaced
+        if row.is_in_use_outside(facts.instance.uid):
+            fix = fix.with_caution()
+        return fix.conflict(
             f"the {kind.asset} belongs to a previous PostgreSQLInstance {row.instance_name}"
             " (another UID):"
         )

@@ -75,6 +75,12 @@ _RENAMED = """
     FROM {table} own WHERE own.uid = %s
 """
 
+_HAS_OUR_COMMENT = """
+    SELECT true FROM pg_roles r
+    WHERE (r.rolname = %s OR r.oid = (SELECT datdba FROM pg_database WHERE datname = %s))
+        AND shobj_description(r.oid, 'pg_authid') = 'made by database-hooks'
+"""
+
 
 @cache
 def _snapshot_query(schema: str, table: str, conflicts: str, *, since16: bool) -> bytes:
@@ -120,6 +126,7 @@ class Accounts(Generic[R_co]):
         row, conflicts, role, database, admin_role, other_name = columns
         renamed_role, renamed_database = self._renamed(uid) if other_name else (None, None)
         is_new = not (row and row["role_oid"])
+        is_unregistered = row is None and bool(role or database)
         return Snapshot(
             row=row and from_json(Row.load, row),
             conflicts=tuple(from_json(Row.load, each) for each in conflicts),
@@ -129,7 +136,11 @@ class Accounts(Generic[R_co]):
             renamed_role=renamed_role,
             renamed_database=renamed_database,
             is_slot_name=intent is not None and is_new and self.slots.is_slot_name(intent.role),
+            has_our_comment=intent is not None and is_unregistered and self._has_comment(intent),
         )
+
+    def _has_comment(self, intent: Row) -> bool:
+        return bool(self._table.connection.rows(_HAS_OUR_COMMENT, [intent.role, intent.database]))
 
     def _renamed(self, uid: str) -> tuple[str | None, str | None]:
         """Return the new names of the role and the database; None if not renamed."""

@@ -236,6 +236,10 @@ class Row:
         role = "none" if stored.username == self.role else self.role
         return replace(stored, salt=salt, role=role)
 
+    def is_in_use_outside(self, instance_uid: str) -> bool:
+        """Return whether another Instance has registered it, and has not released it since."""
+        return self.instance_uid != instance_uid and self.state in ("planned", "managed")
+
     @property
     def connects_to(self) -> int | None:
         """The OID of the database that the role was created for."""
@@ -323,6 +327,8 @@ class Snapshot:
         admin_role: the admin role's name, which no tenant may use.
         renamed_role, renamed_database: the current name of a recorded OID, if it differs.
         is_slot_name: a rotating account needs the requested role name; read until there is a role.
+        has_our_comment: the role, or the database's owner, has the comment of the roles that the
+            controller creates; read while there is no row.
     """
 
     row: Row | None
@@ -333,6 +339,7 @@ class Snapshot:
     renamed_role: str | None = None
     renamed_database: str | None = None
     is_slot_name: bool = False
+    has_our_comment: bool = field(default=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

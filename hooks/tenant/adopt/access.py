@@ -46,6 +46,12 @@ def notes(facts: AccountFacts, findings: Findings, plan: Plan) -> Iterator[str]:
             yield f"{subject} loses access, unless it is in --keep-connect"
     if others:
         yield f"the roles of other Tenants lose access through PUBLIC: {messages.few(others)}"
+    if plan.has_step("moved"):
+        yield (
+            "the previous Tenant's logins are not carried over: one that you create again gets a"
+            " new role, without the old one's row security policies and revokes, so it can read"
+            " more until the owner repeats them"
+        )
     if plan.has_step("moved") and facts.instance.client_endpoint:
         database = facts.spec.database
         yield (

@@ -35,6 +35,7 @@ def inspect(
             each for each in admin.adoption.dependents(spec.database) if each.name not in own
         ),
         can_record_salt=registry is not None and not registry.outdated,
+        connections=admin.adoption.connections(steps.database_to_adopt(facts)),
     )
     if former and not spec.identity.has_name_of(former):
         previous = read_or_error(lambda: session.services.credentials.read(former.kv_path))

@@ -10,6 +10,7 @@ from hooks.account.ownership.adoption import STEP_NAMES, StepName
 from hooks.clients import Credentials, Role, Row, SessionInfo, StoredCredential
 from hooks.clients.postgres.connecting.challenge import Challenge
 from hooks.clients.postgres.databases.adoption import Dependent, Owner
+from hooks.core import other_clusters
 from hooks.core.errors import EffectError
 from hooks.shared.manifests import Manifest
 
@@ -69,6 +70,7 @@ class Findings:
         verified: the credentials that the server accepted, with their verifier's salt.
         is_from_secret: the credentials to test come from the Secret, because OpenBao has none.
         obstacle: why the Secret's password could not be tested.
+        connections: the sessions in the database to adopt; None if it does not exist.
     """
 
     choices: Choices = field(default_factory=Choices)
@@ -82,6 +84,7 @@ class Findings:
     verified: Credentials | None = None
     is_from_secret: bool = False
     obstacle: str | None = None
+    connections: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,6 +177,7 @@ class Plan(Approvable):
         keep: the roles that are granted the database privileges that PUBLIC loses.
         verified: existing credentials to store in OpenBao.
         notes: side effects to report.
+        caution: that another cluster may be using the database, if that is so.
         uid: the Tenant's UID; empty if the Tenant does not exist or was not observed.
         restored_external_secret: its ExternalSecret, if that came from a backup and has no owner.
         risk: what the Tenant has to lose while it is not adopted, once `assess` has run.
@@ -188,6 +192,7 @@ class Plan(Approvable):
     keep: tuple[str, ...] = ()
     verified: Credentials | None = None
     notes: tuple[str, ...] = ()
+    caution: str | None = None
     uid: str = ""
     restored_external_secret: Manifest | None = None
     risk: Risk = field(default_factory=Risk)
@@ -228,7 +233,8 @@ class Plan(Approvable):
 def another_owner(path: str, noun: str) -> str:
     """Return the problem of a credential whose metadata names another object."""
     return (
-        f"OpenBao path {path} has another owner: if the credential is this {noun}'s, restore its"
-        " metadata, as in docs/operate/credentials.md#ownership-metadata; if it is unused, run"
+        f"OpenBao path {path} has another owner: {other_clusters.path_caution('it')}; if the"
+        f" credential is this {noun}'s, restore its metadata, as in"
+        " docs/operate/credentials.md#ownership-metadata; if no cluster uses it, run"
         " bao kv metadata delete, which destroys all versions"
     )

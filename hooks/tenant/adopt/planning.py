@@ -15,7 +15,7 @@ from hooks.clients import Credentials, Row, Snapshot
 from hooks.core.decision import Stuck
 from hooks.core.errors import EffectError
 from hooks.tenant import steps
-from hooks.tenant.adopt import access, passwords, preflight
+from hooks.tenant.adopt import access, cautions, passwords, preflight
 from hooks.tenant.adopt.model import Findings, Plan, Step
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.gates import PROVISIONING_GATES
@@ -32,6 +32,13 @@ def plan(tenant: TenantFacts, instances: frozenset[str], findings: Findings | No
         name = tenant.spec.account.instance
         return Plan((f"PostgreSQLInstance {name} is not Ready: see its status",))
     findings = findings or Findings()
+    caution = cautions.other_cluster(facts, instances, findings)
+    return replace(_checked(tenant, instances, findings), caution=caution)
+
+
+def _checked(tenant: TenantFacts, instances: frozenset[str], findings: Findings) -> Plan:
+    """Return the steps with their side effects, or the problems that prevent them."""
+    facts = tenant.account
     draft = _with_credential(_draft(facts, findings), facts, findings)
     if problems := tuple(preflight.problems(tenant, draft, instances, findings)):
         return Plan(problems)
@@ -104,10 +111,13 @@ def _describe(name: StepName, facts: AccountFacts, recorded: Row) -> Step:
     subject = f"database {recorded.database!r}"
     source = f"{recorded.namespace}/{recorded.name}"
     renaming = _secret_renaming(facts, recorded)
+    holder = "a previous Tenant of this name"
+    if recorded.is_in_use_outside(facts.instance.uid):
+        holder = "the Tenant of this name that it is registered for"
     description = {
         "lost": f"recreate the missing {subject}, empty{renaming}",
         "moved": f"take over {subject} from Tenant {source}, with a new password",
-        "retained": f"take over {subject} from a previous Tenant of this name{renaming}",
+        "retained": f"take over {subject} from {holder}{renaming}",
         "instance": f"assign {subject} to the recreated PostgreSQLInstance {facts.instance.name}",
         "imported": f"manage the existing {subject} and role {recorded.role!r}",
         "restored": f"adopt the current {subject}{_replaced(facts.server)}",

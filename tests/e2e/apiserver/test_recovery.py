@@ -104,7 +104,7 @@ class Clusters:
             self.admin.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=stdin)
 
     def delete_in_green(self):
-        self.in_green(*commands("Blue/green and back"))
+        self.in_green(commands("Move to a new cluster")[-1])
         self.admin.kubectl("delete", "pginstance", self.instance)
         until(lambda: not self.objects("externalsecret,secret"))
 
@@ -285,7 +285,7 @@ def test_new_cluster_takes_over_and_old_objects_drop_nothing(clusters):
         _, _, needed = message.partition(" --apply ")
         assert needed == "retained,instance"
         assert "is now registered for another Tenant of this name" in message
-        clusters.in_blue(*commands("Blue/green and back"))
+        clusters.in_blue(commands("Move to a new cluster")[-1])
         assert blue.cluster.list(TENANTS) + blue.cluster.list(LOGINS) == []
         for name in clusters.drill.databases:
             clusters.green.follow(f"kubectl hooks sync -n team-a pgtenant/{name}")

@@ -92,7 +92,7 @@ class _ConnectedStore(KvStore):
 class Controller:
     """Calls the hooks of Instances, Tenants and logins, as Metacontroller does."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913  the optional ones are the controller's settings
         self,
         postgres: PostgresServer,
         openbao: OpenBaoServer,
@@ -101,6 +101,7 @@ class Controller:
         *,
         sweep_seconds: float = 600,
         schema: str = SCHEMA,
+        base_path: str = BASE,
     ) -> None:
         self.postgres = postgres
         self.openbao = openbao
@@ -109,7 +110,10 @@ class Controller:
         self.now = datetime.now(UTC)  # noqa: TID251  where the test's clock starts
         self.effects: list[Effect] = []
         self.events = RecordedEvents()
-        self.config = replace(CONFIG, mount=MOUNT, base_path=BASE, consumer_address=openbao.address)
+        self.base_path = base_path
+        self.config = replace(
+            CONFIG, mount=MOUNT, base_path=base_path, consumer_address=openbao.address
+        )
         self.cluster = MemoryCluster(
             crds(), clock=lambda: self.now, namespaces=("default", "database-hooks", NAMESPACE)
         )
@@ -132,11 +136,11 @@ class Controller:
             address=openbao.address,
             mount=MOUNT,
             auth=TokenFile(
-                _file(directory / "token", openbao.token(controller_policy(MOUNT, BASE)))
+                _file(directory / "token", openbao.token(controller_policy(MOUNT, base_path)))
             ),
             ca_file=authority.ca_file,
         )
-        self.reader = _file(directory / "reader", openbao.token(reader_policy(MOUNT, BASE)))
+        self.reader = _file(directory / "reader", openbao.token(reader_policy(MOUNT, base_path)))
         self._reads = requests.Session()
         store = _ConnectedStore(openbao.address, MOUNT, self.reader, authority.ca_file, self._reads)
         self.projector = Projector(self.cluster, store, lambda: self.now)

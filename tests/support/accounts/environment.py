@@ -24,7 +24,6 @@ from hooks_demo.servers.openbao import MOUNT
 from hooks_demo.servers.postgres import Credentials
 from metalocal.cluster.kinds import SECRET, ApiKind
 from tests.support.accounts.controller import (
-    BASE,
     INSTANCES,
     LOGINS,
     NAMESPACE,
@@ -168,7 +167,7 @@ class TenantEnvironment(Controller):
 
     @property
     def path(self) -> str:
-        return f"{BASE}/{NAMESPACE}/{self.name}"
+        return f"{self.base_path}/{NAMESPACE}/{self.name}"
 
     @property
     def kv(self) -> Any:

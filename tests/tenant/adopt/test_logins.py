@@ -124,6 +124,17 @@ def test_moved_tenant_does_not_take_over_logins(env):
     env.services().credentials.destroy(f"postgresql/{NAMESPACE}/{heir}")
 
 
+def test_dry_run_of_a_move_warns_that_new_logins_can_read_more(env):
+    env.delete_login()
+    env.delete()
+    env.settle()
+    database = env.name
+    env.name = f"{database}heir"
+    env.make_tenant(database=database, loginRole=database)
+    dry_run = adoption.adopt(env)
+    assert "without the old one's row security policies and revokes" in dry_run.output
+
+
 def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
     database = env.name
     previous = env.owner_credentials()

@@ -79,6 +79,8 @@ _DEFAULT_ROLES = """
     WHERE pg_get_userbyid(s.setrole) = ANY(%s) AND s.setdatabase IN (0, %s::int8::oid)
 """
 
+_CONNECTIONS = "SELECT pg_stat_get_db_numbackends(oid) FROM pg_database WHERE datname = %s"
+
 
 @dataclass(frozen=True, slots=True)
 class Owner:
@@ -133,6 +135,12 @@ class Adoption:
         registered = self._table.registered()
         query = self._table.compose(_OWNER, since16=since16, registered=registered)
         return next(iter(self._table.read_as(Owner, query, {"database": database})), None)
+
+    @translating("cannot count the connections to the database")
+    def connections(self, database: str) -> int | None:
+        """Count the sessions of all roles in a database; None if the database does not exist."""
+        rows = self._connection.rows(_CONNECTIONS, [database])
+        return int(rows[0][0]) if rows else None
 
     @translating("cannot read which roles can connect to the database")
     def dependents(self, database: str) -> list[Dependent]:

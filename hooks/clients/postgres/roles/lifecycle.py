@@ -135,7 +135,7 @@ class Roles:
         verifier = scram.verifier(credentials)
 
         def create() -> int:
-            # The comment is informational; only the registry row records ownership.
+            # The comment shows that a controller created the role, but not which one owns it.
             self.with_verifier(
                 "CREATE ROLE %1$I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
                 " PASSWORD %2$L; COMMENT ON ROLE %1$I IS 'made by database-hooks'",

@@ -1,0 +1,25 @@
+"""The cautions that precede advice to take over or destroy what another cluster may be using.
+
+They say "may", because what a lost cluster has left behind looks the same.
+"""
+
+from __future__ import annotations
+
+PAGE = "docs/operate/clusters.md"
+
+
+def database_caution(subject: str) -> str:
+    """Word the caution for a database or its roles; `subject` is a name or a pronoun."""
+    return _caution(subject, "namespace or Tenant name, database and role")
+
+
+def path_caution(subject: str) -> str:
+    """Word the caution for a path in OpenBao."""
+    return _caution(subject, "OPENBAO_BASE_PATH")
+
+
+def _caution(subject: str, names: str) -> str:
+    return (
+        f"another cluster may be using {subject}, and a separate environment needs its own {names}"
+        f" (see {PAGE})"
+    )
