@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections import Counter
+from tempfile import TemporaryFile
 from types import FrameType
+from typing import IO
 
+from psycopg import pq
 from urllib3.connection import HTTPConnection
 
 from bench.results import Result
@@ -15,14 +19,15 @@ from hooks.core.contract import Response
 from hooks.shared.manifests import Manifest
 
 _COUNTED = {
-    PostgresConnection.wait.__code__: "SQL",
     PostgresConnection.open.__code__: "connections",
     HTTPConnection.getresponse.__code__: "HTTP",
 }
+_SENDER = re.compile(rb"^([FB])\t\d+\t", re.MULTILINE)
+"""A message of the frontend or the backend in libpq's trace."""
 
 # The current counts, so that an additional round trip shows as a missed target.
-_PROVISIONING = Counter(SQL=35, connections=1, HTTP=18)
-_IDLE = Counter(SQL=5, connections=1, HTTP=5)
+_PROVISIONING = Counter(SQL=36, connections=1, HTTP=18)
+_IDLE = Counter(SQL=4, connections=1, HTTP=5)
 
 
 def measure(testbed: Testbed, number: int) -> list[Result]:
@@ -45,6 +50,8 @@ def _count(testbed: Testbed, tenant: Manifest) -> Counter[str]:
     def count(frame: FrameType, event: str, _argument: object) -> None:
         if event == "call" and frame.f_code in _COUNTED:
             counts[_COUNTED[frame.f_code]] += 1
+        elif frame.f_code is PostgresConnection.wait.__code__:
+            _trace_during_call(frame.f_locals["self"].pgconn, event, trace)
 
     def sync() -> Response:
         sys.setprofile(count)
@@ -56,9 +63,22 @@ def _count(testbed: Testbed, tenant: Manifest) -> Counter[str]:
         testbed.sandbox.projector.reconcile_all()
         return response
 
-    until_ready(5, sync)
+    with TemporaryFile() as trace:
+        until_ready(5, sync)
+        trace.seek(0)
+        senders = b"".join(_SENDER.findall(trace.read()))
+    counts["SQL"] = senders.count(b"FB")
     return counts
 
 
+def _trace_during_call(pgconn: pq.abc.PGconn, event: str, trace: IO[bytes]) -> None:
+    """Trace the protocol, because psycopg may also prepare or deallocate within one statement."""
+    if event == "call":
+        pgconn.trace(trace.fileno())
+        pgconn.set_trace_flags(pq.Trace.SUPPRESS_TIMESTAMPS)
+    elif event == "return":
+        pgconn.untrace()
+
+
 def _format(counts: Counter[str]) -> str:
-    return ", ".join(f"{name} {counts[name]}" for name in _COUNTED.values())
+    return ", ".join(f"{name} {counts[name]}" for name in ("SQL", *_COUNTED.values()))

@@ -16,7 +16,6 @@ from typing import Self
 
 import psycopg
 from psycopg import pq, sql
-from psycopg._preparing import PrepareManager
 from psycopg.abc import RV, PQGen, QueryNoTemplate
 from psycopg.rows import TupleRow
 from psycopg.waiting import Ready, Wait
@@ -94,7 +93,6 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
     """Cache of the extensions that the server offers."""
     while_waiting: Callable[[], None] | None = None
     """Called every second while a response is outstanding."""
-    _frequent_statements: PrepareManager
 
     @classmethod
     def open(  # noqa: PLR0913  keyword-only connection parameters
@@ -157,7 +155,6 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         connection.extensions = {}
         connection.autocommit = True
         connection.prepare_threshold = None
-        connection._frequent_statements = PrepareManager()
         connection.add_notice_handler(connection._record_warning)
         return connection
 
@@ -173,16 +170,12 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
         return cursor.fetchall() if cursor.description else []
 
     def prepared(self, query: QueryNoTemplate, values: Values) -> list[TupleRow]:
-        """Run a frequent statement, which the server plans once per session."""
-        # psycopg deallocates the statements in its cache after any ALTER, DROP or ROLLBACK, and has
-        # no public option against that. So these have a cache that no other statement uses.
-        default_cache = self._prepared
-        self._prepared = self._frequent_statements
+        """Run a frequent statement, whose plan lasts until the next ALTER, DROP or ROLLBACK."""
         self.prepare_threshold = 0
         try:
             return self.rows(query, values)
         finally:
-            self._prepared = default_cache
+            self.prepare_threshold = None  # no other statement is prepared
 
     def execute_count(self, query: QueryNoTemplate, values: Values = ()) -> int:
         """Run one INSERT, UPDATE or DELETE and return how many rows it touched."""

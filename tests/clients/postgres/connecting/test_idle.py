@@ -161,7 +161,7 @@ def test_session_in_transaction_is_not_reused(
     assert reused is None
 
 
-def test_snapshot_query_is_planned_once_per_session(
+def test_snapshot_query_keeps_its_plan_when_the_session_is_reused(
     servers: PostgresServers, env: ServerEnvironment, connection: PostgresConnection
 ) -> None:
     admin = Admin(connection, env.schema, frozenset())
@@ -169,7 +169,6 @@ def test_snapshot_query_is_planned_once_per_session(
     row = planned("once")
     for _ in range(2):
         admin.tenants.snapshot(row.uid, intent=row)
-        connection.rows("ALTER ROLE CURRENT_USER RESET ALL")
         reused = reuse(servers, env, connection)
         assert reused is connection
     plans = "SELECT generic_plans, custom_plans FROM pg_prepared_statements"
