@@ -11,6 +11,7 @@ from hooks.core.errors import (
     EffectError,
     Misconfigured,
     OutOfTime,
+    Refused,
     Taken,
     Unavailable,
 )
@@ -197,6 +198,19 @@ def test_lock_error_is_reported_as_dependency_unavailable() -> None:
 )
 def test_failed_read_yields_inconclusive_wait(error: EffectError, expected: Wait) -> None:
     assert Wait.on(error) == expected
+
+
+@rows(
+    ("error", "expected"),
+    {
+        "rejection": (Refused("PostgreSQL", "pg_hba.conf has no entry"), Evidence.OBSTACLE),
+        "outage": (Unavailable("PostgreSQL", "no connection"), Evidence.NONE),
+        "out-of-time": (OutOfTime("PostgreSQL", "not asked"), Evidence.NONE),
+    },
+)
+def test_failed_login_is_a_result_only_if_it_was_rejected(error, expected):
+    wait = Wait.on_login(error, reason="ProvisioningFailed")
+    assert wait.evidence is expected
 
 
 def test_without_a_lock_the_first_observation_is_acted_on() -> None:

@@ -129,6 +129,11 @@ def seen(**changes: object) -> Job:
     return Job(**({"state": "unfinished"} | known | changes))
 
 
+def pod_with_scheduling(**condition):
+    conditions = [{"type": "PodScheduled", **condition}]
+    return merged(job_pod(JOB, "waiting"), {"status": {"conditions": conditions}})
+
+
 @rows(
     ("manifest", "its_pod", "expected"),
     {
@@ -193,6 +198,12 @@ def seen(**changes: object) -> Job:
                 {"metadata": {"ownerReferences": [{"uid": "old", "controller": True}]}},
             ),
             seen(has_no_pod=True),
+        ),
+        "scheduled": (JOB, pod_with_scheduling(status="True"), seen()),
+        "unscheduled": (
+            JOB,
+            pod_with_scheduling(status="False", reason="Unschedulable"),
+            seen(scheduling_error="Unschedulable"),
         ),
         "no-image": (
             JOB,

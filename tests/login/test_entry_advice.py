@@ -1,9 +1,9 @@
-"""The entry that is advised for a relation is the narrowest that the spec can express."""
+"""The advice on what a view needs: for a relation, the narrowest entry that the spec can have."""
 
 import pytest
 
 from hooks.clients.postgres.privileges.access import Access, ColumnEntry
-from hooks.clients.postgres.privileges.model import Need, Privileges
+from hooks.clients.postgres.privileges.model import Need, ObjectGroup, Privileges
 from hooks.login import advice
 
 WHOLE = ' (add the entry {schema: "s", tables: ["t"], access: %s})'
@@ -46,3 +46,24 @@ def test_entry(privilege, lacking, listed, expected):
     (difference,) = advice.missing_for(found, "views")
 
     assert difference.description == f"{privilege} on table s.t for view v{expected}"
+
+
+@pytest.mark.parametrize(("owner", "shown"), [("dba", "<admin role>"), ("other", "'other'")])
+def test_owner_of_a_needed_function_is_named_unless_it_is_the_admin_role(owner, shown):
+    need = Need(
+        "routine",
+        "s.f()",
+        "s",
+        "f",
+        ("EXECUTE",),
+        "view v",
+        "views",
+        is_system=False,
+        routine=ObjectGroup("ROUTINE", ("s.f()",), owner, frozenset()),
+        columns=None,
+    )
+    found = Privileges("reader", "db", "owner", Access.everywhere("ReadOnly"), (), needs=(need,))
+
+    (difference,) = advice.missing_for(found.for_messages("dba"), "views")
+
+    assert f"have role {shown} run GRANT EXECUTE ON ROUTINE s.f()" in difference.fix

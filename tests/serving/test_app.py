@@ -11,8 +11,9 @@ from flask.testing import FlaskClient
 from structlog.testing import capture_logs
 
 from hooks.clients import Services
+from hooks.core import contract
 from hooks.core.deadline import Deadline
-from hooks.serving.app import Limits, create_app
+from hooks.serving.app import Limits, call_hook, create_app
 from hooks.serving.telemetry import MAX_REASONS, Metrics
 from tests.support.server.stubs import (
     CONFIG_MAP,
@@ -322,3 +323,12 @@ def test_log_says_why_nothing_was_done_for_a_parent(client):
         response = client.post("/stub/sync", data=call("deleted"), headers=bearer())
     assert response.json == {"status": {}, "children": []}
     assert logs[0]["problem"] == "the parent is being deleted, so nothing was done"
+
+
+@rows("decorates", {"composite": False, "decorator": True})
+@rows(("parent", "expected"), {"vanished": ("vanished", 5), "being deleted": ("deleted", None)})
+def test_only_a_vanished_parent_gets_a_resync(decorates, parent, expected):
+    controller = Stub()
+    controller.decorates = decorates
+    response = call_hook(controller, contract.parse(call(parent)), services(Deadline(1)))
+    assert response.recheck == expected

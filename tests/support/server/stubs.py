@@ -10,7 +10,7 @@ from typing import cast
 import flask
 
 from hooks.clients import CredentialStore, Druid, Kubernetes, Postgres, Services
-from hooks.clients.parents import ParentDeleted
+from hooks.clients.parents import ParentDeleted, ParentVanished
 from hooks.core.contract import Request, Response
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
@@ -57,6 +57,8 @@ class Stub:
             raise Unavailable("PostgreSQL", SECRET)
         if do == "deleted":
             raise ParentDeleted("the parent is being deleted")
+        if do == "vanished":
+            raise ParentVanished("the parent is not in the cluster with this UID")
         if do == "fifo":
             return Response(status={"read": Path(request.parent["spec"]["path"]).read_text()})
         if do == "conflict":
