@@ -19,6 +19,11 @@ _OPTIONS = {
     "--as-uid": "as_uid",
 }
 _POD_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+_NO_TERMINAL = "exec plugin cannot support interactive mode"
+_ALWAYS_INTERACTIVE = (
+    "the credential plugin in your kubeconfig has interactiveMode: Always, but kubectl's input is a"
+    " pipe here: change it to IfAvailable"
+)
 
 
 class Failure(Exception):
@@ -60,7 +65,8 @@ class Kubectl:
         """Return the output of a command, or raise Failure with its error."""
         result = self.call(args, stdin=stdin.encode(), stderr=subprocess.PIPE, timeout=timeout)
         if result.returncode:
-            raise Failure(result.stderr.decode(errors="replace").strip() or "kubectl failed")
+            errors = result.stderr.decode(errors="replace").strip() or "kubectl failed"
+            raise Failure(_ALWAYS_INTERACTIVE if _NO_TERMINAL in errors else errors)
         return result.stdout.decode()
 
     def get(self, *args: str, stdin: str = "", timeout: float | None = None) -> list[Manifest]:

@@ -23,7 +23,12 @@ API_VERSION = "client.authentication.k8s.io/v1"
 
 
 @pytest.fixture
-def environment(control_plane, tmp_path):
+def interactive_mode():
+    return "IfAvailable"
+
+
+@pytest.fixture
+def environment(control_plane, tmp_path, interactive_mode):
     """The variables of a user whose kubeconfig has that plugin."""
     shell = administrator(tmp_path, control_plane, None)
     shell.apply({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "user"}})
@@ -34,7 +39,7 @@ def environment(control_plane, tmp_path):
     plugin.write_text(PLUGIN)
     plugin.chmod(0o755)
     config = json.loads(shell.kubectl("config", "view", "--minify", "--flatten", "-o", "json"))
-    login = {"apiVersion": API_VERSION, "command": str(plugin), "interactiveMode": "IfAvailable"}
+    login = {"apiVersion": API_VERSION, "command": str(plugin), "interactiveMode": interactive_mode}
     config["users"][0]["user"] = {"exec": login}
     kubeconfig = tmp_path / "kubeconfig"
     kubeconfig.write_text(json.dumps(config))
@@ -66,6 +71,22 @@ def test_failed_login_ends_the_checks_with_its_cause(environment):
     (kubernetes,) = json.loads(ended.stdout)["checks"]
     assert kubernetes["state"] == "failed"
     assert "log-in failed with exit code 1" in kubernetes["message"]
+
+
+@pytest.mark.parametrize("interactive_mode", ["Always"])
+def test_plugin_that_always_needs_a_terminal_is_named_as_the_cause(environment):
+    ended = check_on_terminal(environment, b"1234\n")
+    (kubernetes,) = json.loads(ended.stdout)["checks"]
+    assert kubernetes["state"] == "failed"
+    assert "has interactiveMode: Always" in kubernetes["message"]
+    assert "IfAvailable" in kubernetes["message"]
+
+
+@pytest.mark.parametrize("interactive_mode", ["Always"])
+def test_other_command_names_that_cause_too(environment):
+    command = ["kubectl", "hooks", "why"]
+    ended = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert "IfAvailable" in ended.stderr
 
 
 def test_login_is_not_bound_by_the_limit_of_other_calls(environment, tmp_path, monkeypatch):
