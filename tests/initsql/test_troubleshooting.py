@@ -62,6 +62,16 @@ def test_common_error_has_a_likely_cause(server, title, script):
     assert_shown(PAGE, title, state)
 
 
+def test_connect_in_a_dump(server):
+    state = run_and_sync(server, "\\restrict k\n\\c postgres\nSELECT 1;\n\\unrestrict k\n")
+    assert_shown(PAGE, "A dump does not allow a meta-command", state)
+
+
+def test_connect_above_a_dump_is_applied(server):
+    outcome = run_script(server, "\\c postgres\n\\restrict k\nSELECT 1;\n\\unrestrict k\n")
+    assert outcome.result == "applied"
+
+
 def test_missing_file_has_a_likely_cause(server):
     state = run_and_sync(server, "SELECT pg_read_file('missing.csv');")
     assert "(SQLSTATE 58P01): a likely cause is an extension or file" in state

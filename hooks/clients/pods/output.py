@@ -16,6 +16,7 @@ _PROBLEM = re.compile(
     rb"(?P<code>[0-9A-Z]{5}(?=:|\s*$))?)?"
     rb"(?P<connect>error: .connect: (?P<blocked>definition of service)?"
     rb'(?:.*FATAL:  (?P<missing>database|role) ".*" does not exist)?)?'
+    rb"(?P<restricted>error: backslash commands are restricted)?"
 )
 r"""An error, such as `psql:/dev/fd/3:7: ERROR:  42P01` or `psql:a.sql:2: error: \connect: ...`."""
 _SCRIPT = b"/dev/fd/3"
@@ -103,6 +104,7 @@ class Problem:
         connecting: a `\connect` failed, so psql no longer has a session.
         blocked: the wrapper script refused the connection.
         missing: "database" or "role" if it could not connect because that does not exist.
+        restricted: psql refused a meta-command after `\restrict`.
     """
 
     line: int
@@ -111,6 +113,7 @@ class Problem:
     connecting: bool
     blocked: bool
     missing: str
+    restricted: bool
 
 
 class Problems:
@@ -158,6 +161,7 @@ class Problems:
                 connecting=match["connect"] is not None,
                 blocked=match["blocked"] is not None,
                 missing=(match["missing"] or b"").decode(),
+                restricted=match["restricted"] is not None,
             )
             if match["translated"]:
                 self.last_translated = problem

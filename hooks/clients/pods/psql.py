@@ -311,6 +311,11 @@ def _describe(problem: Problem, lines: int) -> str:
         return rf"\connect on {where} failed: the {problem.missing} does not exist"
     if problem.connecting:
         return rf"\connect on {where} failed: check its arguments and the server log"
+    if problem.restricted:
+        return (
+            rf"the meta-command on {where} is not allowed in a \restrict block:"
+            r" move it before \restrict or after \unrestrict"
+        )
     if problem.code is None:
         return f"psql meta-command failed on {where}"
     failure = f"the statement that ends on {where} failed"

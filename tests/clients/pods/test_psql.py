@@ -209,6 +209,10 @@ def test_container_environment_does_not_change_script_encoding(
 
 
 NOTHING_RAN = r"no statement was executed: \if skips all of them, or there are only meta-commands"
+RESTRICTED = (
+    r"the meta-command on line 2 is not allowed in a \restrict block:"
+    r" move it before \restrict or after \unrestrict"
+)
 ON_LINE_2 = "the statement that ends on line 2 failed"
 FAILED = {
     "last-statement": ("SELECT 1;\nTABLE nope;\n", f"{ON_LINE_2}: undefined_table (42P01)"),
@@ -246,6 +250,10 @@ FAILED = {
     "open-comment": ("SELECT 1; /* never closed", UNFINISHED),
     "open-parenthesis": ("CREATE TABLE t (n int;\nSELECT 1;", UNFINISHED),
     "restricted": ("\\restrict k\nSELECT 1;\n", UNFINISHED),
+    "connects-while-restricted": (
+        "\\restrict k\n\\c -\nSELECT 1;\n\\unrestrict k\n",
+        RESTRICTED,
+    ),
     "quits": (
         f"SELECT 1;\n\\q\n{CREATE_TABLE}",
         r"the script exited early: use \q only as its last command",
