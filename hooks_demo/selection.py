@@ -29,6 +29,8 @@ GROUPS = {
 """The API group of each kind that the controller reconciles."""
 
 _CORE_KINDS = ("Namespace", "ConfigMap", "Secret")
+_SOPS = "sops"
+"""The key that SOPS adds to every document of a file, even if it encrypts no value of that one."""
 _SIMILARITY = 0.9  # matches a typo, but not PostgresUser or another operator's postgresql
 _UNLABELLED = (
     f"it has init SQL, but is not labelled for it. To run the script, add `{LABEL}: enabled` to"
@@ -51,7 +53,7 @@ def select(objects: Iterable[Manifest], *, has_node: bool) -> Selection:
         elif _lacks_label(manifest):
             selection.rejected[title] = _UNLABELLED
         else:
-            selection.objects.append(manifest)
+            selection.objects.append(_without_sops(manifest))
     return selection
 
 
@@ -77,7 +79,7 @@ def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
     is_core = kind in _CORE_KINDS and "/" not in str(manifest["apiVersion"])
     if kind not in GROUPS and not is_core:
         return "the demo does not apply this kind"
-    if kind == "Secret" and "sops" in manifest:
+    if _SOPS in manifest and _has_encrypted_value(_without_sops(manifest)):
         return "it is encrypted with SOPS"
     if kind != POSTGRES_CLUSTER.kind:
         return ""
@@ -86,6 +88,18 @@ def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
     if in_spec is None and in_annotation is None:
         return "it has no init SQL"
     return "" if has_node else "there is no node to run its init SQL"
+
+
+def _without_sops(manifest: Manifest) -> Manifest:
+    return {key: value for key, value in manifest.items() if key != _SOPS}
+
+
+def _has_encrypted_value(value: object) -> bool:
+    if isinstance(value, dict):
+        return any(map(_has_encrypted_value, value.values()))
+    if isinstance(value, list):
+        return any(map(_has_encrypted_value, value))
+    return isinstance(value, str) and value.startswith("ENC[")
 
 
 def _lacks_label(manifest: Manifest) -> bool:

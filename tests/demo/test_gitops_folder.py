@@ -84,7 +84,8 @@ def folder(tmp_path_factory):
     cluster["metadata"]["uid"] = UID
     plain = marking_job(folder / "marker", name="migrate")
     forged = marking_job(folder / "marker", **forged_metadata(cluster, script))
-    ours = [tenant("orders"), script, cluster, *load(SAMPLES / "druidingestion-full.yaml")]
+    beside_a_secret = tenant("orders") | {"sops": {"encrypted_regex": "^(data|stringData)$"}}
+    ours = [beside_a_secret, script, cluster, *load(SAMPLES / "druidingestion-full.yaml")]
     (folder / "databases.yaml").write_text(yaml.safe_dump_all([*ours, plain, forged]))
     (folder / "secrets.yaml").write_text(SECRETS)
     (folder / "others.yaml").write_text(OTHERS)

@@ -13,6 +13,8 @@ from tests.support.tables import rows
 PAGE = ROOT / "docs/reference/demo.md"
 PGO = "postgres-operator.crunchydata.com/v1beta1"
 SCRIPT = {"spec": {"databaseInitSQL": {"name": "sql", "key": "init.sql"}}}
+ENCRYPTED = "ENC[AES256_GCM,data:YQ==,type:str]"
+SOPS = {"sops": {"mac": ENCRYPTED, "version": "3.9.0"}}
 
 
 def manifest(version_and_kind, **metadata):
@@ -22,6 +24,9 @@ def manifest(version_and_kind, **metadata):
 
 def cluster(**metadata):
     return manifest(f"{PGO} PostgresCluster", **metadata)
+
+
+TENANT = manifest("database.ddupan.top/v1alpha1 PostgreSQLTenant")
 
 
 @pytest.mark.parametrize(
@@ -85,9 +90,22 @@ def test_cluster_without_init_sql_is_skipped(given):
     assert selection.skipped == ["PostgresCluster hippo: skipped: it has no init SQL"]
 
 
-def test_secret_that_sops_has_encrypted_is_skipped():
-    selection = select([manifest("v1 Secret") | {"sops": {"version": "3.9.0"}}], has_node=True)
-    assert selection.skipped == ["Secret hippo: skipped: it is encrypted with SOPS"]
+@rows(
+    "given",
+    {
+        "Secret": manifest("v1 Secret") | {"data": {"token": ENCRYPTED}},
+        "ConfigMap": manifest("v1 ConfigMap") | {"data": {"init.sql": ENCRYPTED}},
+        "list in a spec": TENANT | {"spec": {"extensions": [ENCRYPTED]}},
+    },
+)
+def test_object_that_sops_has_encrypted_is_skipped(given):
+    selection = select([given | SOPS], has_node=True)
+    assert selection.skipped == [f"{given['kind']} hippo: skipped: it is encrypted with SOPS"]
+
+
+def test_plain_object_of_an_encrypted_file_is_applied_without_the_key_of_sops():
+    selection = select([TENANT | SOPS], has_node=True)
+    assert selection.objects == [TENANT]
 
 
 def test_cluster_is_skipped_without_a_node():
