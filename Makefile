@@ -116,7 +116,7 @@ pgbouncer:
 	@PATH="$$PATH:/usr/sbin" command -v pgbouncer >/dev/null || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) pgbouncer || true
 
-e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on PostgreSQL 13 to 18
+e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on each PostgreSQL version
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
 	@ls /usr/lib/postgresql/*/lib/postgis-3.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \

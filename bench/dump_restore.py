@@ -26,6 +26,7 @@ from hooks.plugin.data.workspace import Workspace
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PostgresServer
 from hooks_demo.servers.programs import programs
+from tests.support.postgres_versions import NEWEST, RELEASES
 
 _ROWS_PER_MB = 5400
 _FILL = """
@@ -41,7 +42,7 @@ def main() -> None:
     parser.add_argument("megabytes", nargs="*", type=int, default=[100, 1000])
     for megabytes in parser.parse_args().megabytes:
         with tempfile.TemporaryDirectory() as name:
-            directory, version = Path(name), programs("postgresql=18.6")
+            directory, version = Path(name), programs(f"postgresql={RELEASES[NEWEST]}")
             with PostgresServer.start(directory, Authority(directory), programs=version) as server:
                 _compare(server, directory, megabytes)
 

@@ -19,8 +19,9 @@ from tests.support.accounts.restore import Restore, run_adoption
 from tests.support.accounts.rotation import Account
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import NEWEST, OLDEST
 
-pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=18)]
+pytestmark = [pytest.mark.rotated, pytest.mark.custom(since=NEWEST)]
 
 
 def accept(env: TenantEnvironment, message: str) -> None:
@@ -40,7 +41,7 @@ def accept(env: TenantEnvironment, message: str) -> None:
 
 @pytest.mark.rotated
 @pytest.mark.exhaustive
-@pytest.mark.custom(since=13)
+@pytest.mark.custom(since=OLDEST)
 def test_restored_login_is_adopted_with_tenant_and_keeps_secret(
     env: TenantEnvironment, restore: Restore
 ) -> None:

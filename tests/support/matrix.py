@@ -1,6 +1,6 @@
 """The pytest option --matrix, which runs tests on the servers that their `matrix` marker names.
 
-Without the option, a marked test runs once: on PostgreSQL 17, the Druid simulator or the
+Without the option, a marked test runs once: on the pinned PostgreSQL, the Druid simulator or the
 in-memory cluster. With it, the fixtures that the test uses determine its servers:
 
 - PostgreSQL: each major version from `since` to below `before`. A client test runs with each kind
@@ -14,9 +14,10 @@ The marker `custom` takes the same versions, and runs the test on them with logi
 
 import pytest
 
+from tests.support.postgres_versions import OLDEST, RELEASES
+
 pytest.register_assert_rewrite(*(f"tests.support.{p}" for p in ("accounts", "druid", "postgres")))
 
-POSTGRES = range(13, 19)
 DRUID = ("33.0.0", "27.0.0")
 ADMINS = ("createrole", "superuser")
 _MARKERS = ("matrix", "custom")
@@ -31,8 +32,8 @@ def pytest_generate_tests(metafunc):
     if not (markers and metafunc.config.getoption("matrix")):
         return
     wanted = {key: value for marker in reversed(markers) for key, value in marker.kwargs.items()}
-    versions = [v for v in POSTGRES if wanted.get("since", 0) <= v < wanted.get("before", 99)]
-    on_each_change = {*DRUID, POSTGRES[0], versions[-1]}
+    versions = [v for v in RELEASES if wanted.get("since", 0) <= v < wanted.get("before", 99)]
+    on_each_change = {*DRUID, OLDEST, versions[-1]}
     for fixture, values in ("version", versions), ("druid_release", wanted.get("druid", DRUID)):
         if fixture in metafunc.fixturenames:
             cases = [_server(each, is_for_release=each not in on_each_change) for each in values]

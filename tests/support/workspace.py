@@ -12,6 +12,7 @@ from hooks.plugin.data import interrupts
 from hooks.plugin.data.workspace import Workspace
 from tests.support.docs.pages import DOCS
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres_versions import NEWEST
 
 TROUBLESHOOTING = DOCS / "operate" / "troubleshooting-restore.md"
 
@@ -33,7 +34,8 @@ class LocalPods:
     def wrap(self, program, script):
         """Replace a program with a shell script, in which `real` runs it."""
         path = self._bin / program
-        path.write_text(f'#!/bin/sh\nreal() {{ {programs_of(18) / program} "$@"; }}\n{script}\n')
+        real = programs_of(NEWEST) / program
+        path.write_text(f'#!/bin/sh\nreal() {{ {real} "$@"; }}\n{script}\n')
         path.chmod(0o755)
 
     @contextmanager
@@ -45,7 +47,7 @@ class LocalPods:
                 Path(mount, key).write_bytes(base64.b64decode(value))
             shutil.copy(self._ca_file, Path(mount, "ca.crt"))
             prefix = [
-                *("env", "-i", "-C", work, f"PATH={self._bin}:{programs_of(18)}:/usr/bin:/bin"),
+                *("env", "-i", "-C", work, f"PATH={self._bin}:{programs_of(NEWEST)}:/usr/bin:/bin"),
                 *(f"PGHOST={account.host}", f"PGPORT={account.port}", f"SECRET={mount}"),
             ]
             workspace = Workspace(lambda _: [*prefix, "sh", "-c", self.transport, "sh"])

@@ -12,11 +12,12 @@ from tests.support.accounts.rotation import Account
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import sql_blocks
 from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import NEWEST
 from tests.support.server.process import until
 
 
 @pytest.mark.exhaustive
-@pytest.mark.custom(since=18)
+@pytest.mark.custom(since=NEWEST)
 def test_slots_from_a_dump_are_adopted_with_their_tenant(env, restore):
     env.create_ready_login()
     accounts = Account(env), Account(env, "reader")

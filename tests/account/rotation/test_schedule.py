@@ -16,6 +16,7 @@ from tests.support.accounts.rotation import (
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import NEWEST
 
 
 @pytest.mark.custom
@@ -188,7 +189,7 @@ def test_drift_of_a_slot_is_reported_and_not_undone(env, change):
     assert env.reason() == "Ready"
 
 
-@pytest.mark.custom(since=18)
+@pytest.mark.custom(since=NEWEST)
 def test_row_security_applies_to_the_login_and_not_to_the_owner(env):
     env.create_ready_login()
     owner = Account(env)

@@ -19,7 +19,6 @@ from tests.support.postgres.client import (
     not_none,
     provision,
 )
-from tests.support.postgres.fixtures import RELEASES
 from tests.support.postgres.lifecycle import (
     assert_lifecycle,
     make_admin,
@@ -34,6 +33,7 @@ from tests.support.postgres.sqlstates import (
     OBJECT_IN_USE,
     UNDEFINED_FILE,
 )
+from tests.support.postgres_versions import RELEASES
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix]
 

@@ -15,10 +15,12 @@ from tests.e2e.node.paths import HERE, ROOT
 from tests.support.images import bases
 from tests.support.images.buildah import Buildah, temporary_store
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres_versions import NEWEST
 
 PAUSE = "localhost/pause:1"
 APP = f"registry.example.internal/database-hooks:{__version__}"
 POSTGRES = "registry.example.internal/postgres:15"
+_CLIENT = f"docker.io/library/postgres:{NEWEST}"
 CONTROLLERS = "localhost/controllers:1"
 """Has the binaries of Metacontroller and External Secrets, if they are supplied."""
 
@@ -48,7 +50,7 @@ def build_all(directory: Path, controllers: dict[str, Path]) -> list[Path]:
             cached(buildah, PAUSE, "pause"),
             cached(buildah, POSTGRES, "postgres"),
             cached(buildah, postgres, "postgres-17", programs(PACKAGE).parent),
-            cached(buildah, "docker.io/library/postgres:18", "postgres-18", programs_of(18).parent),
+            cached(buildah, _CLIENT, "postgres-client", programs_of(NEWEST).parent),
             cached(buildah, _trial_image("openbao"), "openbao", bao.parent),
         ]
 

@@ -16,8 +16,8 @@ from tests.support.accounts.privileges import (
     attempt,
     follow,
 )
-from tests.support.postgres.fixtures import RELEASES
 from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import RELEASES
 
 
 class UpgradableServer(PostgresServer):

@@ -14,6 +14,7 @@ from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, major_version
 from tests.support.docs.output import assert_shown
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres_versions import NEWEST
 from tests.support.workspace import TROUBLESHOOTING, LocalPods
 
 
@@ -59,7 +60,8 @@ class Team:
     def pg_dump(self, database, *options, programs=None):
         """Run pg_dump as the superuser, as a DBA does."""
         server = self.env.postgres
-        command = [(programs or programs_of(18)) / "pg_dump", "-U", "postgres", database, *options]
+        pg_dump = (programs or programs_of(NEWEST)) / "pg_dump"
+        command = [pg_dump, "-U", "postgres", database, *options]
         variables = {"PGHOST": server.hostaddr, "PGPORT": str(server.port)}
         variables["PGPASSWORD"] = server.superuser.password
         return subprocess.check_output(command, env=variables, text=True)
@@ -107,7 +109,7 @@ class Team:
 
 @pytest.fixture
 def team(env, kubectl, tmp_path, monkeypatch, capfd):
-    programs_of(18)  # if they are missing, skip the test before it starts
+    programs_of(NEWEST)  # if they are missing, skip the test before it starts
     pods = LocalPods(partial(env.get, SECRET), env.postgres.ca_file, tmp_path)
     monkeypatch.setattr(pod, "started", pods)
     monkeypatch.chdir(tmp_path)

@@ -9,6 +9,7 @@ from tests.support.accounts.environment import TenantEnvironment, try_sql
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import commands
 from tests.support.postgres.sqlstates import DENIED
+from tests.support.postgres_versions import NEWEST
 
 
 @pytest.fixture
@@ -46,7 +47,7 @@ def create_on_other(env, name):
 
 @pytest.mark.variants("release")
 @pytest.mark.exhaustive
-@pytest.mark.matrix(since=18)
+@pytest.mark.matrix(since=NEWEST)
 @pytest.mark.parametrize("way", ["new name", "same name", "forgotten login"])
 def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     env, server = other_server

@@ -8,6 +8,7 @@ from hooks.core import advice
 from hooks.plugin.data.psql import reads_input
 from tests.support.docs.pages import commands
 from tests.support.postgres.fixtures import programs_of
+from tests.support.postgres_versions import OLDEST
 from tests.support.workspace import exported
 
 PRINTABLE = "".join(map(chr, range(ord(" "), ord("~") + 1)))
@@ -104,10 +105,10 @@ def test_rows_hidden_by_row_security_fail_the_dump(team):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.postgresql(since=14)
+@pytest.mark.postgresql(since=OLDEST + 1)
 @pytest.mark.usefixtures("psql")
 def test_dump_of_a_newer_server_advises_another_image(team):
-    team.pods.wrap("pg_dump", f'{programs_of(13)}/pg_dump "$@"')
+    team.pods.wrap("pg_dump", f'{programs_of(OLDEST)}/pg_dump "$@"')
     ended = team.dump()
     assert "--image" in ended.stderr
     team.assert_documented("The server is newer than the image", ended)

@@ -11,6 +11,7 @@ from tests.support.docs.advice import follow
 from tests.support.docs.pages import commands
 from tests.support.postgres.fixtures import programs_of
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
+from tests.support.postgres_versions import NEWEST
 from tests.support.tables import rows
 
 ODD = '"odd\'s ""$(x)"" \\ é\nCOMMIT;\n-- TOC entry 1 TO x"'
@@ -157,7 +158,7 @@ def test_too_many_tables_are_refused_and_take_the_documented_way(team):
     refused = team.restore()
     (documented,) = commands("Many tables")
     convert, load = documented.replace("orders.dump", "a.dump").splitlines()
-    subprocess.run(["/bin/sh", "-c", convert], env={"PATH": str(programs_of(18))}, check=True)
+    subprocess.run(["/bin/sh", "-c", convert], env={"PATH": str(programs_of(NEWEST))}, check=True)
     line, _, file = load.removeprefix("kubectl hooks").partition(" < ")
     ended = team.run(line.replace("staging", team.target), Path(file).read_bytes())
     assert "max_locks_per_transaction" in refused.stderr

@@ -3,6 +3,7 @@
 import pytest
 
 from hooks.plugin.data import transaction
+from tests.support.postgres_versions import NEWEST
 from tests.support.tables import rows
 
 pytestmark = [pytest.mark.exhaustive, pytest.mark.matrix]
@@ -44,7 +45,7 @@ def measure(team, monkeypatch, tmp_path):
 def test_estimate_for_an_ordinary_schema_is_close_on_the_newest_server(measure, version):
     ratio = measure(ORDINARY)
     assert ratio >= 1
-    assert ratio <= 1.3 or version < 18
+    assert ratio <= 1.3 or version < NEWEST
 
 
 @pytest.mark.variants("release")

@@ -7,9 +7,7 @@ import pytest
 from hooks_demo.servers.postgres import PostgresServer, default_programs, major_version
 from hooks_demo.servers.programs import programs
 from tests.support.accounts.environment import TenantEnvironment
-
-RELEASES = {13: "13.23", 14: "14.23", 15: "15.18", 16: "16.14", 17: "17.10", 18: "18.6"}
-PINNED = 17
+from tests.support.postgres_versions import PINNED, RELEASES
 
 
 @cache

@@ -14,8 +14,9 @@ from tests.support.accounts.environment import try_sql
 from tests.support.accounts.restore import run_adoption
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import SUCCEEDED
+from tests.support.postgres_versions import NEWEST, OLDEST
 
-pytestmark = pytest.mark.custom(since=18)
+pytestmark = pytest.mark.custom(since=NEWEST)
 
 
 @pytest.fixture
@@ -38,7 +39,7 @@ def follow_advice(env, message):
     return steps
 
 
-@pytest.mark.custom(since=13)
+@pytest.mark.custom(since=OLDEST)
 def test_login_that_appears_later_is_adopted_by_the_command_in_its_status(env):
     before = role_of(env)
     credentials = env.credentials_of("reader")
@@ -73,7 +74,7 @@ def test_login_without_approval_or_with_another_oid_is_not_adopted(env):
     assert applied_steps == "retained,restored"
 
 
-@pytest.mark.custom(since=13)
+@pytest.mark.custom(since=OLDEST)
 def test_objects_that_are_being_deleted_are_not_given_anything_to_drop(env):
     rebuild(env)
     env.request_deletion()
@@ -152,7 +153,7 @@ def test_move_ends_the_sessions_and_the_password_of_the_previous_tenant(env):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.custom(since=13)
+@pytest.mark.custom(since=OLDEST)
 def test_login_without_any_password_gets_a_new_one_and_keeps_its_role(env):
     oid = "SELECT oid FROM pg_roles WHERE rolname = %s", f"{env.name}_reader"
     before = env.query_column(*oid)
