@@ -10,7 +10,7 @@ from hooks.account.role import limits
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Role, Row
 from hooks.clients.instances import endpoint_of
-from hooks.clients.postgres.errors import LimitReached, lockout_fix
+from hooks.clients.postgres.errors import LimitReached, TriggerFailed, lockout_fix
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Denied, EffectError, OutOfTime, Unavailable
 from hooks.core.instance_options import InstanceOptions
@@ -63,7 +63,8 @@ def _explained(
     cause = error.detail
     fix = lockout_fix(error, tenant.database, tenant.role, name)
     # A superuser is locked out as well, unless only a privilege is missing.
-    needs_fix = isinstance(error, LimitReached) or (fix and not isinstance(error, Denied))
+    has_own_fix = isinstance(error, LimitReached | TriggerFailed)
+    needs_fix = has_own_fix or (fix and not isinstance(error, Denied))
     if role is not None and not role.can_login:
         cause = "it has NOLOGIN"
         fix = f'run ALTER ROLE "{name}" LOGIN'

@@ -28,6 +28,19 @@ CONTROLS = {
     "rivers": "superuser = false",
     "roads": "superuser = false",
 }
+FAILING_SCRIPTS = {
+    "like_pgaudit": """
+        DO $$ BEGIN
+            RAISE 'must be loaded via shared_preload_libraries' USING ERRCODE = '55000';
+        END $$
+    """,
+    "like_pg_cron": "SELECT current_setting('cron.database_name')",
+    "in_function": """
+        CREATE FUNCTION refuse() RETURNS void LANGUAGE plpgsql AS $$BEGIN RAISE 'not here'; END$$;
+        SELECT refuse()
+    """,
+    "without_table": "TABLE missing",
+}
 SERVER_PATH = '"$user", public, common'
 
 
@@ -37,6 +50,9 @@ def shared_env(postgres, openbao, authority, tmp_path_factory):
     for name, control in CONTROLS.items():
         files[f"{name}.control"] = f"default_version = '1' \n schema = {name} \n {control}"
         files[f"{name}--1.sql"] = SCRIPT.replace("NAME", name)
+    for name, script in FAILING_SCRIPTS.items():
+        files[f"{name}.control"] = "default_version = '1' \n superuser = false"
+        files[f"{name}--1.sql"] = script
     directory = tmp_path_factory.mktemp("scripts")
     with (
         programs_with(postgres, files) as programs,
@@ -53,6 +69,21 @@ def test_each_script_extends_the_path_of_the_previous_one(env):
     recorded = "SELECT unnest(extensions) FROM tenant_registry.tenant WHERE name = %s ORDER BY 1"
     assert database_settings(env) == [f"search_path={SERVER_PATH}, roads, maps, geocoder"]
     assert env.query_column(recorded, env.name) == ["geocoder", "roads"]
+
+
+@pytest.mark.parametrize(
+    ("extension", "expected"),
+    [
+        ("like_pgaudit", "add it to shared_preload_libraries and restart the server (55000)"),
+        ("like_pg_cron", "add it to shared_preload_libraries and restart the server (42704)"),
+        ("in_function", "see the server's log, or remove it from spec.extensions (P0001)"),
+        ("without_table", "it needs does not exist: see the server's log for the cause (42P01)"),
+    ],
+)
+def test_failure_of_a_script_is_explained(env, extension, expected):
+    env.make_tenant(extensions=[extension])
+    env.sync()
+    assert env.status().message.endswith(expected)
 
 
 def test_path_of_the_admin_role_does_not_become_the_default(env):

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 from hooks.clients import Credentials, CredentialStore, Endpoint, Postgres, Row, StoredCredential
 from hooks.clients.openbao.store import version_of
-from hooks.clients.postgres.errors import LimitReached, PreloadFailed
-from hooks.core.errors import Denied, Refused, Unavailable, read_or_error
+from hooks.clients.postgres.errors import AFTER_AUTHENTICATION
+from hooks.core.errors import Refused, Unavailable, read_or_error
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ def logs_in(row: Row, credentials: Credentials, postgres: Postgres, endpoint: En
     endpoint = replace(endpoint, database=row.database)
     try:
         return postgres.log_in(endpoint, row.credentials(credentials)).role == row.role
-    except (LimitReached, Denied, PreloadFailed):  # raised after the password was accepted
+    except AFTER_AUTHENTICATION:
         return True
     except Refused:
         return False

@@ -15,8 +15,13 @@ from hooks.clients import (
     SessionInfo,
     StoredCredential,
 )
-from hooks.clients.postgres.errors import SYSTEM, LimitReached, Postponed, PreloadFailed
-from hooks.core.errors import Denied, EffectError, Refused, read_or_error
+from hooks.clients.postgres.errors import (
+    AFTER_AUTHENTICATION,
+    SYSTEM,
+    LimitReached,
+    Postponed,
+)
+from hooks.core.errors import EffectError, Refused, read_or_error
 from hooks.core.reads import UNREAD, Unread
 
 Probe = SessionInfo | EffectError | Unread
@@ -34,7 +39,7 @@ class Probes:
     @property
     def is_authenticated(self) -> bool:
         """Whether the result is one that PostgreSQL gives only after accepting the password."""
-        return isinstance(self.direct, SessionInfo | LimitReached | Denied | PreloadFailed)
+        return isinstance(self.direct, (SessionInfo, *AFTER_AUTHENTICATION))
 
 
 def read_probes(

@@ -2,10 +2,14 @@
 
 The SQLSTATE selects the message. Server messages are never shown: they are localized, and contain
 role names and addresses. Connection failures have a SQLSTATE too; see `libpq`.
+
+A trigger can raise any SQLSTATE, which then says nothing about the statement or login that fired
+it. The controller calls no stored function, so one in the context of an error reveals a trigger.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Literal
@@ -46,6 +50,19 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
 
 _SEE_LOG = "see the server's log for the cause"
 _LOCK_ADVICE = "if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it"
+_MISSING_OBJECT = f"an object that it needs does not exist: {_SEE_LOG}"
+_TRIGGER_ADVICE = (
+    "have an administrator find it in the server's log, and see"
+    " docs/operate/troubleshooting-databases.md#a-trigger-fails"
+)
+
+# Such as "PL/pgSQL function note() line 1 at RAISE". The names of the language and of a DO block
+# are never localized.
+_STORED_FUNCTION = re.compile(
+    r"^(?!.*inline_code_block).*PL/(pgSQL|Perl|Python|Tcl)", flags=re.MULTILINE
+)
+_INTERRUPTIONS = ("40", "53100", "55P03", "57")
+"""Prefixes of the SQLSTATEs that can end any statement, also while it runs a correct trigger."""
 
 _CLASSES: Mapping[str, Meaning] = {
     "08": (Unavailable, "the connection failed"),
@@ -63,7 +80,7 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "40P01": (Blocked, "it collided with another transaction"),
     "42501": (Denied, f"permission denied: {_SEE_LOG}"),
     "42703": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
-    "42704": (Blocked, f"an object that it needs does not exist: {_SEE_LOG}"),
+    "42704": (Blocked, _MISSING_OBJECT),
     "42710": (Taken, "the name is already in use"),
     "42939": (Blocked, "the name is reserved"),
     "42P01": (Blocked, "the ownership registry does not exist"),
@@ -75,6 +92,12 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "57014": (Blocked, "the statement timed out"),
     "XX000": (Blocked, "it collided with another change, or the server has an internal problem"),
 }
+
+WITHOUT_REGISTRY: Mapping[str, Meaning] = {
+    "42703": (Blocked, _MISSING_OBJECT),
+    "42P01": (Blocked, _MISSING_OBJECT),
+}
+"""For statements in a Tenant's database, where a missing table is not one of the registry."""
 
 NAME_CLASHES = frozenset({"42710", "42723", "42P07", "55000"})
 """The SQLSTATEs of an install script that finds a name in use; the last is for OR REPLACE."""
@@ -122,7 +145,7 @@ _LOGINS: Mapping[str, Meaning] = {
     "28000": (Refused, "the server rejects this role: see pg_hba.conf, or it has NOLOGIN"),
     "28P01": (Refused, "the username or password is wrong, or the password has expired"),
     "3D000": (Misconfigured, "the database does not exist"),
-    "42501": (Denied, "the role may not connect to the database"),
+    "42501": (Denied, f"permission denied: {_SEE_LOG}"),
     UNKNOWN_SETTING: (
         Misconfigured,
         "the server does not know a setting that every PostgreSQL 13 has",
@@ -157,6 +180,17 @@ class PreloadFailed(Blocked):
     """A setting names a library that cannot be loaded, so every new session fails."""
 
 
+class ConnectDenied(Denied):
+    """The password was accepted, but the role lacks CONNECT on the database."""
+
+
+class TriggerFailed(Blocked):
+    """A trigger raised an error.
+
+    The SQLSTATE is part of `detail`, so that no caller takes it for that of its own statement.
+    """
+
+
 class Postponed(Unavailable):
     """A login through a pooler was not attempted, because the server has few free connections."""
 
@@ -167,6 +201,9 @@ class LimitReached(Unavailable):
     of: Literal["role", "database"] = "role"
 
 
+AFTER_AUTHENTICATION = (LimitReached, Denied, PreloadFailed, TriggerFailed)
+"""The errors of a login that PostgreSQL raises only after it has accepted the password."""
+
 COLLATION = (
     "the collation version of template0 is not the one of the operating system; "
     "the database administrator must refresh it"
@@ -174,21 +211,45 @@ COLLATION = (
 
 
 @contextmanager
-def translating(doing: str, special: Mapping[str, Meaning] | None = None) -> Iterator[None]:
+def translating(
+    doing: str, special: Mapping[str, Meaning] | None = None, *, may_fire_triggers: bool = True
+) -> Iterator[None]:
     """Translate psycopg errors into EffectErrors; also usable as a decorator.
 
     Args:
         doing: the prefix of the message.
         special: meanings of SQLSTATEs that are specific to this statement.
+        may_fire_triggers: false if a stored function that fails is known not to be a trigger.
     """
     try:
         yield
     except psycopg.Error as error:
+        if may_fire_triggers and is_from_trigger(error):
+            detail = f"{doing}: a trigger failed: {_TRIGGER_ADVICE} ({error.sqlstate})"
+            raise TriggerFailed(SYSTEM, detail) from error
         raise _of_statement(error, doing, {**_STATEMENTS, **(special or {})}) from error
 
 
-def of_login(code: str, raised_by: str = "") -> EffectError:
+def is_from_trigger(error: psycopg.Error) -> bool:
+    """Return whether a statement failed because of a trigger that it fired."""
+    if error.sqlstate is None or error.sqlstate.startswith(_INTERRUPTIONS):
+        return False
+    return has_stored_function(error.diag.context or "")
+
+
+def has_stored_function(context: str) -> bool:
+    """Return whether the context of an error names a function in a procedural language."""
+    return _STORED_FUNCTION.search(context) is not None
+
+
+def of_login(code: str, raised_by: str = "", *, is_in_trigger: bool = False) -> EffectError:
     """Translate a rejected connection, given its SQLSTATE and the function that raised it."""
+    if is_in_trigger:
+        detail = f"cannot log in: a login trigger failed: {_TRIGGER_ADVICE} ({code})"
+        return TriggerFailed(SYSTEM, detail)
+    if code == "42501" and raised_by == "CheckMyDatabase":
+        text = "cannot log in: the role may not connect to the database"
+        return ConnectDenied(SYSTEM, text, code=code)
     if code == "53300" and raised_by in _LIMITS:
         text = f"cannot log in: all connections that the {_LIMITS[raised_by]} may have are in use"
         reached = LimitReached(SYSTEM, text, code=code)
@@ -215,7 +276,7 @@ def lockout_fix(error: EffectError, database: str, *roles: str) -> str:
         named = [f"ROLE {quote(role)}" for role in dict.fromkeys(roles)]
         scopes = (place, *named, *(f"{role} IN {place}" for role in named))
         statement = "; ".join(f"ALTER {scope} RESET local_preload_libraries" for scope in scopes)
-    elif error.code == "42501":
+    elif isinstance(error, ConnectDenied):
         statement = f"GRANT CONNECT ON {place} TO {quote(roles[0])}"
     elif error.code == "55000":
         statement = f"ALTER {place} ALLOW_CONNECTIONS true"

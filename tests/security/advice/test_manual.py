@@ -120,6 +120,22 @@ def keep_objects(db, create, policies, transfer, for_dump):
     assert privileges.owner_can_dump(db.env)
 
 
+@follows("A trigger fails")
+def give_trigger_a_path(db, set_path):
+    db.as_superuser(
+        "CREATE FUNCTION public.note() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER"
+        " AS $$BEGIN INSERT INTO log DEFAULT VALUES; PERFORM current_database(); END$$;"
+        " CREATE EVENT TRIGGER noted ON ddl_command_end WHEN TAG IN ('CREATE SCHEMA')"
+        " EXECUTE FUNCTION public.note()"
+    )
+    db.env.annotate(schemas="sales")
+    db.env.settle()
+    assert "a trigger failed" in db.env.status().message
+    db.as_superuser(set_path)
+    db.env.settle()
+    assert db.env.reason() == "Ready"
+
+
 @follows("Give a table to the owner")
 def transfer_table(db, transfer):
     guest(db)

@@ -9,6 +9,7 @@ from secrets import token_hex
 import psycopg
 
 from hooks.clients import Admin, Credentials, Database, RegistryInfo, Role, Row, SessionInfo
+from hooks.clients.postgres.errors import ConnectDenied
 from hooks.core.advice import EXTENSION_RISK
 from hooks.core.errors import Denied, Refused
 from hooks_demo.servers.postgres import Credentials as ServerLogin
@@ -28,7 +29,7 @@ LOGIN_REJECTED = Refused(
     "cannot log in: the server rejects this role: see pg_hba.conf, or it has NOLOGIN",
     code=INVALID_AUTHORIZATION,
 )
-NO_CONNECT = Denied(
+NO_CONNECT = ConnectDenied(
     "PostgreSQL", "cannot log in: the role may not connect to the database", code=DENIED
 )
 

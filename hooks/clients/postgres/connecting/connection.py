@@ -278,7 +278,7 @@ def explain(
 ) -> EffectError:
     """Translate a failed handshake; without a SQLSTATE, test TLS separately."""
     if failure.code:
-        return of_login(failure.code, failure.raised_by)
+        return of_login(failure.code, failure.raised_by, is_in_trigger=failure.is_in_trigger)
     if failure.timed_out:
         return Unavailable(SYSTEM, "timed out while logging in")
     if failure.no_channel_binding:

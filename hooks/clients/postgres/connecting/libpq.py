@@ -23,7 +23,7 @@ from psycopg import pq
 from psycopg.conninfo import make_conninfo
 
 from hooks.clients.postgres.connecting import scram
-from hooks.clients.postgres.errors import INVALID_CHARACTER, SYSTEM
+from hooks.clients.postgres.errors import INVALID_CHARACTER, SYSTEM, has_stored_function
 from hooks.clients.postgres.values import Credentials, Endpoint
 from hooks.core.errors import Misconfigured, Refused
 
@@ -46,6 +46,7 @@ class HandshakeFailed(Exception):
     Attributes:
         code: the server's SQLSTATE, if it sent one.
         raised_by: the server function that raised the error, if known.
+        is_in_trigger: the error was raised while a login trigger ran.
         encrypted: TLS was established.
         method_refused: the server requested an authentication method that is not allowed.
         no_channel_binding: SCRAM has no digest for the signature of the server's certificate.
@@ -58,6 +59,8 @@ class HandshakeFailed(Exception):
         self.code = sqlstate[1].decode() if sqlstate else None
         raised = _RAISED_BY.search(message)
         self.raised_by = raised[1].decode() if raised else ""
+        _, _, context = message.partition(b"\nCONTEXT:  ")
+        self.is_in_trigger = has_stored_function(context.decode(errors="replace"))
         self.encrypted = pgconn.ssl_in_use
         # These messages come from libpq, which is not localized in the wheels.
         self.method_refused = b"authentication method requirement" in message

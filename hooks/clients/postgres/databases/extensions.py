@@ -8,7 +8,14 @@ import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
-from hooks.clients.postgres.errors import EXTENSIONS, NAME_CLASHES, SYSTEM, translating, with_fix
+from hooks.clients.postgres.errors import (
+    EXTENSIONS,
+    NAME_CLASHES,
+    SYSTEM,
+    WITHOUT_REGISTRY,
+    translating,
+    with_fix,
+)
 from hooks.core import advice
 from hooks.core.errors import Denied, EffectError, Misconfigured
 from hooks.core.text import quote
@@ -39,6 +46,10 @@ _OWNER = """
     FROM pg_database WHERE datname = current_database()
 """
 
+_HAS_EVENT_TRIGGERS = """
+    SELECT EXISTS (SELECT FROM pg_event_trigger WHERE evtenabled <> 'D' AND evtevent <> 'login')
+"""
+
 
 def manual_install(extension: str, database: str) -> str:
     """Return the advice for an extension that only a superuser can install."""
@@ -51,8 +62,11 @@ def create(connection: PostgresConnection, extension: str) -> None:
     # Without SCHEMA the pinned search_path would choose pg_catalog; an extension with a schema of
     # its own keeps it, because of CASCADE.
     statement = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA public CASCADE")
+    doing = f"cannot install extension {extension}"
+    with translating(doing):  # a script calls stored functions too
+        ((has_triggers,),) = connection.rows(_HAS_EVENT_TRIGGERS)
     try:
-        with translating(f"cannot install extension {extension}", EXTENSIONS):
+        with translating(doing, {**WITHOUT_REGISTRY, **EXTENSIONS}, may_fire_triggers=has_triggers):
             for _ in range(_ATTEMPTS - 1):
                 with suppress(psycopg.errors.UniqueViolation, psycopg.errors.DuplicateObject):
                     return connection.run_without_timeout(

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
-from hooks.clients.postgres.errors import translating
+from hooks.clients.postgres.errors import WITHOUT_REGISTRY, translating
 from hooks.core.errors import Denied
 from hooks.core.text import quote
 
@@ -30,8 +30,8 @@ def create(connection: PostgresConnection, names: Sequence[str]) -> None:
     session = connection.session_info
     statements = sql.SQL("; ").join(statement.format(sql.Identifier(name)) for name in names)
     denied = (  # an owner can revoke its own privileges
-        f"permission denied: unless an event trigger forbids it, as role {session.role!r}, run"
+        f"permission denied: as role {session.role!r}, run"
         f" GRANT CREATE ON DATABASE {quote(session.database)} TO {quote(session.role)}"
     )
-    with translating("cannot create the schema", {"42501": (Denied, denied)}):
+    with translating("cannot create the schema", {**WITHOUT_REGISTRY, "42501": (Denied, denied)}):
         connection.rows(statements)

@@ -11,11 +11,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import islice
 
+import psycopg
 from psycopg import sql
 
 from hooks.clients.postgres import locks
 from hooks.clients.postgres.connecting.connection import PostgresConnection
-from hooks.clients.postgres.errors import SYSTEM, translating
+from hooks.clients.postgres.errors import SYSTEM, is_from_trigger, translating
 from hooks.clients.postgres.privileges import catalog, dependencies, plan
 from hooks.clients.postgres.privileges.access import NO_ACCESS, Access
 from hooks.clients.postgres.privileges.model import Privileges
@@ -60,8 +61,9 @@ _APPLY = """
             WHEN lock_not_available THEN IF {wait} THEN RAISE; END IF;
             WHEN undefined_table OR undefined_column OR undefined_function OR undefined_object
                 OR invalid_schema_name OR internal_error OR unique_violation
-                OR insufficient_privilege THEN NULL;  -- changed concurrently
-            WHEN ambiguous_function THEN NULL;  -- such as p(int) and p(OUT int); the rest goes on
+                OR insufficient_privilege  -- changed concurrently, or an event trigger failed
+                OR ambiguous_function  -- such as p(int) and p(OUT int); the rest goes on
+                THEN IF NOT {skip} THEN RAISE; END IF;
         END;
         COMMIT;
     END LOOP; END
@@ -192,16 +194,25 @@ class OwnerSession:
                     f" {privileges.owner!r}, run {privileges.reopen(group)}"
                     f" in {privileges.database!r}",
                 )
+        self._raise_trigger_error(previous[0])
         raise Blocked(
             SYSTEM,
             "a statement of the owner had no effect: if this persists,"
             f" {in_database(privileges.database, previous[0].statement)}",
         )
 
-    def _execute(self, batch: Sequence[plan.Step], *, wait: bool) -> None:
-        """Commit each step, and skip those whose object has changed since it was read."""
+    def _raise_trigger_error(self, step: plan.Step) -> None:
+        """Repeat a step that had no effect, and raise its error if an event trigger causes it."""
+        try:
+            self._execute([step], wait=True, skip=False)
+        except psycopg.Error as error:
+            if is_from_trigger(error):
+                raise
+
+    def _execute(self, batch: Sequence[plan.Step], *, wait: bool, skip: bool = True) -> None:
+        """Commit each step; with `skip`, ignore those whose object changed since it was read."""
         as_array = [list(step) for step in batch]
-        block = sql.SQL(_APPLY).format(steps=as_array, wait=wait)
+        block = sql.SQL(_APPLY).format(steps=as_array, wait=wait, skip=skip)
         self._connection.rows(sql.SQL("DO {}").format(block.as_string(self._connection)))
 
     def _wait_for(self, transactions: list[str]) -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from hooks.clients import Admin, Credentials, Endpoint, Row, ServerInfo, SessionInfo, SslMode
 from hooks.clients.postgres.errors import LimitReached, NotByPassword
-from hooks.core.errors import Blocked, Denied, EffectError, Misconfigured, Refused, Unavailable
+from hooks.core.errors import Blocked, EffectError, Misconfigured, Refused, Unavailable
 from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.postgres.client import (
     PASSWORD,
@@ -21,13 +21,12 @@ from tests.support.postgres.client import (
     make_role,
     provision,
 )
-from tests.support.postgres.lifecycle import LOGIN_REJECTED
+from tests.support.postgres.lifecycle import LOGIN_REJECTED, NO_CONNECT
 from tests.support.postgres.relay import Relay
 from tests.support.postgres.replication import start_time
 from tests.support.postgres.sqlstates import (
     ADMIN_SHUTDOWN,
     CANNOT_CONNECT_NOW,
-    DENIED,
     INVALID_CATALOG_NAME,
     INVALID_PASSWORD,
     NOT_IN_PREREQUISITE_STATE,
@@ -218,9 +217,7 @@ def test_missing_connect_and_disallowed_connections_are_distinguished(
 ) -> None:
     provision(admin, row)
     plain_role = make_role(env, "plain")
-    assert log_in(env, plain_role, database_endpoint(env, row)) == Denied(
-        "PostgreSQL", "cannot log in: the role may not connect to the database", code=DENIED
-    )
+    assert log_in(env, plain_role, database_endpoint(env, row)) == NO_CONNECT
     env.sql("ALTER DATABASE {} ALLOW_CONNECTIONS false", row.database)
     assert log_in(env, credentials_of(row), database_endpoint(env, row)) == Blocked(
         "PostgreSQL",

@@ -13,7 +13,7 @@ import pytest
 from hooks.clients import Admin, Available, Database, Row
 from hooks.core.advice import EXTENSION_RISK
 from hooks.core.deadline import Deadline
-from hooks.core.errors import Blocked, Denied, Misconfigured, Taken
+from hooks.core.errors import Blocked, Denied, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.docs.advice import POINTER
 from tests.support.postgres.client import (
@@ -384,46 +384,6 @@ def test_untrusted_or_unknown_extension_is_reported(
         " installed there, or remove it from spec.extensions",
         code=FEATURE_NOT_SUPPORTED,
     )
-
-
-@pytest.mark.parametrize(
-    ("error", "expected"),
-    [
-        pytest.param(
-            "RAISE EXCEPTION USING ERRCODE = '55000',"
-            " MESSAGE = 'pgaudit must be loaded via shared_preload_libraries'",
-            "add it to shared_preload_libraries and restart the server (55000)",
-            id="pgaudit",
-        ),
-        pytest.param(
-            "PERFORM current_setting('cron.database_name')",
-            "add it to shared_preload_libraries and restart the server (42704)",
-            id="pg_cron",
-        ),
-        pytest.param(
-            "RAISE EXCEPTION 'can only create extension in database postgres'",
-            "another database: see the server's log, or remove it from spec.extensions (P0001)",
-            id="pg_cron-in-a-tenants-database",
-        ),
-    ],
-)
-def test_extension_that_needs_server_configuration_is_reported(
-    env: ServerEnvironment, admin: Admin, row: Row, error: str, expected: str
-) -> None:
-    """No test package has such an extension, so an event trigger raises its error."""
-    row = provision(admin, row)
-    for statement in (
-        f"CREATE FUNCTION fail() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN {error}; END$$",
-        (
-            "CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE EXTENSION')"
-            " EXECUTE FUNCTION fail()"
-        ),
-    ):
-        env.sql(statement, database=row.database)
-    make = env.bind().create_extension
-    ended_by = error_of(lambda: make(database_endpoint(env, row), credentials_of(row), "citext"))
-    assert type(ended_by) is Misconfigured
-    assert str(ended_by).endswith(expected)
 
 
 def test_tenant_defined_operator_is_not_run_as_superuser(
