@@ -17,7 +17,7 @@ from hooks.settings import Settings
 from hooks_demo.samples import opaque_secret
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
-from metalocal.http_server import HttpServer, Response
+from metalocal.http_server import Fault, HttpServer, Response
 from metalocal.processes import free_port
 from tests.support.builders import tenant
 from tests.support.kubernetes import SimulatedApi
@@ -222,6 +222,23 @@ def test_server_that_hangs_fails(controller):
         controller.variables["OPENBAO_ADDRESS"] = silent.url
         found = vault_checks.check(controller.settings, controller.diagnostics(seconds=2))
     assert states(found) == ["not checked", "failed"] + ["not checked"] * 4
+
+
+def test_address_that_ends_in_v1_is_not_called_sealed(controller):
+    controller.variables["OPENBAO_ADDRESS"] += "/v1"
+    failure = only_failure(controller.check())
+    assert failure.name == "VaultServer"
+    assert "check OPENBAO_ADDRESS, which must not end in /v1" in failure.message
+
+
+@pytest.mark.parametrize("path", ["/sys/health", "/login", "/capabilities-self", "/mounts/"])
+def test_rejection_by_an_ingress_is_not_blamed_on_the_vault(controller, path):
+    with fault_proxy(controller.server) as proxy:
+        proxy.faults.append(Fault(path=path, status=403, body="<html>Forbidden</html>"))
+        controller.variables["OPENBAO_ADDRESS"] = proxy.url
+        failure = only_failure(controller.check())
+    assert failure.message.endswith("any ingress or proxy in between (403)")
+    assert "OPENBAO_ADDRESS" in failure.fix[0]
 
 
 def test_old_release_fails(controller):

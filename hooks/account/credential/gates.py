@@ -14,6 +14,7 @@ from hooks.account.reasons import CONFLICT, DEPENDENCY_UNAVAILABLE, PROVISIONING
 from hooks.account.secret.gates import is_serving
 from hooks.account.session import AccountSession
 from hooks.clients import Credentials, Secret, StoredCredential
+from hooks.clients.openbao.responses import ForeignResponse
 from hooks.core import other_clusters
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Taken
@@ -50,7 +51,7 @@ def _check_unread_credential(facts: AccountFacts, error: EffectError) -> Verdict
     if isinstance(error, Misconfigured) or not is_serving(facts):
         return Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
     # An outage may end by itself, so it is a warning only if a new password is known to wait.
-    if isinstance(error, Denied | Refused) or facts.vault.was_rejected:
+    if isinstance(error, Denied | Refused | ForeignResponse) or facts.vault.was_rejected:
         return Met(f"the password cannot be changed, because {unreadable(error)}")
     return Met()
 

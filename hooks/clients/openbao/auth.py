@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import assert_never
 
 from hooks.clients.files import credential
-from hooks.clients.openbao.transport import SYSTEM, OpenBaoRequest, Transport, body
+from hooks.clients.openbao.responses import SYSTEM, body
+from hooks.clients.openbao.transport import OpenBaoRequest, Transport
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused, Unavailable
 

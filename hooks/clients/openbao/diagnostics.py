@@ -10,8 +10,9 @@ from typing import Any
 from hooks.clients.http import Call, Server
 from hooks.clients.openbao.auth import Tokens
 from hooks.clients.openbao.health import Health
+from hooks.clients.openbao.responses import SYSTEM, body
 from hooks.clients.openbao.store import is_kv2
-from hooks.clients.openbao.transport import SYSTEM, OpenBaoRequest, Transport, body
+from hooks.clients.openbao.transport import OpenBaoRequest, Transport
 from hooks.clients.tls import create_tls_context
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused

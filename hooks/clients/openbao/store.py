@@ -15,7 +15,8 @@ from typing import Any
 
 from hooks.clients.http import HttpResponse
 from hooks.clients.openbao.auth import Tokens
-from hooks.clients.openbao.transport import SYSTEM, OpenBaoRequest, Transport, body
+from hooks.clients.openbao.responses import SYSTEM, body
+from hooks.clients.openbao.transport import OpenBaoRequest, Transport
 from hooks.clients.postgres.values import Credentials
 from hooks.clients.recent import Recent
 from hooks.core.deadline import Deadline
@@ -114,11 +115,11 @@ class CredentialStore:
         self._reassigned: dict[str, Mapping[str, str]] = {}
 
     def detect_product_and_reword(self, text: str) -> str:
-        """Adapt a message to OpenBao or Vault. Detecting which one runs can take a request."""
-        return self._transport.detect_product_and_reword(text, self._deadline)
+        """Adapt a message to OpenBao or Vault, whichever has responded."""
+        return self._transport.reword(text)
 
     def read(self, path: str, *, confirmed: bool = False) -> StoredCredential | None:
-        """Read the current version, with one request if it exists and three to confirm absence.
+        """Read the current version, with one request if it exists and more to confirm absence.
 
         Args:
             path: the credential's path, relative to the mount.

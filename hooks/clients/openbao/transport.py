@@ -1,6 +1,9 @@
 """Send requests to OpenBao, and handle the statuses that mean the same for every request.
 
-The meaning of 400, 403 and 404 depends on the request, so those are returned to the caller.
+The meaning of 400, 403 and 404 depends on the request, so those are returned to the caller, but
+only if they come from OpenBao's API. Under a wrong path, OpenBao itself sends 403 and 404, and only
+the health response reveals that. So it is read before the first request, and after a 404 without
+data.
 """
 
 from __future__ import annotations
@@ -8,19 +11,17 @@ from __future__ import annotations
 import json
 import ssl
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from pathlib import Path
-from typing import Any
 from urllib.parse import quote
 
 from hooks.clients.http import Call, HttpResponse, Server
 from hooks.clients.openbao.health import Health
+from hooks.clients.openbao.responses import SYSTEM, body, foreign, require_own
 from hooks.clients.tls import create_tls_context
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
-
-SYSTEM = "OpenBao"
 
 _CALLER_STATUSES = frozenset({200, 204, 400, 403, 404})
 _RETRYABLE_STATUSES = frozenset({412, 429})
@@ -31,9 +32,11 @@ OpenBao has no header to force forwarding, and Vault rejects its own unless the 
 """
 _HEALTH = "sys/health"
 _ALWAYS_OK_QUERY = "standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
-_FIRST_REDIRECT = 300
-_FIRST_CLIENT_ERROR = 400
 _FIRST_SERVER_ERROR = 500
+
+
+class UnreadableCa(Misconfigured):
+    """OPENBAO_CA_FILE cannot be read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,16 +67,28 @@ class Transport:
             try:
                 return create_tls_context(cafile=str(ca_file) if ca_file else None)
             except OSError as error:
-                raise Misconfigured(SYSTEM, "cannot read OPENBAO_CA_FILE") from error
+                raise UnreadableCa(SYSTEM, "cannot read OPENBAO_CA_FILE") from error
 
         check = "OPENBAO_ADDRESS, OPENBAO_CA_FILE and the certificate"
         self._server = Server(SYSTEM, address, trust, check=check)
         self._namespace = {"X-Vault-Namespace": namespace} if namespace else {}
-        self._has_responded = False
         self._health: Health | None = None
 
     def send(self, request: OpenBaoRequest, deadline: Deadline, *, token: str = "") -> HttpResponse:
         """Send one request; raise for any status that the caller does not interpret."""
+        if self._health is None:
+            self.health(deadline)
+        response = self._exchange(request, deadline, token)
+        if request.active and response.status == _FIRST_SERVER_ERROR:
+            self.is_vault(deadline, active=True)  # raises a better error if the cause is a standby
+        if response.status not in _CALLER_STATUSES:
+            raise _status_error(response)
+        if response.status == HTTPStatus.NOT_FOUND and "data" not in body(response):
+            self.health(deadline)
+        return response
+
+    def _exchange(self, request: OpenBaoRequest, deadline: Deadline, token: str) -> HttpResponse:
+        """Send one request, and return the response if it has the form of OpenBao's."""
         headers = {"X-Vault-Request": "true"}
         if request.path != _HEALTH:  # which exists only in the root namespace
             headers |= self._namespace
@@ -85,12 +100,13 @@ class Transport:
         query = f"?{request.query}" if request.query else ""
         target = f"/v1/{quote(request.path)}{query}"
         call = Call(request.method, target, headers, content)
-        response = self._server.send(call, deadline.timeout(SYSTEM))
-        self._has_responded = True
-        if request.active and response.status == _FIRST_SERVER_ERROR:
-            self.is_vault(deadline, active=True)  # raises a better error if the cause is a standby
-        if response.status not in _CALLER_STATUSES:
-            raise _status_error(response)
+        try:
+            response = self._server.send(call, deadline.timeout(SYSTEM))
+        except UnreadableCa:
+            raise
+        except Misconfigured:  # the response is not HTTP
+            raise foreign() from None
+        require_own(response)
         return response
 
     def is_vault(self, deadline: Deadline, *, active: bool = False) -> bool:
@@ -117,19 +133,26 @@ class Transport:
         return health.is_vault
 
     def health(self, deadline: Deadline) -> Health:
-        """Read the health of the node that responds now."""
+        """Read the health of the node that responds now.
+
+        Raises:
+            ForeignResponse: the address is not that of OpenBao's API.
+        """
         request = OpenBaoRequest("GET", _HEALTH, query=_ALWAYS_OK_QUERY)
-        health = self._health = Health.of(body(self.send(request, deadline)))
+        response = self._exchange(request, deadline, token="")
+        if response.status not in _CALLER_STATUSES:
+            raise _status_error(response)
+        document = body(response)
+        if "initialized" not in document:
+            raise foreign(response)
+        health = self._health = Health.of(document)
         return health
 
-    def detect_product_and_reword(self, text: str, deadline: Deadline) -> str:
+    def reword(self, text: str) -> str:
         """Replace the product name and CLI command in a message if the server is Vault.
 
         A server that has not responded yet is assumed to be OpenBao.
         """
-        if self._health is None and self._has_responded and SYSTEM in text:
-            with suppress(EffectError):
-                self.is_vault(deadline)
         if self._health is None or not self._health.is_vault:
             return text
         return text.replace(SYSTEM, "Vault").replace("bao kv ", "vault kv ")
@@ -140,25 +163,6 @@ class Transport:
         return Unavailable(SYSTEM, f"{what}: point OPENBAO_ADDRESS at the active node")
 
 
-def body(response: HttpResponse) -> dict[str, Any]:
-    """Return the JSON object of a response.
-
-    Raises:
-        Misconfigured: it has none, so the server is not OpenBao.
-    """
-    try:
-        parsed = json.loads(response.content)
-    except ValueError:
-        parsed = None
-    if not isinstance(parsed, dict):
-        raise Misconfigured(
-            SYSTEM,
-            "invalid response: check OPENBAO_ADDRESS",
-            code=str(response.status),
-        )
-    return parsed
-
-
 def _status_error(response: HttpResponse) -> EffectError:
     status = response.status
     code = str(response.status)
@@ -166,10 +170,10 @@ def _status_error(response: HttpResponse) -> EffectError:
         return Unavailable(
             SYSTEM, _unavailable_detail(response), code=code, retry_after=response.retry_after
         )
-    if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
+    if status == HTTPStatus.TEMPORARY_REDIRECT:
         detail = "a standby responded: point OPENBAO_ADDRESS at the active node"
         return Unavailable(SYSTEM, detail, code=code)
-    return Misconfigured(SYSTEM, "unexpected HTTP status: check OPENBAO_ADDRESS", code=code)
+    return foreign(response)
 
 
 def _unavailable_detail(response: HttpResponse) -> str:

@@ -8,9 +8,11 @@ from shlex import quote
 
 from hooks.clients.openbao.diagnostics import Diagnostics
 from hooks.clients.openbao.health import Health
+from hooks.clients.openbao.responses import ForeignResponse
+from hooks.clients.openbao.transport import UnreadableCa
 from hooks.commands.check import results
 from hooks.commands.check.results import Result, failed, not_checked, passed
-from hooks.core.errors import EffectError, Misconfigured, Refused
+from hooks.core.errors import EffectError, Refused
 from hooks.core.messages import PLUGIN
 from hooks.settings import Settings
 
@@ -27,7 +29,8 @@ def check(settings: Settings, server: Diagnostics) -> list[Result]:
             checked.append(result)  # noqa: PERF402  an error must keep the earlier results
     except EffectError as error:
         name = next(each for each in results.VAULT if each not in {one.name for one in checked})
-        checked.append(failed(name, error.detail, "check OPENBAO_ADDRESS and the server's log"))
+        fix = "check OPENBAO_ADDRESS and the server's log"
+        checked.append(failed(name, _with_code(error), fix))
     done = {each.name for each in checked}
     blocker = next((each.name for each in reversed(checked) if each.state == "failed"), "")
     skipped = (name for name in results.VAULT if name not in done)
@@ -49,16 +52,13 @@ def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
     address = settings.openbao_address
     try:
         health = server.health()
-    except Refused:
+    except (Refused, UnreadableCa):
         yield _untrusted(settings)
         return
     except EffectError as error:
-        if isinstance(error, Misconfigured) and "OPENBAO_CA_FILE" in error.detail:
-            yield _untrusted(settings)
-            return
         yield from not_checked(f"{results.VAULT_SERVER} failed", results.VAULT_CERTIFICATE)
         fix = "start the server, correct OPENBAO_ADDRESS, or allow the controller's Pods to connect"
-        yield failed(results.VAULT_SERVER, f"{address}: {error.detail}", fix)
+        yield failed(results.VAULT_SERVER, f"{address}: {_with_code(error)}", fix)
         return
     if address.startswith("https:"):
         yield passed(results.VAULT_CERTIFICATE, f"{address} is trusted")
@@ -75,6 +75,10 @@ def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
         return
     yield passed(results.VAULT_ACTIVE_NODE, "the active node responded")
     yield from _access(settings, server, "vault" if health.is_vault else "bao")
+
+
+def _with_code(error: EffectError) -> str:
+    return f"{error.detail} ({error.code})" if error.code else error.detail
 
 
 def _untrusted(settings: Settings) -> Result:
@@ -109,6 +113,8 @@ def _server(settings: Settings, health: Health) -> Result:
 def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[Result]:
     try:
         token = server.own_token()
+    except ForeignResponse:  # it says nothing about the login
+        raise
     except EffectError as error:
         yield _rejected(settings, error)
         return

@@ -68,7 +68,8 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
     env: TenantEnvironment,
 ) -> None:
     env.make_tenant()
-    with behind_proxy(env, Fault(status=429, headers={"Retry-After": "7"}, method="POST")) as wrap:
+    quota = Fault(status=429, headers={"Retry-After": "7"}, body='{"errors":[]}', method="POST")
+    with behind_proxy(env, quota) as wrap:
         response = env.sync(wrap=wrap)
     assert env.status().reason == "DependencyUnavailable"
     assert (
@@ -81,7 +82,7 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
     assert env.reason() == "Ready"
 
 
-VAULT = Response.of({"performance_standby": False, "version": "1.14.2"})
+VAULT = Response.of({"initialized": True, "performance_standby": False, "version": "1.14.2"})
 
 
 @pytest.mark.exhaustive

@@ -6,14 +6,17 @@ import pytest
 
 from hooks.account.credential.gates import credential_stored
 from hooks.clients.openbao import AppRole, OpenBao, TokenFile
+from hooks.clients.openbao.responses import ForeignResponse
 from hooks.commands import why
 from hooks.commands.onboard import controller_policy
 from hooks.core.errors import Denied, Refused, Unavailable
 from hooks.shared import manifests
 from hooks_demo.servers.openbao import MOUNT
-from metalocal.http_server import Response
+from metalocal.http_server import HttpServer, Response
 from tests.support.accounts.controller import BASE, LOGINS
 from tests.support.builders import facts
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import TROUBLESHOOTING
 from tests.support.openbao import fault_proxy
 from tests.support.tables import rows
 
@@ -47,10 +50,11 @@ def ended_token(env, tmp_path):
     {
         "token or policy": (Denied("OpenBao", "permission denied"), True),
         "login or certificate": (Refused("OpenBao", "login rejected"), True),
+        "ingress": (ForeignResponse("OpenBao", "the response is not from its API"), True),
         "outage": (Unavailable("OpenBao", "no connection"), False),
     },
 )
-def test_only_a_refusal_is_a_warning(error, warns):
+def test_only_a_refusal_or_a_foreign_response_is_a_warning(error, warns):
     verdict = credential_stored(facts(credential=error).account)
     assert (str(error) in verdict.note) is warns
 
@@ -68,6 +72,34 @@ def test_ready_objects_warn_until_the_token_is_replaced(env, ended_token):
     ended_token.path.write_text(env.openbao.token(controller_policy(MOUNT, BASE)))
     repaired = env.sync(wrap=wrap)
     assert message(repaired, "Warning") == ""
+
+
+@pytest.fixture
+def without_route(env):
+    """A wrapper that sends a request's calls to an ingress without a route to the vault."""
+    with HttpServer(lambda _: Response(404, b"404 page not found")) as ingress:
+        yield using(env.openbao, TokenFile(env.directory / "token"), ingress.url)
+
+
+def test_ready_objects_warn_while_the_ingress_has_no_route(env, without_route):
+    env.create_ready_tenant()
+    env.create_ready_login()
+    of_tenant = env.sync(wrap=without_route)
+    of_login = env.sync("reader", kind=LOGINS, wrap=without_route)
+    for response in (of_tenant, of_login):
+        assert response.ready["status"] == "True"
+        warning = f"Warning: {message(response, 'Warning')}"
+        assert_shown(TROUBLESHOOTING, "The response is not from OpenBao", warning)
+
+
+def test_deletion_waits_while_the_ingress_has_no_route(env, without_route):
+    env.create_ready_tenant()
+    env.delete()
+    before = env.snapshot()
+    response = env.sync(wrap=without_route)
+    assert not response.finalized
+    assert "check OPENBAO_ADDRESS" in message(response, "Ready")
+    assert env.snapshot() == before
 
 
 def test_new_tenant_names_the_token(env, ended_token):

@@ -173,8 +173,11 @@ def test_replicas_retry_together_so_that_the_failure_count_is_reset(
 ) -> None:
     clock = Clock()
     logins = []
+    forward = proxy.respond
 
-    def reject(_: Request) -> Response:  # the real server's clock cannot be advanced
+    def reject(request: Request) -> Response:  # the real server's clock cannot be advanced
+        if not request.path.endswith("/login"):
+            return forward(request)
         logins.append(clock.now)
         return Response.of({"errors": ["invalid role or secret ID"]}, 400)
 

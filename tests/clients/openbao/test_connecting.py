@@ -8,8 +8,9 @@ import pytest
 
 from hooks.clients import CredentialStore
 from hooks.clients.openbao import OpenBao, TokenFile
+from hooks.clients.openbao.transport import UnreadableCa
 from hooks.core.deadline import Deadline
-from hooks.core.errors import EffectError, Misconfigured, Refused
+from hooks.core.errors import EffectError, Refused
 from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 
@@ -40,4 +41,4 @@ def test_missing_ca_file_is_reported(server: OpenBaoServer, token_file: Path, pa
         address=server.address, mount=MOUNT, auth=TokenFile(token_file), ca_file=Path("/nowhere")
     )
     error = failure(openbao.bind(Deadline()), path)
-    assert error == Misconfigured(SYSTEM, "cannot read OPENBAO_CA_FILE")
+    assert error == UnreadableCa(SYSTEM, "cannot read OPENBAO_CA_FILE")

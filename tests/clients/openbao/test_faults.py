@@ -17,7 +17,7 @@ from tests.support.tables import rows
 
 LOGIN = Credentials("orders", "a-password-in-no-text")
 SYSTEM = "OpenBao"
-NOT_ITS = "invalid response: check OPENBAO_ADDRESS"
+NOTHING = '{"errors":[]}'
 
 
 def failure(store: CredentialStore, path: str) -> EffectError:
@@ -33,34 +33,25 @@ def failure(store: CredentialStore, path: str) -> EffectError:
             Fault(status=500, body='{"errors":["1 error occurred"]}'),
             Unavailable(SYSTEM, "the server is unavailable", code="500"),
         ),
-        "bad-gateway": (
-            Fault(status=502, body="<html>"),
-            Unavailable(SYSTEM, "the server is unavailable", code="502"),
+        "no-backend": (
+            Fault(status=503, body="<html>"),
+            Unavailable(SYSTEM, "the server is unavailable", code="503"),
         ),
         "sealed": (
             Fault(status=503, body='{"errors":["Vault is sealed"]}'),
             Unavailable(SYSTEM, "the server is sealed: unseal it", code="503"),
         ),
         "new": (
-            Fault(status=501),
+            Fault(status=501, body=NOTHING),
             Unavailable(SYSTEM, "the server is not initialized", code="501"),
         ),
-        "quota": (Fault(status=429), Unavailable(SYSTEM, "too many requests", code="429")),
+        "quota": (
+            Fault(status=429, body=NOTHING),
+            Unavailable(SYSTEM, "too many requests", code="429"),
+        ),
         "stale": (
-            Fault(status=412),
+            Fault(status=412, body=NOTHING),
             Unavailable(SYSTEM, "the node is behind the active node", code="412"),
-        ),
-        "another-server": (
-            Fault(status=405),
-            Misconfigured(SYSTEM, "unexpected HTTP status: check OPENBAO_ADDRESS", code="405"),
-        ),
-        "404-of-another-server": (
-            Fault(status=404, body="404 page not found"),
-            Misconfigured(SYSTEM, NOT_ITS, code="404"),
-        ),
-        "200-of-another-server": (
-            Fault(status=200, body="<html>please log in</html>"),
-            Misconfigured(SYSTEM, NOT_ITS, code="200"),
         ),
         "connection-closed": (Fault(), Unavailable(SYSTEM, "the server closed the connection")),
         "standby": (
@@ -76,9 +67,6 @@ def test_fault_maps_to_client_error(
 ) -> None:
     proxy.faults.append(fault)
     assert failure(fronted, path) == expected
-
-
-NOTHING = '{"errors":[]}'
 
 
 def test_second_reservation_after_stale_read_raises_taken(
@@ -148,7 +136,7 @@ def test_standby_that_does_not_forward_cannot_confirm_version_or_absence(
     proxy: HttpServer, fronted: CredentialStore, path: str
 ) -> None:
     """The responses are those of a real standby of OpenBao 2.6.1."""
-    health, forward = {"standby": False, "version": "2.6.1"}, proxy.respond
+    health, forward = {"initialized": True, "standby": False, "version": "2.6.1"}, proxy.respond
 
     def respond(request: Request) -> Response:
         if request.path == "/v1/sys/health":

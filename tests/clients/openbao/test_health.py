@@ -36,6 +36,7 @@ def test_product_and_edition_are_recognized(response, is_vault, has_namespaces, 
 
 def report_health(proxy, health):
     forward = proxy.respond
+    health = {"initialized": True, **health}
     proxy.respond = lambda request: (
         Response.of(health) if request.path == "/v1/sys/health" else forward(request)
     )

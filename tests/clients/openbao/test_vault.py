@@ -53,7 +53,8 @@ def test_performance_standby_cannot_confirm_version_or_absence(
     proxy: HttpServer, fronted: CredentialStore, path: str
 ) -> None:
     """No package ships Vault Enterprise, so its health endpoint is simulated."""
-    health, forward = {"performance_standby": False, "enterprise": True}, proxy.respond
+    health = {"initialized": True, "performance_standby": False, "enterprise": True}
+    forward = proxy.respond
     proxy.respond = lambda request: (
         Response.of(health) if request.path == "/v1/sys/health" else forward(request)
     )
