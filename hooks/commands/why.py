@@ -19,11 +19,11 @@ from datetime import UTC, datetime
 from hooks import wiring
 from hooks.clients import Kubernetes
 from hooks.clients.kubernetes import connect, connect_as_user
-from hooks.commands import EXIT_FAILURE, freshness, kinds, names, print_errors
+from hooks.commands import EXIT_FAILURE, finalizers, freshness, kinds, names, print_errors
 from hooks.commands.options import add_impersonation
 from hooks.commands.why_store import with_store
 from hooks.core import messages
-from hooks.core.conditions import READY, Condition
+from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError
 from hooks.core.report import SYNC_REQUEST
@@ -74,6 +74,8 @@ PAUSED = "paused"
 """The key of the detail that reports a pause."""
 CONTROLLER = "controller"
 """The key of the detail that names a paused or stopped controller as a possible cause."""
+FINALIZERS = "finalizers"
+"""The key of the detail that names other controllers' finalizers, while ours is there too."""
 NOT_ALLOWED = (
     "The result of each check is not shown, because this account may not list the objects that"
     " it needs. Use your own account."
@@ -143,6 +145,8 @@ def _commands(
     kind: ExplainedKind, manifest: Manifest, why: Diagnosis, controller_namespace: str
 ) -> tuple[str, ...]:
     """Return the commands to run next, and the page to read."""
+    if finalizers.waits_only_for_others(manifest):
+        return (_describe_command(kind, manifest), finalizers.PAGE)
     trigger = _trigger_sync(kind, manifest, why)
     if why.ready.status == "True":
         return trigger
@@ -162,6 +166,11 @@ def _trigger_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> tu
     return (f"{kubectl(manifest)} annotate {target} {SYNC_REQUEST}=$(date +%s) --overwrite",)
 
 
+def _describe_command(kind: ExplainedKind, manifest: Manifest) -> str:
+    start = kubectl(manifest) if kind.namespaced else "kubectl"
+    return f"{start} describe {kind.short} {shlex.quote(manifests.name(manifest))}"
+
+
 def _plugin_command(command: str, kind: ExplainedKind, manifest: Manifest) -> str:
     namespace = ["-n", manifests.namespace(manifest)] if kind.namespaced else []
     words = [command, f"{kind.short}/{manifests.name(manifest)}", *namespace]
@@ -170,6 +179,8 @@ def _plugin_command(command: str, kind: ExplainedKind, manifest: Manifest) -> st
 
 def _heading(kind: ExplainedKind, manifest: Manifest, ready: Condition, before: Manifest) -> str:
     subject = f"{kind.name} {_qualified_name(manifest)}"
+    if finalizers.waits_only_for_others(manifest):
+        return f"{subject} is being deleted."
     good = "Ready"
     if kind is CLUSTER:
         subject = f"The SQL of {subject}"
@@ -247,6 +258,8 @@ def main(arguments: argparse.Namespace) -> int:
         manifest, why, controller_namespace = _diagnose(kind, namespace, name, arguments)
     except (NoSuchObject, names.Misnamed, EffectError) as error:
         return print_errors(str(error))
+    if finalizers.of_others(manifest) and not finalizers.waits_only_for_others(manifest):
+        why = replace(why, details={**why.details, FINALIZERS: finalizers.describe(manifest)})
     shown = text(kind, manifest, why, controller_namespace)
     if arguments.output == "json":
         shown = json.dumps(_document(kind, manifest, why, controller_namespace), indent=2) + "\n"
@@ -285,6 +298,8 @@ def _diagnose(
         if kind.namespaced:
             namespace = namespace or server.account.namespace
         manifest = _read(kubernetes, kind, namespace, name)
+        if finalizers.waits_only_for_others(manifest):
+            return manifest, _held_by_others(manifest), DEFAULT_NAMESPACE
         why = with_store(from_outside(kind, manifest, kubernetes), manifest, kubernetes, None)
         if arguments.controller_stopped:  # the plugin has said so, and no Pod can tell more
             return manifest, replace(why, footer=""), DEFAULT_NAMESPACE
@@ -295,6 +310,12 @@ def _diagnose(
     if settings.paused:
         why = replace(why, details={**why.details, PAUSED: messages.PAUSED})
     return manifest, why, settings.controller_namespace
+
+
+def _held_by_others(manifest: Manifest) -> Diagnosis:
+    """Diagnose a deletion that no sync can advance. The status may still say Ready."""
+    ready = Condition(READY, "Unknown", RECONCILING, finalizers.describe(manifest))
+    return Diagnosis(ready, is_observed=False)
 
 
 def _settings() -> Settings | None:
@@ -328,6 +349,8 @@ def _diagnose_in_pod(
     deadline = Deadline(settings.request_seconds)
     kubernetes = connect(settings.kubeconfig).bind(deadline)
     manifest = _read(kubernetes, kind, namespace, name)
+    if finalizers.waits_only_for_others(manifest):
+        return manifest, _held_by_others(manifest)
     if kind.from_outside is not None:
         return manifest, from_outside(kind, manifest, kubernetes)
     controllers = wiring.all_controllers(settings, telemetry.Effects(telemetry.Metrics()))

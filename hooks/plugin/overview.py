@@ -12,9 +12,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from hooks.commands import EXIT_FAILURE, freshness, kinds, print_errors
+from hooks.commands import EXIT_FAILURE, finalizers, freshness, kinds, print_errors
 from hooks.commands.kinds import CLUSTER, INSTANCE, LOGIN, MANAGED, TENANT, CliKind
-from hooks.core.conditions import READY
+from hooks.core.conditions import READY, RECONCILING
 from hooks.core.report import WARNING
 from hooks.core.text import printable
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
@@ -158,6 +158,9 @@ def _findings(objects: Sequence[Manifest]) -> Iterator[Finding]:
 
 def _ready(manifest: Manifest) -> Manifest:
     """Return the Ready condition, or a substitute if it is missing or outdated."""
+    if finalizers.waits_only_for_others(manifest):
+        message = finalizers.describe(manifest)
+        return {"status": "Unknown", "reason": RECONCILING, "message": message}
     ready = manifests.condition(manifest, READY)
     if manifest["kind"] == CLUSTER.name:  # another controller owns its status
         state = manifests.annotations(manifest).get(f"{_INIT_SQL}-state", "")

@@ -52,6 +52,15 @@ def outage(kubectl):
     return kubectl
 
 
+def test_deletion_that_another_finalizer_holds_is_listed(kubectl):
+    held = {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["example.com/backup"]}
+    add(kubectl, "Tenant/a/orders", metadata=held)
+    outcome = kubectl.plugin("why -n a")
+    assert outcome.code == 1
+    line = outcome.stdout[0].removeprefix("pgtenant/orders: ")
+    assert_shown(TROUBLESHOOTING, "Another controller's finalizer", line)
+
+
 def test_objects_are_grouped_under_their_cause(outage):
     outcome = outage.plugin("why -A")
     assert outcome.code == 1
