@@ -3,9 +3,13 @@
 The page's other statuses are compared in the tests of their subjects, with `assert_status_shown`.
 """
 
+from dataclasses import replace
+
 import pytest
 
+from hooks.account.secret import stores
 from hooks.core.messages import EXTERNAL_SECRETS_LOG
+from hooks.tenant.hooks import TenantHooks
 from hooks_demo.servers.openbao import MOUNT
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.troubleshooting import assert_status_shown, status_of
@@ -91,6 +95,13 @@ def test_name_with_a_hyphen_is_reported_as_shown(env):
     assert_status_shown("The Tenant's name is not a valid database name", status_of(response))
 
 
+@pytest.fixture
+def default_store(env, monkeypatch):
+    config = replace(env.config, store_name=stores.DEFAULT)
+    monkeypatch.setattr(env, "tenants", TenantHooks(config, lambda *_: None))
+
+
+@pytest.mark.usefixtures("default_store")
 def test_stopped_external_secrets_is_reported_as_shown(env):
     env.make_tenant()
     env.sync()
@@ -99,6 +110,7 @@ def test_stopped_external_secrets_is_reported_as_shown(env):
     assert_status_shown("CredentialProjectionFailed", env.status())
 
 
+@pytest.mark.usefixtures("default_store")
 def test_store_that_cannot_log_in_is_reported_as_shown(env, request):
     token = env.reader.read_text()
     request.addfinalizer(lambda: env.reader.write_text(token))
