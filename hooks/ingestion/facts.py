@@ -71,7 +71,8 @@ class Facts:
         just_recorded: this request added the current run, so only a later one may submit it.
         task, supervisor: the state of the current run in Druid, if it was read.
         subtasks: that task's unfinished subtasks or SQL workers, if they could be listed.
-        supervisor_tasks: the running and the recent tasks of that supervisor.
+        supervisor_tasks: the running and the recent tasks of that supervisor; None if not listed.
+        running_since: since when the status shows it as submitted and not suspended, if it does.
         warning: why nothing is ingested; from the status, until `Reader.with_warning`.
         drift: the possible causes, if the current supervisor has changed in Druid.
         stored_offsets: what is known about the offsets that Druid stores for the supervisor.
@@ -100,7 +101,8 @@ class Facts:
     task: Task | None = None
     subtasks: tuple[Task, ...] = ()
     supervisor: Supervisor | None = None
-    supervisor_tasks: tuple[Task, ...] = ()
+    supervisor_tasks: tuple[Task, ...] | None = None
+    running_since: datetime | None = None
     warning: str = ""
     drift: str = ""
     stored_offsets: StoredOffsets = field(default_factory=StoredOffsets)

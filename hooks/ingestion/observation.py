@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Container
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime
 
 from hooks.clients import Resource, Services
 from hooks.clients.druid.cluster import Cluster
@@ -150,6 +151,7 @@ class Reader:
             applied=applied,
             has_history=has_history,
             generation_submitted=is_generation_submitted(parent),
+            running_since=_running_since(parent),
             warning=manifests.condition(parent, WARNING).get("message", ""),
             stored_offsets=StoredOffsets.of(status),
             had_offsets_conflict=ready_reason == OFFSETS_CONFLICT,
@@ -196,7 +198,7 @@ def read_druid(facts: Facts, druid: Cluster) -> Facts:
         just_recorded=False,
         subtasks=(),
         supervisor=None,
-        supervisor_tasks=(),
+        supervisor_tasks=None,
         drift="",
         offsets=None,
         previous_spec=None,
@@ -213,6 +215,16 @@ def is_generation_submitted(parent: Manifest) -> bool:
     submitted = manifests.condition(parent, "Submitted")
     is_current = submitted.get("observedGeneration") == manifests.generation(parent)
     return is_current and submitted.get("status") == "True"
+
+
+def _running_since(parent: Manifest) -> datetime | None:
+    """Return when the ingestion was last submitted or resumed; None while either is pending."""
+    submitted = manifests.condition(parent, "Submitted")
+    suspended = manifests.condition(parent, "Suspended")
+    if submitted.get("status") != "True" or suspended.get("status") != "False":
+        return None
+    times = [manifests.timestamp(one.get("lastTransitionTime")) for one in (submitted, suspended)]
+    return max(filter(None, times), default=None)
 
 
 def _is_blocked(facts: Facts) -> bool:

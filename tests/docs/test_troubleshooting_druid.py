@@ -9,9 +9,10 @@ from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS
 from tests.support.druid.environment import KAFKA, IngestionEnvironment, edited
 from tests.support.druid.errors import TRANSIENT
-from tests.support.druid.supervisors import CLICKS, edit_in_console, fail_task
+from tests.support.druid.supervisors import CLICKS, edit_in_console, fail_task, fail_unnoticed
 
 PAGE = DOCS / "operate" / "troubleshooting-druid.md"
+PARSE_ERROR = "org.apache.druid.java.util.common.RE: Max parse exceptions[0] exceeded"
 
 
 @pytest.fixture
@@ -70,10 +71,16 @@ def test_batch_warnings():
 
 def test_failing_tasks_of_a_supervisor(env):
     env.start(KAFKA, "kafka")
-    error = "org.apache.druid.java.util.common.RE: Max parse exceptions[0] exceeded"
-    fail_task(env, error, task_id=f"index_kafka_{CLICKS}_1")
+    fail_task(env, PARSE_ERROR, task_id=f"index_kafka_{CLICKS}_1")
     env.sync()
     assert_reported(env, "A supervisor's tasks fail")
+
+
+def test_tasks_that_fail_unnoticed(env):
+    env.start(KAFKA, "kafka")
+    fail_unnoticed(env, PARSE_ERROR)
+    env.sync()
+    assert_shown(PAGE, "A supervisor's tasks fail", env.warning(), 1)
 
 
 def test_lost_stream(env):

@@ -108,7 +108,7 @@ def _describe_failing_tasks(supervisor: Supervisor, facts: Facts) -> str:
     if not supervisor.has_failing_tasks:
         return ""
     since = facts.run.submitted_at
-    cause = task_failures.describe_newest(facts.supervisor_tasks, since, facts.redact)
+    cause = task_failures.describe_newest(facts.supervisor_tasks or (), since, facts.redact)
     return f"is {supervisor.state}: task {cause}" if cause else ""
 
 

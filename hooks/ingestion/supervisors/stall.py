@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from hooks.clients.druid.values import ActiveTask, Rows, Supervisor
 from hooks.ingestion.facts import Facts
+from hooks.ingestion.supervisors import failing
 from hooks.ingestion.timing import seconds_since
 
 MIN_AGE_SECONDS = 300.0
@@ -45,7 +46,10 @@ def warning(facts: Facts, counts: Mapping[str, Rows] | None) -> str:
         return facts.warning if may_run else ""
     if supervisor.suspended:
         return ""
-    previous = "" if _is_resolved(facts.warning, supervisor, counts or {}) else facts.warning
+    if failures := failing.warning(supervisor, facts):
+        return failures
+    has_ended = failing.is_reported(facts) or _is_resolved(facts.warning, supervisor, counts or {})
+    previous = "" if has_ended else facts.warning
     if counts is None:
         return previous
     tasks = supervisor.active_tasks
@@ -58,7 +62,7 @@ def _main_cause(tasks: Sequence[ActiveTask], counts: Mapping[str, Rows], facts: 
     """Return why the tasks that are old enough have no rows; empty if none shows a cause."""
     old = {
         task.id
-        for task in facts.supervisor_tasks
+        for task in facts.supervisor_tasks or ()
         if task.created and seconds_since(task.created, facts.now) > MIN_AGE_SECONDS
     }
     causes = {_cause(task, counts.get(task.id)) for task in tasks if task.id in old}

@@ -144,3 +144,28 @@ def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
     cause = re.search(r"is UNHEALTHY_TASKS: task (\S+) failed", env.message())
     assert cause, env.message()
     assert server.tasks(datasource)[cause[1]] == "FAILED"
+
+
+def test_tasks_that_fail_unnoticed_warn_until_an_update(env, server, kafka, datasource):
+    kafka.produce(datasource, [*ROWS, BAD_ROW])
+    stream = specs.stream(datasource, datasource, kafka.address)
+    stream["spec"]["tuningConfig"]["maxParseExceptions"] = 0
+    stream["spec"]["ioConfig"]["period"] = "PT10M"  # so that even a slow task fails between runs
+    env.make(stream, "kafka")
+    until(lambda: env.sync() and env.warning())
+    warning = env.warning()
+    assert "Max parse exceptions" in warning
+    assert env.condition() == ("True", "SupervisorRunning")
+
+    count = len(server.tasks(datasource))
+    until(lambda: env.sync() and len(server.tasks(datasource)) > count + 5)
+    assert env.warning() == warning
+
+    del stream["spec"]["tuningConfig"]["maxParseExceptions"]
+    env.edit(stream)
+    env.until("Submitting")
+    env.until("SupervisorRunning")
+    until(lambda: env.sync() and server.rows(datasource) == 3)
+    reasons = env.events.take_reasons()
+    assert env.warning() == ""
+    assert reasons.count("SupervisorStalled") == 1

@@ -58,6 +58,12 @@ def start_task(env, *, supervisor_id="", partitions=(), task_id=""):
     return env.druid.tasks.add(task_id, type_, datasource, payload)
 
 
+def fail_unnoticed(env, error, count=3):
+    """Fail new tasks between two runs of the only supervisor, which stays healthy."""
+    for _ in range(count):
+        env.druid.tasks.fail(start_task(env).id, error)
+
+
 def fail_task(env, error, **options):
     """Fail a new task, and make the only supervisor report UNHEALTHY_TASKS."""
     task = start_task(env, **options)

@@ -1,0 +1,72 @@
+"""Notice a supervisor whose tasks keep failing, from Druid's list of tasks.
+
+Druid counts a failure only if a run of the supervisor found the task active. If each task starts
+and fails between two runs, the supervisor therefore stays healthy.
+"""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from itertools import takewhile
+
+from hooks.clients.druid import streams
+from hooks.clients.druid.values import Supervisor, Task
+from hooks.ingestion import task_failures
+from hooks.ingestion.facts import Facts
+from hooks.ingestion.timing import seconds_since
+
+MIN_FAILURES = 3
+STABLE_SECONDS = 300.0
+"""How long a task must run to count as working. Rows do not show that: it may fail after some."""
+_HANDOVER = timedelta(seconds=5)
+"""The status has the time at which a sync began, so the previous spec ran a little longer."""
+
+_PREFIX = (
+    "the supervisor's tasks keep failing: read their logs in the Druid console; see"
+    " docs/operate/troubleshooting-druid.md#a-supervisors-tasks-fail. The newest error is: "
+)
+
+
+def is_reported(facts: Facts) -> bool:
+    """Return whether the status has this warning."""
+    return facts.warning.startswith(_PREFIX)
+
+
+def warning(supervisor: Supervisor, facts: Facts) -> str:
+    """Return the warning for a supervisor that is not suspended; empty for none.
+
+    It names no task, because each change of the status triggers a sync.
+    """
+    if facts.supervisor_tasks is None:
+        return facts.warning if is_reported(facts) else ""
+    if supervisor.active_tasks and not is_reported(facts):
+        return ""
+    failures = _consecutive_failures(facts)
+    if len(failures) < MIN_FAILURES:
+        return ""
+    return _PREFIX + task_failures.first_error_line(failures[0], facts.redact)
+
+
+def _consecutive_failures(facts: Facts) -> list[Task]:
+    """Return the tasks that have failed since one last worked, newest first."""
+    if facts.running_since is None:
+        return []
+    start = facts.running_since + _HANDOVER
+    listed = facts.supervisor_tasks or ()
+    own = [task for task in listed if task_failures.is_created_since(task, start)]
+    if any(_is_running_stably(task, facts) for task in own):
+        return []
+    finished = [task for task in own if task.state != "RUNNING"]
+    return list(takewhile(_has_failed_early, reversed(finished)))
+
+
+def _is_running_stably(task: Task, facts: Facts) -> bool:
+    has_started = task.state == "RUNNING" and task.waits_for is None
+    return has_started and seconds_since(task.created, facts.now) >= STABLE_SECONDS
+
+
+def _has_failed_early(task: Task) -> bool:
+    """Return whether a task failed soon after its start, and not because someone stopped it."""
+    was_stopped = task.error == task_failures.SHUT_DOWN or streams.was_reset(task)
+    seconds = (task.duration_ms or 0) / 1000
+    return task.state == "FAILED" and not was_stopped and seconds < STABLE_SECONDS
