@@ -166,6 +166,12 @@ def exceeds_parse_limit(document: Document) -> bool:
     return isinstance(limit, int) and 0 <= limit < rows_without_timestamp(document)
 
 
+def has_range_partitions(document: Document) -> bool:
+    """Return whether a batch partitions its rows by ranges of their dimensions."""
+    partitions = _section(document, "spec", "tuningConfig", "partitionsSpec")
+    return partitions.get("type") in ("range", "single_dim")
+
+
 def _section(document: Document, *path: str) -> Document:
     for key in path:
         inner = document.get(key)

@@ -32,6 +32,10 @@ _HADOOP = {
     "removed": "The Apache Hadoop ingestion task was removed in Druid 37.0",
     "disabled": f"Hadoop tasks are not allowed to run on this cluster: set [{_OPT_IN}] to true",
 }
+_NO_VALID_ROWS = (
+    "No valid rows for range partitioning. All rows may have invalid timestamps or multiple"
+    " dimension values."
+)
 SQL = "query_controller"
 
 
@@ -122,7 +126,10 @@ class Tasks(Mapping[str, SimulatedTask]):
             without_timestamp = specs.rows_without_timestamp(task.payload)
             processed = specs.rows(task.payload) - without_timestamp
             unparseable += without_timestamp
-        task.report = _report(task, processed, unparseable, (), failed=False)
+        if unparseable and not processed and specs.has_range_partitions(task.payload):
+            task.error = _NO_VALID_ROWS  # it ends before it writes a report
+        else:
+            task.report = _report(task, processed, unparseable, (), failed=False)
 
     def fail(
         self,

@@ -67,6 +67,7 @@ def test_waiting_task(env, index, runner_state):
 def test_batch_warnings():
     assert_shown(PAGE, "A batch wrote no rows", rows.UNPARSEABLE)
     assert_shown(PAGE, "A batch wrote no rows", rows.THROWN_AWAY, 1)
+    assert_shown(PAGE, "A batch wrote no rows", rows.NO_VALID_ROWS, 2)
 
 
 def test_failing_tasks_of_a_supervisor(env):

@@ -1,17 +1,26 @@
 """The row counts in the message of a batch, and the warning if it wrote none."""
 
 from copy import deepcopy
+from dataclasses import replace
 
 import pytest
 
 from hooks.clients.druid.values import Rows
 from hooks.core.events import NO_ROWS_WRITTEN, Event
-from hooks.ingestion.batch.rows import THROWN_AWAY, UNPARSEABLE, success_message, to_status, warning
+from hooks.ingestion.batch.rows import (
+    NO_VALID_ROWS,
+    THROWN_AWAY,
+    UNPARSEABLE,
+    success_message,
+    to_status,
+    warning,
+)
 from hooks.ingestion.runs import Run
 from tests.support.druid.environment import BATCH, edited
 from tests.support.tables import rows
 
 MISSPELT = edited(BATCH, "spec", "dataSchema", "timestampSpec", "column", value="observed")
+RANGES = edited(MISSPELT, "spec", "tuningConfig", "partitionsSpec", value={"type": "range"})
 FILTER = {"transformSpec": {"filter": {"type": "selector", "dimension": "a", "value": "b"}}}
 FILTERED = {"spec": {"dataSchema": FILTER}}
 NULL_FILTER = {"spec": {"dataSchema": {"transformSpec": {"filter": None}}}}
@@ -63,6 +72,12 @@ def test_failed_batch_has_no_warning():
     assert warning(finished(Rows(0, unparseable=1), "Failed"), {}) == ""
 
 
+def test_explanation_of_druid_outweighs_counts_of_zero():
+    run = replace(finished(Rows(0)), error="No valid rows for range partitioning.")
+    assert "wrote no rows" in success_message(run)
+    assert warning(run, {}) == NO_VALID_ROWS
+
+
 @pytest.fixture
 def empty(env):
     """A batch that has rejected all of its rows, and that would be retried after a failure."""
@@ -112,6 +127,35 @@ def test_corrected_spec_ends_the_warning(empty):
     empty.settle()
     assert empty.condition() == ("Unknown", "TaskRunning")
     assert empty.warning() == ""
+
+
+@pytest.fixture
+def uncounted(env):
+    """A batch with range partitions that has rejected all of its rows."""
+    env.start(RANGES, retryPolicy={"maxRetries": 3})
+    env.events.take()
+    env.succeed()
+    return env
+
+
+def test_range_partitions_without_a_valid_row_warn(uncounted):
+    reasons = uncounted.events.take_reasons()
+    assert uncounted.condition() == ("True", "TaskSucceeded")
+    assert uncounted.message().endswith("but wrote no rows: Druid may have rejected all of them")
+    assert uncounted.warning() == NO_VALID_ROWS
+    assert reasons == ["NoRowsWritten"]
+
+
+def test_warning_without_counts_lasts_without_asking_druid(uncounted):
+    uncounted.wait(3600)
+    uncounted.edit(drift="Restore")
+    uncounted.settle()
+    before = deepcopy(uncounted.status())
+    requests = uncounted.requests_of(uncounted.sync)
+    assert requests == []
+    assert uncounted.status() == before
+    assert uncounted.warning() == NO_VALID_ROWS
+    assert len(uncounted.runs) == 1
 
 
 def test_simulator_fails_a_task_at_its_limit_of_parse_exceptions(env):

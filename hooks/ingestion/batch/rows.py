@@ -1,7 +1,7 @@
 """Describe the row counts of a successful batch.
 
 With its defaults, Druid reports success even if it has rejected every row. Everything here derives
-from the counts in status.history, so it outlasts the task in Druid.
+from status.history, so it outlasts the task in Druid.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ from hooks.clients.druid.values import Document, Rows
 from hooks.ingestion.runs import Run
 from hooks.shared.manifests import Manifest
 
+_PAGE = "docs/operate/troubleshooting-druid.md#a-batch-wrote-no-rows"
 _ADVICE = (
-    "With dropExisting, the previous data of the intervals is no longer queryable; see"
-    " docs/operate/troubleshooting-druid.md#a-batch-wrote-no-rows"
+    f"With dropExisting, the previous data of the intervals is no longer queryable; see {_PAGE}"
 )
 UNPARSEABLE = (
     "no rows were written, probably because timestampSpec or inputFormat does not match the input:"
@@ -21,6 +21,11 @@ UNPARSEABLE = (
 THROWN_AWAY = (
     "no rows were written, probably because their timestamps are outside"
     f" granularitySpec.intervals: compare those and timestampSpec with a record. {_ADVICE}"
+)
+NO_VALID_ROWS = (
+    "no rows were written, because Druid found none to partition: unless the input is empty, it may"
+    " have rejected all of them. Compare timestampSpec, inputFormat, granularitySpec.intervals and"
+    f" any filter with a record. dropExisting can hide the intervals' previous data; see {_PAGE}"
 )
 
 _FIELDS = {
@@ -41,9 +46,19 @@ def _from_status(counts: Manifest) -> Rows:
     return Rows(**{name: counts.get(field, 0) for field, name in _FIELDS.items()})
 
 
+def reports_no_valid_rows(error: str) -> bool:
+    """Return whether a successful task's error says that it found no rows for range partitions.
+
+    Such a task ends before the phase that counts the rows.
+    """
+    return error.startswith("No valid rows for range partitioning")
+
+
 def success_message(run: Run) -> str:
     """Return the message of a batch that has succeeded."""
     succeeded = f"task {run.id} succeeded"
+    if reports_no_valid_rows(run.error):
+        return f"{succeeded}, but wrote no rows: Druid may have rejected all of them"
     if not run.rows:
         return succeeded
     rows = _from_status(run.rows)
@@ -59,10 +74,12 @@ def success_message(run: Run) -> str:
 
 
 def warning(run: Run | None, document: Document) -> str:
-    """Return the likely cause if a successful run read rows and wrote none; otherwise empty."""
-    if run is None or run.state != "Succeeded" or not run.rows:
+    """Return the likely cause if a successful run may have rejected every row; otherwise empty."""
+    if run is None or run.state != "Succeeded":
         return ""
-    rows = _from_status(run.rows)
+    if reports_no_valid_rows(run.error):
+        return NO_VALID_ROWS
+    rows = _from_status(run.rows or {})
     if rows.written or not rows.rejected:
         return ""
     if rows.unparseable > rows.thrown_away:

@@ -72,6 +72,8 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
     if task.state == "FAILED" and run.type != "sql":  # an SQL report has its worker's error
         error = _with_subtask_failure(error, task, facts, druid)
     updated = transitions.task_listed(run, task, facts.now, rows=counts, error=error)
+    if updated.state == "Succeeded" and rows.reports_no_valid_rows(task.error):
+        updated = replace(updated, error=facts.redact(task.error))
     has_started = task.state == "RUNNING" and task.waits_for is None
     subtasks = _subtasks(task, "RUNNING", druid) if has_started else ()
     return replace(facts.with_run(run, updated), task=task, subtasks=subtasks)

@@ -17,6 +17,12 @@ from tests.support.server.process import until
 pytestmark = pytest.mark.matrix(druid=[STREAMING.version])
 
 BAD_ROW = {"at": "the first of March", "dock": "D-017", "free": 4}
+TASKS = "/druid/indexer/v1/task"
+RANGE_PARTITIONS = {
+    "type": "index_parallel",
+    "forceGuaranteedRollup": True,
+    "partitionsSpec": {"type": "range", "partitionDimensions": ["dock"], "maxRowsPerSegment": 100},
+}
 
 
 def documented(title):
@@ -70,6 +76,28 @@ def test_wrong_intervals_warn(env, document):
     env.make(document)
     env.until("TaskSucceeded")
     assert env.warning() == rows.THROWN_AWAY
+
+
+def test_range_partitions_without_a_valid_row_warn(env, datasource, tmp_path):
+    batch = parallel(datasource, tmp_path, [BAD_ROW])
+    batch["spec"]["tuningConfig"] = RANGE_PARTITIONS
+    env.make(batch)
+    status = env.until("TaskSucceeded")
+    assert status["task"]["error"].startswith("No valid rows for range partitioning")
+    assert "succeeded, but wrote no rows" in env.message()
+    assert env.warning() == rows.NO_VALID_ROWS
+
+
+def test_only_the_report_shows_an_expired_wait_for_segments(env, server, document):
+    document["spec"]["tuningConfig"] = {
+        "type": "index_parallel",
+        "awaitSegmentAvailabilityTimeoutMillis": 1,
+    }
+    env.make(document)
+    status = env.until("TaskSucceeded")
+    report = server.call("GET", f"{TASKS}/{status['taskId']}/reports")
+    assert env.message().endswith("succeeded: 3 rows written")
+    assert report["ingestionStatsAndErrors"]["payload"]["segmentAvailabilityConfirmed"] is False
 
 
 def test_filter_that_matches_no_row_does_not_warn(env, document):
