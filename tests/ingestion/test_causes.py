@@ -1,5 +1,7 @@
 """The tasks that a batch or a supervisor has started explain why it waits or fails."""
 
+import json
+
 import pytest
 
 from hooks.clients.druid import statuses
@@ -106,6 +108,25 @@ def test_batch_names_its_own_failed_subtask_without_secrets(env):
     env.druid.tasks.fail(start_subtask(env, "foreign", group="another batch").id, "theirs")
     fail_batch(env)
     assert f"{PHASE}\nSubtask own failed: cannot log in with " in env.message()
+
+
+def test_compaction_names_its_failed_subtask(env):
+    env.start(json.dumps({"type": "compact", "dataSource": "docks"}))
+    env.druid.tasks.fail(start_subtask(env, "own").id, "the cause")
+    env.druid.tasks.fail(env.status()["taskId"], "Ran [1] specs, [0] succeeded, [1] failed")
+    env.settle()
+    assert env.message().endswith("[1] failed\nSubtask own failed: the cause")
+
+
+@rows("error", {"cancelled": SHUT_DOWN, "not published": "Failed to publish segments"})
+def test_batch_does_not_blame_a_subtask_whose_retry_succeeded(env, error):
+    env.start()
+    id_ = env.status()["taskId"]
+    env.druid.tasks.fail(start_subtask(env, "first").id, "connection reset")
+    env.druid.tasks.succeed(start_subtask(env, "retry").id)
+    env.druid.tasks.fail(id_, error, reported=False)
+    env.settle()
+    assert env.message() == f"task {id_} failed: {error}"
 
 
 def test_batch_keeps_its_own_error_if_the_lookup_fails(env):

@@ -5,6 +5,7 @@ A result is recorded once it has been observed, because Druid may purge the task
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 from hooks.clients.druid.cluster import Cluster
@@ -21,6 +22,8 @@ from hooks.ingestion.spec.sql import SELECT_DATASOURCE, first_word
 MAX_LOOKUPS = 100
 """How many unrecorded runs one sync looks up; the next sync continues from there."""
 _TYPES_WITH_SUBTASKS = frozenset({"index_parallel", "compact", "query_controller"})
+_FAILED_IN_SUBTASK = re.compile(r"Failed in phase\[|Ran \[\d+\] specs")
+"""How the error of a parallel task, or of a compaction, begins if a subtask has caused it."""
 
 
 def observe(facts: Facts, druid: Cluster) -> Facts:
@@ -69,7 +72,8 @@ def _observe_run(run: Run, facts: Facts, druid: Cluster) -> Facts:
         return facts
     counts = rows.to_status(report.rows) if report and report.rows else None
     error = _failure(run, task, report, facts)
-    if task.state == "FAILED" and run.type != "sql":  # an SQL report has its worker's error
+    # Druid retries subtasks, so a failed one need not be why the task has ended.
+    if task.state == "FAILED" and _FAILED_IN_SUBTASK.match(task.error):
         error = _with_subtask_failure(error, task, facts, druid)
     updated = transitions.task_listed(run, task, facts.now, rows=counts, error=error)
     if updated.state == "Succeeded" and rows.reports_no_valid_rows(task.error):

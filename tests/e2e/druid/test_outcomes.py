@@ -156,6 +156,25 @@ def test_parallel_batch_names_its_failed_subtask(env, server, datasource, tmp_pa
     assert server.tasks(datasource)[cause[1]] == "FAILED"
 
 
+def test_cancelled_batch_does_not_blame_a_retried_subtask(env, server, datasource, held):
+    def subtasks(state):
+        tasks = server.tasks(datasource)
+        return [id_ for id_ in tasks if tasks[id_] == state and id_ != parent]
+
+    batch = specs.native(datasource, held.input_source)
+    batch["spec"]["tuningConfig"]["maxNumConcurrentSubTasks"] = 2
+    env.make(batch)
+    parent = env.until("TaskRunning")["taskId"]
+    until(held.is_requested)
+    (first,) = subtasks("RUNNING")
+    server.call("POST", f"{TASKS}/{first}/shutdown")
+    until(lambda: subtasks("FAILED") and subtasks("RUNNING"))
+
+    server.call("POST", f"{TASKS}/{parent}/shutdown")
+    env.until("TaskFailed")
+    assert env.message() == f"task {parent} failed: Shutdown request from user"
+
+
 def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
     kafka.produce(datasource, ROWS)
     stream = specs.stream(datasource, datasource, kafka.address)
