@@ -28,6 +28,7 @@ FOR_OTHERS = {
     "Run a script on a cluster": 1,  # init SQL
     "From 0.7.0": 1,  # the owner
     "Deny the other functions": 1,  # the owner
+    "Grants that stay": 1,  # the owner
     "A login blocks a migration": 1,  # the login
 }
 """The number of blocks that no administrator runs, by their heading."""
