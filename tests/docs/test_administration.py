@@ -120,7 +120,8 @@ def test_rotated_admin_password_takes_effect_on_next_sync(
     manual.placeholders = {"shared-postgresql-admin": secret}
     (manual.home / "username").write_text(env.postgres.admin.name)
     (manual.home / "password").write_text("not the one that the server has")
-    manual.follow(*commands("Rotate an admin password"))
+    replace_secret, _ = commands("Rotate an admin password")
+    manual.follow(replace_secret)
     env.sync_instance()
     ready = manifests.condition(env.get(INSTANCES, "shared"), "Ready")
     assert ready["reason"] == "AuthenticationFailed"

@@ -6,9 +6,10 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.drill import Drill
 from tests.support.accounts.environment import TenantEnvironment, try_sql
+from tests.support.docs.advice import psql
 from tests.support.docs.manual import Manual
-from tests.support.docs.pages import commands
-from tests.support.postgres.sqlstates import DENIED
+from tests.support.docs.pages import commands, sql_blocks
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.postgres_versions import NEWEST
 
 
@@ -45,6 +46,11 @@ def create_on_other(env, name):
     env.settle(name)
 
 
+def close_old_database(env):
+    (close,) = sql_blocks("Close a retained database")
+    psql(env.postgres, close.replace("orders", env.name), login=env.postgres.admin)
+
+
 @pytest.mark.variants("release")
 @pytest.mark.exhaustive
 @pytest.mark.matrix(since=NEWEST)
@@ -61,7 +67,9 @@ def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     name = f"{env.name}-new" if way == "new name" else env.name
     team.run(dump)
     if way != "new name":
-        manual.follow(*deletion[way == "forgotten login" :], free_path)
+        manual.follow(*deletion[way == "forgotten login" :])
+        close_old_database(env)
+        manual.follow(free_path)
     create_on_other(env, name)
     if way == "forgotten login":
         env.settle_login(login)
@@ -75,6 +83,11 @@ def test_tenant_moves_to_another_instance(other_server, team, tmp_path, way):
     if way == "new name":
         assert drill.failures(drill.clients) == []
         manual.follow(*deletion)
+        with env.session(drill.clients[0].credentials) as missed_pod:
+            close_old_database(env)
+            assert try_sql(missed_pod, "INSERT INTO orders VALUES (4)") != SUCCEEDED
+    locked_out = [name for name, _ in drill.failures()]
+    assert locked_out == [f"{env.name}_a", f"{role}_a"]
     reader = env.credentials_of("moved")
     env.postgres = server
     assert drill.failures([(env.name, reader, 1)]) == []

@@ -341,6 +341,40 @@ def create_admin(db, create):
     assert attribute(db, "rolcreaterole", "jobs")
 
 
+@follows("Rotate an admin password")
+def terminate_admin_sessions(db, terminate):
+    with db.env.session(db.server.admin, "postgres"):
+        terminated = db.as_superuser(terminate, "postgres")
+        assert ("t",) in terminated
+
+
+@follows("Remove an admin role")
+def remove_admin(db, disable, regrant, drop):
+    db.names["hooks_admin"] = db.names["jobs"]
+    db.as_superuser(
+        "CREATE ROLE jobs LOGIN CREATEROLE; GRANT CREATE ON DATABASE postgres TO jobs;"
+        " SET ROLE jobs; CREATE ROLE orders_group; CREATE ROLE orders_user IN ROLE orders_group"
+    )
+    if major_version(db.env) < 16:
+        regrant = ""
+    db.as_superuser(disable + regrant + drop, "postgres")
+    assert db.as_superuser("SELECT pg_has_role('orders_user', 'orders_group', 'USAGE')") == [("t",)]
+
+
+@follows("Find out who can connect")
+def list_roles(db, query):
+    assert f"pgtenant team-a/{db.env.name}" in [row[1] for row in db.as_admin(query)]
+
+
+@follows("Close a retained database")
+def close_retained(db, close):
+    retain(db)
+    db.as_admin(close)
+    assert db.as_admin("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'orders'") == [("f",)]
+    # The markers are used as the owner.
+    db.as_admin(f"{SCRAM}; ALTER ROLE orders LOGIN PASSWORD '{db.owner.password}'")
+
+
 @follows("Prepare a managed server")
 def create_admin_of_provider(db, create):
     db.names |= {"hooks_admin": "of_provider", "PROVIDER_ROLE": "pg_monitor"}

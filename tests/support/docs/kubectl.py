@@ -211,9 +211,13 @@ class Kubectl:
 
     def _wait(self, args: Namespace) -> None:
         kind, _, wanted = getattr(args, "for").partition("=")
-        assert kind == "condition"
         self.settle()
         found, _ = self._named(args)
+        if kind == "jsonpath":
+            path, _, value = wanted.rpartition("=")
+            assert {_value(one, path) for one in found} == {value}
+            return
+        assert kind == "condition"
         conditions = {manifests.name(one): manifests.condition(one, wanted) for one in found}
         assert {one.get("status") for one in conditions.values()} == {"True"}, conditions
 

@@ -1,0 +1,69 @@
+"""The page on access shows what its commands print."""
+
+import shlex
+from dataclasses import replace
+
+import pytest
+
+from tests.support.cluster.installation import ADMIN_SECRET
+from tests.support.cluster.tenants import tenant
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, commands, sql_blocks
+from tests.support.docs.procedure import follow_steps
+
+PAGE = DOCS / "operate" / "access.md"
+LOGIN = """
+apiVersion: database.ddupan.top/v1alpha1
+kind: PostgreSQLLogin
+metadata: {name: reader, namespace: team-a}
+spec: {tenantRef: orders}
+"""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _documented_admin_role(installation):
+    server = installation.postgres
+    server.sql(f"ALTER ROLE {server.admin.name} RENAME TO hooks_admin")
+    server.admin = replace(server.admin, name="hooks_admin")
+    patch = '{"stringData": {"username": "hooks_admin"}}'
+    installation.administrator.kubectl(
+        "patch", "secret", ADMIN_SECRET, "-n", "database-hooks", "-p", patch
+    )
+
+
+def create_tenant(reader, name):
+    manifest = tenant()
+    manifest["metadata"]["name"] = name
+    manifest["spec"]["deletionPolicy"] = "Retain"
+    reader.operation.administrator.apply(manifest)
+
+
+def query_as_admin(reader, query):
+    """Return the table that psql prints."""
+    server = reader.operation.installation.postgres
+    parameters = server.parameters(server.admin) | {"database": "postgres"}
+    variables = [f"PG{key.upper()}={value}" for key, value in parameters.items()]
+    return reader.run(shlex.join(["env", *variables, f"{server.programs}/psql", "-Xc", query]))
+
+
+def test_review_and_revocation(reader):
+    def adopt_archive():
+        create_tenant(reader, "archive")
+        reader.run("kubectl -n team-a wait pgtenant/archive --for=condition=Ready=False")
+        reader.run("kubectl hooks adopt pgtenant/archive -n team-a --apply retained")
+
+    for name in ("archive", "orders"):
+        create_tenant(reader, name)
+        reader.operation.await_ready("pgtenant", name, "team-a")
+    reader.apply(LOGIN)
+    reader.operation.await_ready("pglogin", "reader", "team-a")
+    reader.run("kubectl -n team-a delete pgtenant archive")
+
+    roles = query_as_admin(reader, *sql_blocks("Find out who can connect"))
+    metadata = reader.run(*commands("Find out when a password last changed"))
+    actions = {"Recreate the Tenant": adopt_archive}
+    _, revocation = follow_steps("Someone leaves a team", reader.run, actions=actions)
+
+    assert_shown(PAGE, "Find out who can connect", roles)
+    assert_shown(PAGE, "Find out when a password last changed", metadata)
+    assert_shown(PAGE, "Someone leaves a team", revocation)
