@@ -190,6 +190,39 @@ def test_retained_database_of_another_cluster_has_no_caution(production, add_clu
     assert "cluster" not in staging.status().message + dry_run
 
 
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("settings", "steps"),
+    [
+        pytest.param({}, "retained,instance", id="adopted"),
+        pytest.param(
+            SECOND_REGISTRY | {"base_path": OWN_PATH}, "imported,credential", id="imported"
+        ),
+    ],
+)
+def test_upgrade_steps_return_a_database_that_staging_has_taken(
+    production, add_cluster, settings, steps
+):
+    staging = add_cluster(**settings)
+    staging.make_tenant(deletionPolicy="Delete")
+    adopt(staging, "--apply", steps)
+    staging.settle()
+    assert staging.reason() == "Ready"
+    seen = staging.owner_credentials()
+
+    for cluster in (production, staging):
+        cluster.edit(deletionPolicy="Retain")
+    production.settle()
+    if production.reason() == "Conflict":
+        adopt(production, "--apply", "retained,instance")
+    delete_tenant(staging)
+    production.settle()
+    Account(production).annotate(rotate_now="taken")
+
+    assert invoices(production) == [(1,)]
+    assert not has_access(production, seen)
+
+
 def copy_to(green, blue):
     green.make_tenant(deletionPolicy="Delete")
     green.make_login()
