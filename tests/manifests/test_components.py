@@ -200,6 +200,13 @@ def test_each_legend_has_every_label_that_distinguishes_its_lines() -> None:
         assert set(shown) == set(grouping.split(", ")) - {"le"}
 
 
+def test_panels_without_a_time_axis_show_only_the_present() -> None:
+    """With a range query, they would also show a series that has ended, such as an old version."""
+    panels = [panel for panel in DASHBOARD["panels"] if panel["type"] != "timeseries"]
+    for target in (target for panel in panels for target in panel["targets"]):
+        assert target.get("instant"), target["expr"]
+
+
 def test_dashboard_panels_have_unique_ids_and_positions() -> None:
     panels = DASHBOARD["panels"]
     assert len({panel["id"] for panel in panels}) == len(panels)
