@@ -173,19 +173,56 @@ def _index(titles: Iterable[str]) -> str:
 _OBJECT_ALERTS = """\
 `DatabaseObjectNotReady`, `DatabaseObjectWarning` and `DatabaseObjectStuck` have the label
 `resource`, and the first also has `reason`. Each alert either names one object, with the labels
-`namespace` and `name`, or is a summary without them. The list below shows the text of a summary.
+`namespace` and `name`, or is a summary without them. The list of alerts shows a summary's text.
 
 - An Instance's alert has no `namespace`.
-- One summary replaces the alerts if more than ten objects of a resource have the same problem and
-  `reason`. It ends when all have recovered. After 15 minutes with ten or fewer, each of the rest
-  gets its own alert.
 - Without kube-state-metrics, and for init SQL, there are only summaries, and no
   `DatabaseObjectStuck`. These resolve up to 15 minutes after the fix, or 30 for a warning.
 - `DatabaseObjectStuck` ignores running and suspended batches, and every object during a pause.
-- These alerts are never pending, because a recording rule measures their delay. It starts again
-  if `reason` changes, kube-state-metrics cannot be scraped, or Prometheus is down for five minutes.
-- If kube-state-metrics stops, its objects count as deleted for a day, and do not cause
-  `DatabaseHooksNotCalled`. Monitor it, for example with the stack's alert `TargetDown`."""
+- Each object with a fault of its own has an alert, even if all have the same fault, as before the
+  adoption of a restored cluster.
+
+### The delay
+
+A recording rule measures the delay, so these alerts are never pending. It continues through a
+change of `reason`, and through an interruption of up to 15 minutes: the object recovers, a scrape
+fails, or Prometheus is down. If the rules run only every five minutes, that limit is ten minutes.
+A summary has a delay for each `reason`.
+
+An alert does not fire during the interruption, and returns as soon as the problem is seen again.
+So an object that fails briefly every 12 minutes also alerts briefly each time.
+
+### Objects that wait
+
+An object that waits for its Instance or Tenant leaves the alert to that one:
+
+| Reason | Has no alert while | This can hide |
+| --- | --- | --- |
+| `InstanceNotReady` | Any Instance is not Ready, or was in the last 15 minutes \
+| A wrong `instanceRef`, or another wait for a healthy Instance, in any namespace |
+| `TenantNotReady` | Any Tenant of its namespace is not Ready, or was in the last 15 minutes \
+| A wrong `tenantRef` in that namespace |
+
+Not Ready includes `Unknown` and a missing status. **An Instance or Tenant that you leave broken
+hides these faults for as long, even if you silence its alert.** The dashboard and
+`kubectl hooks why -A` still list them.
+
+Waiting counts towards the delay. Afterwards, an object alerts once it has had a reason of its own
+for three minutes, so a `Conflict` returns within ten minutes of its server's recovery."""
+
+_REQUEST_ALERTS = """\
+Metacontroller retries a failing request at least every 17 minutes. `DatabaseHooksFailing`,
+`DatabaseHooksUnauthorized`, `DatabaseHooksParentUnread` and `DatabaseHooksWritesFailing` therefore
+resolve 20 minutes after the last failure. The first three ignore one or two failed requests, so
+their delay can start up to five minutes after the first.
+
+`DatabaseHooksNotCalled` fires for each `resource` that has objects and gets no requests:
+
+- Without kube-state-metrics, and for init SQL, a request in the last day counts as an object.
+- Such a resource may have lost its last object. So for init SQL, and for a day after a deletion,
+  it alerts only if the requests for all resources have stopped.
+- If kube-state-metrics stops, its objects count as deleted for a day. `DatabaseObjectsUnreported`
+  fires instead while they are synced, for up to a week."""
 
 
 def monitoring() -> Iterator[str]:
@@ -197,9 +234,12 @@ def monitoring() -> Iterator[str]:
     yield "Series named `hooks:...` come from recording rules, for the alerts and the dashboard."
     yield "## Alerts about objects"
     yield _OBJECT_ALERTS
+    yield "## Alerts about requests"
+    yield _REQUEST_ALERTS
     yield "## Alerts"
-    alerts, _ = _load("metacontroller/components/monitoring/prometheusrule.yaml")["spec"]["groups"]
-    for rule in alerts["rules"]:
+    (group,) = _load("metacontroller/components/monitoring/prometheusrule.yaml")["spec"]["groups"]
+    alerts = [rule for rule in group["rules"] if "alert" in rule]
+    for rule in alerts:
         delay = f", after {rule['for']}" if "for" in rule else ""
         yield f"### {rule['alert']}"
         yield f"Severity `{rule['labels']['severity']}`{delay}."

@@ -166,7 +166,9 @@ def samples() -> dict[str, set[str]]:
             labels = {*kind["commonLabels"], *metric["each"]["info"]["labelsFromPath"]}
             found[f"{kind['metricNamePrefix']}_{metric['name']}"] = labels
     for rule in RECORDS:
-        found[rule["record"]] = found["hooks_object_info"] | {"problem"}
+        sources = re.findall(r"\bhooks[_:][\w:]+", rule["expr"])
+        labels = set(rule.get("labels", ())).union(*(found.get(name, ()) for name in sources))
+        found[rule["record"]] = labels
     return found
 
 

@@ -72,7 +72,7 @@ def _shortened_groups():
     groups = deepcopy(GROUPS)
     for group in groups:
         for rule in group["rules"]:
-            rule["expr"] = re.sub(r"offset \w+", "offset 5s", rule["expr"])
+            rule["expr"] = re.sub(r"time\(\) - \d+ \* 60", "time() - 5", rule["expr"])
     return groups
 
 

@@ -13,6 +13,7 @@ from tests.support.manifests.monitoring import DASHBOARD, RULES
 UP = {'hooks_build_info{version="1"}': "1x600"}
 CALLS = "hooks_duration_seconds_count"
 FINE = UP | {CALLS + '{resource="tenant",hook="sync",result="OK"}': "0+1x600"}
+DRUID = FINE | {CALLS + '{resource="ingestion",hook="sync",result="OK"}': "0+1x600"}
 CONFLICT = 'hooks_unready_total{resource="tenant",reason="Conflict"'
 OBJECT = 'hooks_object_info{resource="tenant",namespace="team-a",name="orders"'
 READY = OBJECT + ',ready="True",reason="Ready"}'
@@ -94,13 +95,17 @@ DAYS = {
     "objects exist, and no pod": ({READY: "1x600"}, ["DatabaseHooksDown"]),
     "an installation without objects": (UP, []),
     "the last object was deleted": (UP | {READY: "1x500 stale", SYNCS: "0+1x500 500x100"}, []),
+    "kube-state-metrics no longer reports an object": (
+        FINE | {READY: "1x500 stale"},
+        ["DatabaseObjectsUnreported"],
+    ),
     "an object has had no status for an hour": (
         FINE | {OBJECT + "}": "_x535 1x65"},
         ["DatabaseObjectStuck"],
     ),
     "an object has had no status for fifty minutes": (FINE | {OBJECT + "}": "_x550 1x50"}, []),
     "an object stays Unknown, with changing reasons": (
-        FINE
+        DRUID
         | {
             BATCH + ',reason="Stopping"}': "_x530 1x39 stale",
             BATCH + ',reason="Submitting"}': "_x570 1x30",
@@ -108,11 +113,11 @@ DAYS = {
         ["DatabaseObjectStuck"],
     ),
     "an object is Unknown now, and was so an hour ago": (
-        FINE | {BATCH + ',reason="Submitting"}': "_x530 1x19 stale _x39 1x10"},
+        DRUID | {BATCH + ',reason="Submitting"}': "_x530 1x19 stale _x39 1x10"},
         [],
     ),
-    "a batch is running": (FINE | {BATCH + ',reason="TaskRunning"}': "1x600"}, []),
-    "a batch is suspended": (FINE | {BATCH + ',reason="Suspended"}': "1x600"}, []),
+    "a batch is running": (DRUID | {BATCH + ',reason="TaskRunning"}': "1x600"}, []),
+    "a batch is suspended": (DRUID | {BATCH + ',reason="Suspended"}': "1x600"}, []),
     "an object gets no status and no call during a pause": (
         UP | {"hooks_paused": "1x600", OBJECT + "}": "1x600"},
         ["DatabaseHooksPaused"],

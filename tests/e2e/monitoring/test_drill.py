@@ -13,7 +13,7 @@ from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import API
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, blocks
-from tests.support.manifests.monitoring import DASHBOARD
+from tests.support.manifests.monitoring import DASHBOARD, RULES
 from tests.support.server.process import until
 
 pytestmark = needs_kube_state_metrics
@@ -113,6 +113,19 @@ class TestBrokenObjects:
         _, warning = alerts
         printed = run_command_of(warning, operation)
         assert "timestampSpec" in printed
+
+    @pytest.mark.parametrize(
+        ("name", "shown"),
+        [
+            ("DatabaseHooksWritesFailing", "pgtenant/billing"),
+            ("DatabaseRotationOverdue", "team-a/orders"),
+            ("DatabaseHooksNotCalled", "HookRequests"),
+        ],
+    )
+    def test_command_of_an_alert_without_an_object_runs(self, operation, name, shown):
+        (rule,) = (each for each in RULES if each["alert"] == name)
+        printed = run_command_of(rule, operation)
+        assert shown in printed
 
     def test_query_of_the_manual_counts_the_objects(self, prometheus):
         (query,) = blocks(PAGE, "promql")

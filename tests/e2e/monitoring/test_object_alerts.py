@@ -3,51 +3,36 @@
 import pytest
 
 from tests.e2e.monitoring.dashboard import COUNTS, TABLE, panel_query
-from tests.e2e.monitoring.promtool import FIRING, assert_results, result
+from tests.e2e.monitoring.promtool import (
+    FIRING,
+    alert,
+    assert_results,
+    ever_fired,
+    firing_at,
+    firing_throughout,
+    result,
+)
+from tests.e2e.monitoring.series import (
+    CONFLICT,
+    NO_STATUS,
+    READY,
+    RECONCILING,
+    WARNING,
+    controller,
+    during,
+    history,
+    info,
+    instance,
+    labelled,
+    login,
+    requests,
+    tenant,
+)
 from tests.support.manifests.monitoring import RULES
 
 NOT_READY = "DatabaseObjectNotReady"
-READY = {"ready": "True", "reason": "Ready"}
-CONFLICT = {"ready": "False", "reason": "Conflict"}
-PROBLEMS = {
-    NOT_READY: CONFLICT,
-    "DatabaseObjectWarning": READY | {"warning": "True"},
-    "DatabaseObjectStuck": {},
-}
-EVER_FIRED = f"group by (alertname, resource, name) (last_over_time({FIRING}[1d]))"
-
-
-def labelled(**labels):
-    return "{" + ",".join(f'{name}="{value}"' for name, value in labels.items()) + "}"
-
-
-def during(start, end, sample="1"):
-    """Return the samples of a series that exists from one minute until before another."""
-    return "_ " * start + f"{sample}x{end - start - 1} stale"
-
-
-def controller(start, end, pod="a"):
-    """Return the series of a Pod that is called every minute."""
-    target = {"namespace": "database-hooks", "pod": pod}
-    calls = labelled(resource="instance", hook="sync", result="OK", **target)
-    return {
-        "hooks_build_info" + labelled(**target): during(start, end),
-        "hooks_paused" + labelled(**target): during(start, end, "0"),
-        "hooks_duration_seconds_count" + calls: during(start + 1, end, "1+1"),
-    }
-
-
-def info(resource, name, **labels):
-    """Return an object's series, with the labels that the stack adds unless it has them."""
-    target = {"job": "kube-state-metrics", "namespace": "monitoring", "pod": "a"}
-    return "hooks_object_info" + labelled(resource=resource, name=name, **(target | labels))
-
-
-def tenants(numbers, state, start, end):
-    return {
-        info("tenant", f"app{number}", namespace=f"team{number}", **state): during(start, end)
-        for number in numbers
-    }
+STUCK = "DatabaseObjectStuck"
+PROBLEMS = {NOT_READY: CONFLICT, "DatabaseObjectWarning": WARNING, STUCK: NO_STATUS}
 
 
 def firing(name, labels, subject, arguments):
@@ -55,26 +40,22 @@ def firing(name, labels, subject, arguments):
     (rule,) = (each for each in RULES if each["alert"] == name)
     _, advice = rule["annotations"]["description"].split("`. ")
     labels = labels | {"severity": "warning"}
-    is_plural = subject.endswith("tenants")
     if name == NOT_READY:
         labels["reason"] = "Conflict"
-        verb = "are" if is_plural else "is"
-    else:
-        verb = "have" if is_plural else "has"
     problem = {
-        NOT_READY: "not Ready: Conflict",
-        "DatabaseObjectWarning": "a warning",
-        "DatabaseObjectStuck": "no status, or Ready is Unknown",
+        NOT_READY: "is not Ready: Conflict",
+        "DatabaseObjectWarning": "has a warning",
+        STUCK: "has no status, or Ready is Unknown",
     }[name]
     annotations = {
-        "summary": f"{subject} {verb} {problem}",
+        "summary": f"{subject} {problem}",
         "description": f"Run `kubectl hooks why {arguments}`. {advice}",
     }
-    alert = {"exp_labels": labels, "exp_annotations": annotations}
-    return {"alertname": name, "eval_time": "70m", "exp_alerts": [alert]}
+    expected = {"exp_labels": labels, "exp_annotations": annotations}
+    return {"alertname": name, "eval_time": "70m", "exp_alerts": [expected]}
 
 
-@pytest.mark.parametrize("alert", PROBLEMS)
+@pytest.mark.parametrize("name", PROBLEMS)
 @pytest.mark.parametrize(
     ("resource", "label", "kind"),
     [
@@ -83,26 +64,19 @@ def firing(name, labels, subject, arguments):
         ("ingestion", "namespace", "druidin"),
     ],
 )
-def test_object_that_two_replicas_report_has_one_alert(alert, resource, label, kind, tmp_path):
-    state = PROBLEMS[alert] | {label: "team-a"}
+def test_object_that_two_replicas_report_has_one_alert(name, resource, label, kind, tmp_path):
+    state = PROBLEMS[name] | {label: "team-a"}
     series = {info(resource, "orders", pod=pod, **state): "1x70" for pod in "ab"}
     labels = {"resource": resource, "namespace": "team-a", "name": "orders"}
-    expected = firing(alert, labels, f"The {resource} team-a/orders", f"{kind}/orders -n team-a")
+    expected = firing(name, labels, f"The {resource} team-a/orders", f"{kind}/orders -n team-a")
     assert_results(tmp_path, series, alerts=[expected])
 
 
-@pytest.mark.parametrize("alert", PROBLEMS)
-def test_alert_of_an_instance_has_no_namespace(alert, tmp_path):
-    series = {info("instance", "shared", **PROBLEMS[alert]): "1x70"}
+@pytest.mark.parametrize("name", PROBLEMS)
+def test_alert_of_an_instance_has_no_namespace(name, tmp_path):
+    series = {info("instance", "shared", **PROBLEMS[name]): "1x70"}
     labels = {"resource": "instance", "name": "shared"}
-    expected = firing(alert, labels, "The instance shared", "pginstance/shared")
-    assert_results(tmp_path, series, alerts=[expected])
-
-
-@pytest.mark.parametrize("alert", PROBLEMS)
-def test_eleven_objects_have_one_summary(alert, tmp_path):
-    series = tenants(range(11), PROBLEMS[alert], 0, 80)
-    expected = firing(alert, {"resource": "tenant"}, "11 tenants", "-A")
+    expected = firing(name, labels, "The instance shared", "pginstance/shared")
     assert_results(tmp_path, series, alerts=[expected])
 
 
@@ -115,59 +89,63 @@ def test_responses_are_not_counted_as_objects(tmp_path):
     assert_results(tmp_path, series, *empty, alerts=[expected])
 
 
-@pytest.mark.parametrize("state", PROBLEMS.values(), ids=PROBLEMS)
-def test_alerts_and_their_summary_replace_each_other_without_a_gap(state, tmp_path):
-    series = controller(0, 130) | tenants(range(10), state, 0, 130) | tenants([10], state, 80, 90)
-    count = f"count({FIRING})"
-    assert_results(
-        tmp_path,
-        series,
-        result(count, 75, {"{}": 10}),
-        result(count, 85, {"{}": 1}),
-        result(count, 110, {"{}": 10}),
-        result(f"min_over_time(({count} or vector(0))[50m:1m])", 120, {"{}": 1}),
-    )
-
-
-def test_outage_under_1000_tenants_sends_three_alerts_and_hides_no_other(tmp_path):
-    series = controller(0, 130) | tenants([1000], CONFLICT, 0, 130)
-    instance = info("instance", "shared", ready="False", reason="DependencyUnavailable")
-    series[instance] = during(5, 90)
-    # A few objects notice the outage first, and a few recover last.
-    delays = [0] * 5 + [3, 5, 7] * 330 + [10] * 5
-    # With 1,000 logins too, a query would exceed promtool's fixed limit of 10,000 samples.
-    for resource, count in (("tenant", 1000), ("login", 100)):
-        for number, delay in enumerate(delays[:count]):
-            state = {"namespace": f"team{number}", "ready": "False", "reason": "InstanceNotReady"}
-            series[info(resource, "app", **state)] = during(5 + delay, 90 + delay)
-    expected = {
-        labelled(alertname=NOT_READY, resource="instance", name="shared"): 1,
-        labelled(alertname=NOT_READY, resource="tenant"): 1,
-        labelled(alertname=NOT_READY, resource="login"): 1,
-        labelled(alertname=NOT_READY, resource="tenant", name="app1000"): 1,
+def test_summary_has_a_delay_for_each_reason(tmp_path):
+    counter = "hooks_unready_total"
+    series = controller() | {
+        counter + labelled(resource="initsql", reason="SQLFailed"): "0+1x120",
+        counter + labelled(resource="initsql", reason="JobPending"): "0x60 1+1x5 6x60",
     }
-    assert_results(
-        tmp_path,
-        series,
-        result(f"count({FIRING})", 80, {"{}": 4}),
-        result(f"count({FIRING})", 102, {"{}": 1}),
-        result(EVER_FIRED, 120, expected),
-    )
+    failed = alert(NOT_READY, resource="initsql", reason="SQLFailed")
+    assert_results(tmp_path, series, ever_fired(120, failed))
+
+
+def test_eleventh_warning_leaves_each_team_its_alert(tmp_path):
+    series = controller() | tenant({0: READY, 70: WARNING}, namespace="team10")
+    for number in range(10):
+        series |= tenant({0: WARNING}, namespace=f"team{number}")
+    teams = {labelled(namespace=f"team{number}"): 1 for number in range(11)}
+    ten_teams = dict(list(teams.items())[:10])
+    by_team = f"count by (namespace) ({FIRING})"
+    assert_results(tmp_path, series, result(by_team, 80, ten_teams), result(by_team, 135, teams))
+
+
+def test_old_failed_batches_do_not_hide_a_new_one(tmp_path):
+    failed = {"ready": "False", "reason": "TaskFailed"}
+    series = controller() | history("ingestion", "new", {60: failed}, namespace="team-b")
+    for number in range(11):
+        series |= history("ingestion", f"old{number}", {0: failed}, namespace="team-a")
+    expected = {labelled(namespace="team-a"): 11, labelled(namespace="team-b"): 1}
+    assert_results(tmp_path, series, result(f"count by (namespace) ({FIRING})", 95, expected))
+
+
+def test_ten_new_logins_leave_a_stuck_one_its_alert(tmp_path):
+    series = controller() | login({0: NO_STATUS})
+    for number in range(10):
+        series |= login({80: NO_STATUS, 81: READY}, name=f"new{number}")
+    stuck = alert(STUCK, resource="login", name="reader")
+    expected = [firing_throughout(61, 120, STUCK), firing_at(80, stuck), ever_fired(120, stuck)]
+    assert_results(tmp_path, series, *expected)
 
 
 def test_healthy_day_with_a_rolling_restart_sends_no_alert(tmp_path):
     end = 24 * 60 + 1
     batch = {"namespace": "druid", "ready": "Unknown"}
+    often = ("instance", "ingestion")
     series = {
-        **controller(0, 601, "old-a"),
-        **controller(0, 603, "old-b"),
-        **controller(600, end, "new-a"),
-        **controller(602, end, "new-b"),
-        **tenants([1], {}, 600, 601),
-        **tenants([1], {"ready": "Unknown", "reason": "Reconciling"}, 601, 603),
-        **tenants([1], READY, 603, end),
-        info("instance", "shared", **READY): during(0, end),
+        **controller(0, 601, "old-a", often),
+        **controller(0, 603, "old-b", often),
+        **controller(600, end, "new-a", often),
+        **controller(602, end, "new-b", often),
+        **requests("tenant", range(300, 600, 12), pod="old-a", end=601),
+        **requests("tenant", range(600, end, 24), pod="new-a", end=end),
+        **requests("tenant", range(612, end, 24), pod="new-b", end=end),
+        **tenant({300: NO_STATUS, 301: RECONCILING, 303: READY}, end=end),
+        **instance({0: READY}, end=end),
         info("ingestion", "nightly", reason="TaskRunning", **batch): during(60, 400),
         info("ingestion", "later", reason="Suspended", **batch): during(0, end),
+        # The only login and the only PostgresCluster are deleted.
+        **requests("login", range(100, 201, 10), pod="old-a", end=601),
+        info("login", "reader", namespace="team-a", **READY): during(100, 201),
+        **requests("initsql", range(100, 200), pod="old-a", end=601),
     }
-    assert_results(tmp_path, series, result(EVER_FIRED, end - 1, {}))
+    assert_results(tmp_path, series, ever_fired(end - 1))
