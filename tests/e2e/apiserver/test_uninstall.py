@@ -20,6 +20,7 @@ from tests.support.cluster.operation import Operation, run_installation
 from tests.support.cluster.tenants import cluster_objects, create_ready_tenant, external_resources
 from tests.support.cluster.third_party import external_secrets, now
 from tests.support.docs.pages import commands
+from tests.support.docs.procedure import follow_steps
 from tests.support.server.process import until
 
 # Kinds that the control plane writes by itself.
@@ -83,7 +84,7 @@ def test_documented_uninstall_leaves_no_objects(cleared: Installation) -> None:
         with_an_instance(operation)
         kept = create_ready_tenant(operation)
         dropped = create_ready_tenant(operation, deletionPolicy="Delete")
-        inspect = commands("Uninstall")[0]
+        (inspect,) = commands("Delete the Tenants and logins")
         shown = [line.split() for line in admin.run_shell(inspect).splitlines()]
         assert sorted(shown[1:]) == sorted(
             ["team-a", manifests.name(one), one["spec"]["deletionPolicy"]]
@@ -91,11 +92,9 @@ def test_documented_uninstall_leaves_no_objects(cleared: Installation) -> None:
         )
         for found in (kept, dropped):
             admin.kubectl("delete", "pgtenant", manifests.name(found), "-n", "team-a")
-        admin.kubectl("delete", "pginstance", "--all")
         assert [external_resources(operation, one) for one in (kept, dropped)] == [RETAINED, set()]
         collected(operation, kept, dropped)
-    admin.kubectl("delete", "-k", OVERLAY)
-    admin.kubectl("delete", "-k", "crds")
+        follow_steps("Remove the controller", admin.run_shell, ["Kustomize"])
     until(lambda: is_cleared(cleared, before), seconds=90)
 
 

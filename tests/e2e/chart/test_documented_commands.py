@@ -26,6 +26,7 @@ from tests.support.docs.pages import (
     commands,
     section,
 )
+from tests.support.docs.procedure import steps
 from tests.support.tools.programs import program
 
 CONTROLLERS = "compositecontrollers,decoratorcontrollers"
@@ -66,6 +67,12 @@ def found(admin: Admin) -> Installed:
     )
 
 
+def helm_uninstall() -> str:
+    """Return the commands that remove a Helm installation."""
+    (step,) = (each for each in steps("Remove the controller") if each.condition == "Helm")
+    return "".join(step.commands)
+
+
 def test_druid_only_install_omits_postgresql(admin: Admin) -> None:
     (text,) = commands("Only Druid")
     run_shell(admin, text)
@@ -74,12 +81,12 @@ def test_druid_only_install_omits_postgresql(admin: Admin) -> None:
     assert settings >= {"SERVE_DRUID=true", "SERVE_POSTGRESQL=false"}
     assert [one for one in settings if one.startswith(("OPENBAO", "POSTGRES"))] == []
     assert admin.get("druidingestions", "-A")["items"] == []
-    run_shell(admin, commands("Uninstall")[1])
+    run_shell(admin, helm_uninstall())
 
 
 def test_reinstall_succeeds_after_uninstall(admin: Admin) -> None:
     (install,) = commands("Only Druid")
-    _, uninstall = commands("Uninstall")
+    uninstall = helm_uninstall()
     run_shell(admin, install + uninstall)
     assert admin.get(CONTROLLERS)["items"] == []
     run_shell(admin, install + uninstall)

@@ -23,6 +23,7 @@ POSTGRESQL = DOCS / "start" / "postgresql.md"
 SHARED_SERVERS = DOCS / "guides" / "shared-servers.md"
 TROUBLESHOOTING = DOCS / "operate" / "troubleshooting.md"
 TRY = DOCS / "start" / "try.md"
+UNINSTALL = DOCS / "operate" / "uninstall.md"
 PREREQUISITES = "Install Metacontroller and External Secrets"
 """The section of INSTALL that uses the charts of other projects."""
 

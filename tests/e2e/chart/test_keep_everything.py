@@ -1,0 +1,212 @@
+"""Uninstalling as the manual describes keeps every database, login and Secret working.
+
+Metacontroller and External Secrets are simulated, unless their binaries are configured.
+"""
+
+import base64
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+import psycopg
+import pytest
+
+from hooks.shared import manifests
+from hooks_demo.servers.postgres import Credentials
+from tests.e2e.chart import checking
+from tests.e2e.chart.operating import operating, own_servers
+from tests.support.cluster import control_plane
+from tests.support.cluster.installation import (
+    ADMIN_SECRET,
+    NAMESPACE,
+    Installation,
+    install,
+    write_overlay,
+)
+from tests.support.cluster.operation import GROUP
+from tests.support.cluster.tenants import login, tenant
+from tests.support.cluster.third_party import Stoppable
+from tests.support.docs.advice import psql
+from tests.support.docs.output import matches, own_blocks
+from tests.support.docs.pages import UNINSTALL, commands, sql_blocks
+from tests.support.docs.procedure import follow_steps
+from tests.support.server.process import until
+from tests.support.tools.programs import path_from_env
+
+KEEP = "Keep everything working"
+REGISTRY = "Remove the registry and the admin role"
+OWNER = "shared-orders-postgresql"
+READER = "reader-login"
+ACCOUNTS = ("-n", "team-a", "pgtenant/orders", "pglogin/reader")
+AFTER_THE_FINALIZER_RETURNS = """
+kubectl() {
+  case "$*" in "delete --raw "*/postgresqltenants/*)
+    command kubectl -n team-a annotate pgtenant/orders resync=1
+    command kubectl -n team-a wait pgtenant/orders --for=jsonpath='{.metadata.finalizers[0]}'
+  esac
+  command kubectl "$@"
+}
+"""
+"""Delays the deletion of the Tenant until Metacontroller has synced it again."""
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """A running installation, with the Ready Instance `shared`."""
+
+    installation: Installation
+    controller: Stoppable
+    metacontroller: Stoppable
+
+    @property
+    def admin(self):
+        return self.installation.administrator
+
+    def reload_simulator(self):
+        """Unlike Metacontroller, its simulator reads the CompositeControllers only at startup."""
+        if path_from_env("METACONTROLLER_BIN") is None:
+            self.metacontroller.start()
+
+    def secret(self, name):
+        return self.admin.get("secret", name, "-n", "team-a")
+
+    def credentials(self, secret):
+        data = self.secret(secret)["data"]
+        username = base64.b64decode(data["username"]).decode()
+        return Credentials(username, base64.b64decode(data["password"]).decode())
+
+    def connect(self, credentials):
+        parameters = self.installation.postgres.parameters(credentials, database="orders")
+        return psycopg.connect(**parameters, autocommit=True)
+
+    def run_sql(self, block):
+        """Run a block of the manual as a superuser, and return its rows."""
+        postgres = self.installation.postgres
+        return psql(postgres, block.replace("hooks_admin", postgres.admin.name))
+
+
+@pytest.fixture
+def tool():
+    return "Kustomize"
+
+
+@pytest.fixture
+def cluster(tool, authority, tmp_path_factory):
+    with (
+        control_plane.started(tmp_path_factory.mktemp("control-plane"), authority) as started,
+        own_servers(started, authority, tmp_path_factory) as installation,
+    ):
+        checking.supply_platform(installation)
+        if tool == "Helm":
+            checking.install(installation)
+            installation.administrator.run_shell(
+                f"kubectl -n {NAMESPACE} create secret generic {ADMIN_SECRET}"
+                " --from-file=username --from-file=password"
+            )
+        else:
+            write_overlay(installation, cluster_store=True)
+            install(installation)
+        with operating(installation, "platform") as processes:
+            yield Cluster(installation, processes[NAMESPACE], processes["metacontroller"])
+
+
+def create_accounts(cluster):
+    """Create the Tenant `orders`, with the policy Delete, and its login `reader`."""
+    orders = tenant(deletionPolicy="Delete")
+    orders["metadata"]["name"] = "orders"
+    reader = login(orders)
+    reader["metadata"]["name"] = "reader"
+    cluster.admin.apply(orders, reader)
+    cluster.admin.kubectl("wait", *ACCOUNTS, "--for=condition=Ready", "--timeout=120s")
+
+
+@contextmanager
+def rotated_once(cluster):
+    """Rotate both accounts, and yield the sessions that keep their original roles in use."""
+    annotate = ("annotate", *ACCOUNTS, "--overwrite")
+    with (
+        cluster.connect(cluster.credentials(OWNER)) as owner,
+        cluster.connect(cluster.credentials(READER)) as reader,
+    ):
+        cluster.admin.kubectl(*annotate, f"{GROUP}/rotate-every=5s")
+        until(lambda: cluster.credentials(OWNER).name == "orders_a")
+        until(lambda: cluster.credentials(READER).name == "orders_reader_a")
+        cluster.admin.kubectl(*annotate, f"{GROUP}/rotate-every=30d")
+        cluster.admin.kubectl("wait", *ACCOUNTS, "--for=condition=Ready", "--timeout=120s")
+        yield owner, reader
+
+
+def keep_everything(cluster):
+    """Follow the procedure, until its last step prints what the manual shows."""
+    follow_steps(KEEP, cluster.admin.run_shell, actions={"this script": cluster.reload_simulator})
+    shown = own_blocks(UNINSTALL, KEEP)[-1].text
+    until(lambda: matches(shown, cluster.admin.run_shell(commands(KEEP)[-1])))
+
+
+def assert_applications_work(cluster):
+    """The Secrets have no owner, and the login can only read a table that the Tenant creates."""
+    for name in (OWNER, READER):
+        assert "ownerReferences" not in manifests.metadata(cluster.secret(name))
+    with cluster.connect(cluster.credentials(OWNER)) as owner:
+        owner.execute("CREATE TABLE invoices AS SELECT 7 AS id")
+    with cluster.connect(cluster.credentials(READER)) as reader:
+        assert reader.execute("SELECT id FROM invoices").fetchall() == [(7,)]
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            reader.execute("DELETE FROM invoices")
+
+
+@pytest.mark.parametrize("tool", ["Helm", "Kustomize"])
+def test_rotated_tenant_and_login_outlive_the_installation(cluster, tool):
+    create_accounts(cluster)
+    previous = cluster.credentials(OWNER)
+    instances, controllers, drop, schemas = sql_blocks(REGISTRY)
+
+    with rotated_once(cluster) as sessions:
+        keep_everything(cluster)
+        stop = {"Deleting the CRDs": cluster.controller.stop}  # there is no kubelet to do that
+        uids, *_ = follow_steps("Remove the controller", cluster.admin.run_shell, [tool], stop)
+        ((registered, _, _),) = cluster.run_sql(instances)
+        until(lambda: cluster.run_sql(controllers) == [])
+        cluster.run_sql(drop)
+        other_registries = cluster.run_sql(schemas)
+        cluster.run_sql("".join(sql_blocks("Remove an admin role")))
+        connected = [session.execute("SELECT current_user").fetchone() for session in sessions]
+    cluster.run_sql(*sql_blocks("Retire the previous password"))
+
+    assert registered in uids.split()
+    assert other_registries == []
+    assert cluster.run_sql("SELECT rolname FROM pg_roles WHERE rolname = 'hooks_admin'") == []
+    assert connected == [("orders",), ("orders_reader",)]
+    assert GROUP not in cluster.admin.kubectl("get", "crds,compositecontrollers", "-o", "name")
+    assert_applications_work(cluster)
+    with pytest.raises(psycopg.OperationalError, match="password authentication failed"):
+        cluster.connect(previous)
+
+
+def test_returning_finalizer_stops_the_script_which_can_be_repeated(cluster):
+    """The Tenants' CompositeController exists, as if GitOps had recreated it."""
+    create_accounts(cluster)
+    cluster.admin.kubectl("delete", "compositecontroller", f"postgresqllogins.{GROUP}")
+    cluster.reload_simulator()
+    _, delete_controllers, script, _ = commands(KEEP)
+
+    with pytest.raises(AssertionError, match=r"Conflict.*ResourceVersion in the precondition"):
+        cluster.admin.run_shell(AFTER_THE_FINALIZER_RETURNS, script)
+    refused = cluster.admin.get("pgtenant/orders", "-n", "team-a")
+    keep_everything(cluster)
+    cluster.admin.run_shell(delete_controllers, script)  # when nothing is left
+
+    assert not manifests.deleting(refused)
+    assert_applications_work(cluster)
+
+
+def test_queries_find_a_controller_without_tenants_and_a_second_registry(cluster):
+    postgres = cluster.installation.postgres
+    _, controllers, drop, schemas = sql_blocks(REGISTRY)
+    postgres.sql("CREATE SCHEMA staging_registry", login=postgres.admin)
+
+    sessions = cluster.run_sql(controllers)
+    cluster.controller.stop()
+    cluster.run_sql(drop)
+
+    assert sessions == [(postgres.admin.name, "postgres", postgres.hostaddr)]
+    assert cluster.run_sql(schemas) == [("postgres",)]
