@@ -65,7 +65,7 @@ jobs:
           KUBE_STATE_METRICS_BIN=$PWD/kube-state-metrics
           END
       - run: make e2e-apiserver
-      - run: .venv/bin/python -m pytest -m e2e tests/e2e/chart/test_check_provision.py
+      - run: .venv/bin/python -m pytest -m e2e tests/e2e/chart/test_check_provision.py tests/e2e/chart/test_keep_everything.py
       - run: make e2e-gitops
       - run: make e2e-rotation
       - run: make e2e-monitoring
