@@ -51,10 +51,14 @@ class Clusters:
             return ""
         if "--apply" in block:
             self._last_approval = block
-        if not block.startswith("kubectl hooks adopt"):
+        before, plugin, arguments = block.partition("kubectl hooks adopt")
+        if not plugin:
             return self.green.follow(block)
-        result = self.admin.hooks(*block.split()[2:])
-        expected = r"Waiting for|Replacing|hooks: pg\w+ team-a/x-"
+        self.green.follow(before)
+        result = self.admin.hooks("adopt", *arguments.split())
+        expected = (
+            r"Waiting for|Replacing|hooks: pg\w+ team-a/(x-|\S+ another cluster may be using)"
+        )
         errors = [each for each in result.stderr.splitlines() if not re.match(expected, each)]
         if self._is_stopped and "--apply" in block:
             assert result.returncode == 1, result
