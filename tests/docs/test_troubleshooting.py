@@ -11,6 +11,8 @@ from hooks.account.secret import stores
 from hooks.core.messages import EXTERNAL_SECRETS_LOG
 from hooks.tenant.hooks import TenantHooks
 from hooks_demo.servers.openbao import MOUNT
+from tests.support.accounts.adoption import recreate_instance
+from tests.support.accounts.drill import rebuild
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.troubleshooting import assert_status_shown, status_of
 from tests.support.docs.pages import TROUBLESHOOTING, section
@@ -87,6 +89,21 @@ def test_obstacle_to_a_new_tenant_is_reported_as_shown(env, cause, title, index)
     env.make_tenant()
     env.settle()
     assert_status_shown(title, env.status(), index)
+
+
+@pytest.mark.exhaustive
+@rows(
+    ("cause", "title"),
+    {
+        "Instance": (recreate_instance, "The Instance was recreated"),
+        "cluster": (rebuild, "Another cluster may be using the database"),
+    },
+)
+def test_row_of_another_instance_is_reported_as_shown(env, cause, title):
+    env.create_ready_tenant()
+    cause(env)
+    env.settle()
+    assert_status_shown(title, env.status())
 
 
 def test_name_with_a_hyphen_is_reported_as_shown(env):
