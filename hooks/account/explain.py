@@ -23,7 +23,7 @@ def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Servi
     """Diagnose an object from what its sync would decide."""
     decision = with_product_name(evaluate(sync.gates, facts), services.credentials)
     result = diagnosis.of_decision(sync.gates, decision, manifest, services.now)
-    planned = sync.decide(facts).reworded(services.credentials.detect_product_and_reword).verdict
+    planned = sync.decide(facts).reworded(services.credentials.reword).verdict
     if isinstance(planned, Act) and planned != decision.verdict:  # urgent, or a rotation
         result = diagnosis.with_pending_action(result, planned.message, manifest)
     if isinstance(planned, Act):
@@ -33,7 +33,7 @@ def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Servi
         result = replace(result, notes=(*differences, *result.notes))
     account = facts.observation
     if isinstance(account, AccountFacts) and isinstance(account.credential, EffectError):
-        cause = services.credentials.detect_product_and_reword(unreadable(account.credential))
+        cause = services.credentials.reword(unreadable(account.credential))
         result = diagnosis.with_unchecked(result, "CredentialStored", cause)
     if facts.row_if_read is None:
         return result

@@ -55,7 +55,7 @@ class Finalizer(Generic[D]):
         )
         if result.busy and manifests.condition(parent, READY):
             return busy(request, lock.retry_after())
-        decision = result.decision.reworded(session.services.credentials.detect_product_and_reword)
+        decision = result.decision.reworded(session.services.credentials.reword)
         reported = status.deleting(decision, parent, now)
         if isinstance(decision.verdict, Met):
             return Response(reported, finalized=True)
@@ -67,5 +67,5 @@ class Finalizer(Generic[D]):
 
     def explain(self, facts: D, manifest: Manifest, services: Services) -> Diagnosis:
         """Diagnose a deletion without changing anything."""
-        decision = self.evaluate(facts).reworded(services.credentials.detect_product_and_reword)
+        decision = self.evaluate(facts).reworded(services.credentials.reword)
         return diagnosis.of_decision(self.gates, decision, manifest, services.now)

@@ -138,7 +138,7 @@ class Responder:
         account = result.facts.account
         condition = rotation_status.condition(account, verdict)
         if condition is not None:
-            message = self.services.credentials.detect_product_and_reword(condition.message)
+            message = self.services.credentials.reword(condition.message)
             condition = replace(condition, message=message)
         return rotation_status.fields(account, parent), {ROTATED: condition}
 

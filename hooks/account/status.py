@@ -54,9 +54,9 @@ def _of_this_spec(decision: Decision[object], parent: Manifest) -> Decision[obje
 def with_product_name(decision: Decision[A], store: CredentialStore) -> Decision[A]:
     """Return the decision with a message or warning that names Vault, if the server is one."""
     if isinstance(decision.verdict, Met):
-        note = store.detect_product_and_reword(decision.verdict.note)
+        note = store.reword(decision.verdict.note)
         return replace(decision, verdict=Met(note))
-    return decision.reworded(store.detect_product_and_reword)
+    return decision.reworded(store.reword)
 
 
 def names(source: Row | AccountSpec, config: Config) -> Manifest:

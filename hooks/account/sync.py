@@ -141,7 +141,7 @@ class AccountSync(Generic[F]):
         self, request: Request, result: ReconcileResult[F, Provision], services: Services
     ) -> Response:
         """Report the last facts and the last decision."""
-        last = result.decision.reworded(services.credentials.detect_product_and_reword)
+        last = result.decision.reworded(services.credentials.reword)
         # A step of a rotation has its own condition, and never affects Ready.
         is_rotation = any(gate.name == last.gate for gate in rotation.GATES)
         ready = evaluate(self.gates, result.facts) if is_rotation else last

@@ -226,7 +226,7 @@ def _adopt_each(
     plans, tenants = [], []
     for target in targets:
         plan = adopter.adopt([target], by_name=by_name)[target]
-        reword = adopter.services().credentials.detect_product_and_reword
+        reword = adopter.services().credentials.reword
         tenant = Describer(approved, reword).tenant(target, plan)
         problems = _problems(tenant, is_dry_run=not approved, by_name=by_name)
         print_errors(*(f"{target.namespace}/{target.name}: {text}" for text in problems))

@@ -35,7 +35,7 @@ def run(adopter: Adopter, instance: str) -> Manifest:
     listed = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": instance})
     targets = sorted(Target(manifests.namespace(each), manifests.name(each)) for each in listed)
     plans = adopter.adopt(targets)
-    describer = Describer(approved, adopter.services().credentials.detect_product_and_reword, sizes)
+    describer = Describer(approved, adopter.services().credentials.reword, sizes)
     tenants = [describer.tenant(target, plan) for target, plan in plans.items()]
     print_errors(*_problems(tenants, is_dry_run=not approved))
     return {

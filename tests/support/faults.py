@@ -61,7 +61,7 @@ READS = frozenset(
         "explaining_connection_limits",
         "needs_no_preparation",
         "read",
-        "detect_product_and_reword",
+        "reword",
         # Druid
         "task",
         "payload",

@@ -114,7 +114,7 @@ class CredentialStore:
         self._destroyed: set[str] = set()
         self._reassigned: dict[str, Mapping[str, str]] = {}
 
-    def detect_product_and_reword(self, text: str) -> str:
+    def reword(self, text: str) -> str:
         """Adapt a message to OpenBao or Vault, whichever has responded."""
         return self._transport.reword(text)
 

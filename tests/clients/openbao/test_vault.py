@@ -82,9 +82,9 @@ def test_messages_name_vault_once_detected(
     fronted: CredentialStore, proxy: HttpServer, path: str
 ) -> None:
     advice = "OpenBao: restore it there: run bao kv rollback"
-    assert fronted.detect_product_and_reword(advice) == advice
+    assert fronted.reword(advice) == advice
     proxy.faults.append(Fault(path="/data/", status=503))
     with pytest.raises(Unavailable):
         fronted.read(path)
-    reworded = fronted.detect_product_and_reword(advice)
+    reworded = fronted.reword(advice)
     assert reworded == "Vault: restore it there: run vault kv rollback"
