@@ -361,6 +361,26 @@ def remove_admin(db, disable, regrant, drop):
     assert db.as_superuser("SELECT pg_has_role('orders_user', 'orders_group', 'USAGE')") == [("t",)]
 
 
+@follows("Retire the previous password")
+def remove_password(db, remove):
+    guest(db)
+    db.as_superuser(remove.replace("orders", "jobs"))
+    query = "SELECT rolpassword IS NULL FROM pg_authid WHERE rolname = 'jobs'"
+    assert db.as_superuser(query) == [("t",)]
+
+
+@follows("Remove the registry and the admin role")
+def remove_registry(db, instances, controllers, drop, schemas):
+    registered = db.as_superuser(instances, "postgres")
+    with db.env.session(db.server.admin, "postgres"):
+        sessions = db.as_superuser(controllers, "postgres")
+    # The other procedures need the registry.
+    remaining = db.as_superuser(f"BEGIN; {drop} {schemas} ROLLBACK", "postgres")
+    assert [name for _, name, databases in registered if db.env.name in databases] == ["shared"]
+    assert db.server.admin.name in [role for role, _, _ in sessions]
+    assert ("postgres",) not in remaining
+
+
 @follows("Find out who can connect")
 def list_roles(db, query):
     assert f"pgtenant team-a/{db.env.name}" in [row[1] for row in db.as_admin(query)]
