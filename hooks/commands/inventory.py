@@ -10,7 +10,7 @@ from hooks.account.rotation import status as rotation_status
 from hooks.clients import LOGINS, TENANTS, Row, Services
 from hooks.clients.instances import InstanceSession
 from hooks.clients.kubernetes.values import Resource
-from hooks.clients.postgres.databases.inventory import Usage
+from hooks.clients.postgres.databases.inventory import ReplicationSlot, Usage
 from hooks.core.errors import Misconfigured
 from hooks.core.options import PREFIX
 from hooks.instance import leftovers
@@ -33,16 +33,7 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
         fixes = leftovers.find(manifests.uid(session.manifest or {}), session)
     rotations = _rotations(services, TENANTS, tenants) | _rotations(services, LOGINS, logins)
     rows = {row.database: row for row in tenants}
-    logins_in = defaultdict(list)
-    for login in logins:
-        logins_in[login.database].append(
-            {
-                "name": _name(login),
-                "role": login.role,
-                "rotation": rotations[login.uid],
-                "leftoverFix": fixes.get(_name(login)),
-            }
-        )
+    logins_in = _login_entries(logins, rotations, fixes)
 
     def entry(database: Usage) -> Manifest:
         row = rows.get(database.name)
@@ -59,32 +50,50 @@ def list_databases(services: Services, controller_namespace: str, instance: str)
             "rotation": rotations[row.uid] if row else {},
             "logins": logins_in[database.name],
             "inactiveReplicationSlots": [
-                {
-                    "name": slot.name,
-                    "retainedBytes": slot.retained_bytes,
-                    "fix": slot.drop_statement,
-                }
-                for slot in slots
-                if slot.database == database.name
+                _slot_entry(slot) for slot in slots if slot.database == database.name
             ],
-        }
-
-    def missing_entry(row: Row) -> Manifest:
-        return {
-            "database": row.database,
-            "role": row.role,
-            "tenant": _name(row),
-            "instance": row.instance_name,
-            "state": "retained" if row.state == "unmanaged" else "managed",
-            "rotation": rotations[row.uid],
-            "logins": logins_in[row.database],
         }
 
     # Scripts connect to each entry of `databases`, so the missing ones have their own list.
     return {
         "instance": instance,
         "databases": list(map(entry, databases)),
-        "missingDatabases": list(map(missing_entry, missing)),
+        "missingDatabases": [
+            _missing_entry(row, rotations[row.uid], logins_in[row.database]) for row in missing
+        ],
+    }
+
+
+def _login_entries(
+    logins: Sequence[Row], rotations: dict[str, Manifest], fixes: dict[str, str]
+) -> defaultdict[str, list[Manifest]]:
+    """Return the entries of the logins, by database."""
+    entries = defaultdict(list)
+    for login in logins:
+        entries[login.database].append(
+            {
+                "name": _name(login),
+                "role": login.role,
+                "rotation": rotations[login.uid],
+                "leftoverFix": fixes.get(_name(login)),
+            }
+        )
+    return entries
+
+
+def _slot_entry(slot: ReplicationSlot) -> Manifest:
+    return {"name": slot.name, "retainedBytes": slot.retained_bytes, "fix": slot.drop_statement}
+
+
+def _missing_entry(row: Row, rotation: Manifest, logins: list[Manifest]) -> Manifest:
+    return {
+        "database": row.database,
+        "role": row.role,
+        "tenant": _name(row),
+        "instance": row.instance_name,
+        "state": "retained" if row.state == "unmanaged" else "managed",
+        "rotation": rotation,
+        "logins": logins,
     }
 
 
