@@ -232,22 +232,41 @@ def copy_to(green, blue):
 
 
 @pytest.mark.exhaustive
+def test_dry_run_of_a_move_is_printed_as_shown(production, add_cluster):
+    blue = production
+    blue.create_ready_login()
+    green = add_cluster()
+    copy_to(green, blue)
+    dry_run, _, _ = commands(MOVE)
+    with blue.session(blue.owner_credentials()):
+        printed = run_cli(green, *dry_run.split()[2:]).output
+    assert_shown(PAGE, MOVE, printed.replace(blue.name, "orders"))
+
+
+@pytest.mark.exhaustive
+def test_old_instance_names_another_cluster_after_a_move(production, add_cluster):
+    blue = production
+    blue.create_ready_login()
+    green = add_cluster()
+    copy_to(green, blue)
+    _, approval, _ = commands(MOVE)
+    Manual(green, green.directory).follow(approval)
+    blue.sync_instance()
+    assert CAUTION in instance_message(blue)
+
+
+@pytest.mark.exhaustive
 def test_namespace_moves_and_old_objects_drop_nothing(production, add_cluster):
     blue = production
     blue.create_ready_login()
     clients = [blue.owner_credentials(), blue.credentials_of("reader")]
     green = add_cluster()
     copy_to(green, blue)
-    dry_run, approval, deletion = commands(MOVE)
+    _, approval, deletion = commands(MOVE)
     with blue.session(clients[0]) as session:
-        printed = run_cli(green, *dry_run.split()[2:]).output
         Manual(green, green.directory).follow(approval)
-        blue.sync_instance()
-        warning = instance_message(blue)
         Manual(blue, blue.directory).follow(deletion)
         rows = session.execute("TABLE invoices").fetchall()
-    assert_shown(PAGE, MOVE, printed.replace(blue.name, "orders"))
-    assert CAUTION in warning
     assert blue.is_deleted()
     assert rows == [(1,)]
     assert [green.owner_credentials(), green.credentials_of("reader")] == clients
