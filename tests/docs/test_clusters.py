@@ -259,18 +259,20 @@ def test_old_instance_names_another_cluster_after_a_move(production, add_cluster
 def test_namespace_moves_and_old_objects_drop_nothing(production, add_cluster):
     blue = production
     blue.create_ready_login()
-    clients = [blue.owner_credentials(), blue.credentials_of("reader")]
+    owner = blue.owner_credentials()
+    reader = blue.credentials_of("reader")
     green = add_cluster()
     copy_to(green, blue)
     _, approval, deletion = commands(MOVE)
-    with blue.session(clients[0]) as session:
+    with blue.session(owner) as session:
         Manual(green, green.directory).follow(approval)
         Manual(blue, blue.directory).follow(deletion)
         rows = session.execute("TABLE invoices").fetchall()
     assert blue.is_deleted()
     assert rows == [(1,)]
-    assert [green.owner_credentials(), green.credentials_of("reader")] == clients
-    assert has_access(blue, clients[0])
+    assert green.owner_credentials() == owner
+    assert green.credentials_of("reader") == reader
+    assert has_access(blue, owner)
 
 
 @pytest.mark.exhaustive
