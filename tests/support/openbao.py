@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import base64
+import copy
 import json
 import os
 import ssl
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 import requests
+from hvac.exceptions import VaultError
 
 from hooks.commands.onboard import controller_policy
-from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
+from hooks_demo.servers.openbao import MOUNT, OpenBaoServer, VaultServer
 from metalocal.http_server import HttpServer, Request, Response
+from metalocal.processes import Process, free_port
 from tests.support.results import CommandResult
 
 BASE = "postgres"
@@ -39,6 +43,35 @@ def fault_proxy(server: OpenBaoServer, tls: ssl.SSLContext | None = None) -> Htt
         return Response(real.status_code, real.content)
 
     return HttpServer(forward, tls=tls)
+
+
+@contextmanager
+def in_namespace(server: OpenBaoServer, directory: Path) -> Iterator[OpenBaoServer]:
+    """Yield the server behind Vault Proxy, which puts every request into a new namespace."""
+    listener = f"127.0.0.1:{free_port()}"
+    namespace = f"n{free_port()}"
+    server.client(server.root_token).sys.create_namespace(namespace)
+    upstream = {"address": server.address, "ca_cert": str(server.ca_file), "namespace": namespace}
+    configuration = {
+        "vault": upstream,
+        "api_proxy": {"prepend_configured_namespace": True},
+        "listener": [{"tcp": {"address": listener, "tls_disable": True}}],
+    }
+    file = directory / "proxy.json"
+    file.write_text(json.dumps(configuration))
+    command = [VaultServer.executable(), "proxy", f"-config={file}"]
+    proxy = Process(command, log=directory / "proxy.log", env={"PATH": os.defpath})
+    proxied = copy.copy(server)
+    proxied.address = f"http://{listener}"
+    root = proxied.client(server.root_token)
+    errors = (VaultError, requests.RequestException)
+    try:
+        proxy.wait_until(lambda: bool(root.sys.read_seal_status()), despite=errors)
+        root.sys.enable_secrets_engine("kv", path=MOUNT, options={"version": "2"})
+        proxy.wait_until(lambda: bool(root.secrets.kv.v2.read_configuration(MOUNT)), despite=errors)
+        yield proxied
+    finally:
+        proxy.stop()
 
 
 def jwt(name: str, *audiences: str, namespace: str = "hooks") -> str:

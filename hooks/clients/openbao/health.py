@@ -13,7 +13,7 @@ _NOT_FORWARDING = re.compile(r"2\.(5\.\d+|6\.[01])\b")
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """The response of one node to `sys/health`.
+    """The response of one node to `sys/health`, or else to `sys/seal-status`.
 
     Attributes:
         is_vault: it is HashiCorp Vault rather than OpenBao.
@@ -21,6 +21,8 @@ class Health:
         has_namespaces: false for Vault Community Edition, which ignores the namespace header.
         has_stale_standbys: standbys of this release respond to a wrapped read with their own data.
         is_stale_standby: this node is such a standby.
+        is_complete: false if health was refused. Then the product can be mistaken, and a standby
+            or an edition without namespaces goes unnoticed.
     """
 
     is_vault: bool
@@ -30,6 +32,7 @@ class Health:
     has_namespaces: bool
     has_stale_standbys: bool
     is_stale_standby: bool
+    is_complete: bool = True
 
     @classmethod
     def of(cls, body: Mapping[str, object]) -> Self:
@@ -50,9 +53,28 @@ class Health:
         return cls(
             is_vault,
             version,
-            is_unsealed=bool(body.get("initialized")) and not body.get("sealed"),
+            is_unsealed=_is_unsealed(body),
             is_standby=is_standby,
             has_namespaces=is_enterprise or not is_vault,
             has_stale_standbys=has_stale,
             is_stale_standby=is_stale,
         )
+
+    @classmethod
+    def of_seal_status(cls, body: Mapping[str, object]) -> Self:
+        """Interpret the seal status, in which only the version can reveal the product."""
+        version = str(body.get("version") or "")
+        return cls(
+            is_vault=version.startswith("1.") or "+ent" in version,
+            version=version,
+            is_unsealed=_is_unsealed(body),
+            is_standby=False,
+            has_namespaces=True,
+            has_stale_standbys=False,
+            is_stale_standby=False,
+            is_complete=False,
+        )
+
+
+def _is_unsealed(body: Mapping[str, object]) -> bool:
+    return bool(body.get("initialized")) and not body.get("sealed")

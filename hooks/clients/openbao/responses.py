@@ -11,10 +11,7 @@ from hooks.core.errors import Unavailable
 
 SYSTEM = "OpenBao"
 
-_WITH_ANY_BODY = frozenset(
-    {HTTPStatus.NO_CONTENT, HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.SERVICE_UNAVAILABLE}
-)
-"""OpenBao sends the first two without JSON, and a 503 means the same from any sender."""
+_WITHOUT_JSON = frozenset({HTTPStatus.NO_CONTENT, HTTPStatus.TEMPORARY_REDIRECT})
 
 _NOT_FROM_API = (
     "the response is not from its API: check OPENBAO_ADDRESS, which must not end in /v1, and any"
@@ -34,9 +31,15 @@ def foreign(response: HttpResponse | None = None) -> ForeignResponse:
     return ForeignResponse(SYSTEM, _NOT_FROM_API, code=code, retry_after=response.retry_after)
 
 
+def is_outage(response: HttpResponse) -> bool:
+    """Return whether the status is a 429 or a 5xx, which mean the same from any sender."""
+    is_server_error = response.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+    return is_server_error or response.status == HTTPStatus.TOO_MANY_REQUESTS
+
+
 def require_own(response: HttpResponse) -> None:
-    """Raise ForeignResponse unless the response has one of the forms that OpenBao sends."""
-    if response.status in _WITH_ANY_BODY:
+    """Raise ForeignResponse unless the response is an outage, or has a form that OpenBao sends."""
+    if response.status in _WITHOUT_JSON or is_outage(response):
         return
     document = body(response)
     # The 404 of a deleted version is a result, without errors.

@@ -3,7 +3,7 @@
 The meaning of 400, 403 and 404 depends on the request, so those are returned to the caller, but
 only if they come from OpenBao's API. Under a wrong path, OpenBao itself sends 403 and 404, and only
 the health response reveals that. So it is read before the first request, and after a 404 without
-data.
+data. Where health is refused, as inside a namespace, the seal status verifies the address instead.
 """
 
 from __future__ import annotations
@@ -18,19 +18,25 @@ from urllib.parse import quote
 
 from hooks.clients.http import Call, HttpResponse, Server
 from hooks.clients.openbao.health import Health
-from hooks.clients.openbao.responses import SYSTEM, body, foreign, require_own
+from hooks.clients.openbao.responses import SYSTEM, body, foreign, is_outage, require_own
 from hooks.clients.tls import create_tls_context
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Unavailable
 
 _CALLER_STATUSES = frozenset({200, 204, 400, 403, 404})
-_RETRYABLE_STATUSES = frozenset({412, 429})
+_REFUSALS = frozenset({400, 403, 404})
+_NODE_PROBLEMS = {
+    412: "the node is behind the active node",
+    472: "the node is a disaster recovery secondary, which serves no requests",
+    474: "the node is a standby that cannot reach the active node",
+}
 _FORWARD_TO_ACTIVE = {"X-Vault-Wrap-TTL": "1s"}
 """A standby serves reads itself, possibly stale. Response wrapping is a write, so it is forwarded.
 
 OpenBao has no header to force forwarding, and Vault rejects its own unless the server enables it.
 """
 _HEALTH = "sys/health"
+_SEAL_STATUS = "sys/seal-status"
 _ALWAYS_OK_QUERY = "standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
 _FIRST_SERVER_ERROR = 500
 
@@ -79,6 +85,7 @@ class Transport:
         if self._health is None:
             self.health(deadline)
         response = self._exchange(request, deadline, token)
+        require_own(response)
         if request.active and response.status == _FIRST_SERVER_ERROR:
             self.is_vault(deadline, active=True)  # raises a better error if the cause is a standby
         if response.status not in _CALLER_STATUSES:
@@ -88,9 +95,9 @@ class Transport:
         return response
 
     def _exchange(self, request: OpenBaoRequest, deadline: Deadline, token: str) -> HttpResponse:
-        """Send one request, and return the response if it has the form of OpenBao's."""
+        """Send one request, and return the response, whoever has sent it."""
         headers = {"X-Vault-Request": "true"}
-        if request.path != _HEALTH:  # which exists only in the root namespace
+        if request.path not in (_HEALTH, _SEAL_STATUS):  # which describe the whole server
             headers |= self._namespace
         if request.active:
             headers |= _FORWARD_TO_ACTIVE
@@ -101,13 +108,11 @@ class Transport:
         target = f"/v1/{quote(request.path)}{query}"
         call = Call(request.method, target, headers, content)
         try:
-            response = self._server.send(call, deadline.timeout(SYSTEM))
+            return self._server.send(call, deadline.timeout(SYSTEM))
         except UnreadableCa:
             raise
         except Misconfigured:  # the response is not HTTP
             raise foreign() from None
-        require_own(response)
-        return response
 
     def is_vault(self, deadline: Deadline, *, active: bool = False) -> bool:
         """Return whether the server is HashiCorp Vault rather than OpenBao.
@@ -140,12 +145,12 @@ class Transport:
         """
         request = OpenBaoRequest("GET", _HEALTH, query=_ALWAYS_OK_QUERY)
         response = self._exchange(request, deadline, token="")
-        if response.status not in _CALLER_STATUSES:
-            raise _status_error(response)
-        document = body(response)
-        if "initialized" not in document:
-            raise foreign(response)
-        health = self._health = Health.of(document)
+        if _is_refusal(response):
+            response = self._exchange(OpenBaoRequest("GET", _SEAL_STATUS), deadline, token="")
+            health = Health.of_seal_status(_server_state(response))
+        else:
+            health = Health.of(_server_state(response))
+        self._health = health
         return health
 
     def reword(self, text: str) -> str:
@@ -163,10 +168,26 @@ class Transport:
         return Unavailable(SYSTEM, f"{what}: point OPENBAO_ADDRESS at the active node")
 
 
+def _is_refusal(response: HttpResponse) -> bool:
+    """Return whether the server or an API gateway has refused a request; a page is foreign."""
+    return response.status in _REFUSALS and "initialized" not in body(response)
+
+
+def _server_state(response: HttpResponse) -> Mapping[str, object]:
+    """Return the body of the health or the seal status, or raise for any other response."""
+    require_own(response)
+    if response.status not in _CALLER_STATUSES:
+        raise _status_error(response)
+    document = body(response)
+    if "initialized" not in document:
+        raise foreign(response)
+    return document
+
+
 def _status_error(response: HttpResponse) -> EffectError:
     status = response.status
     code = str(response.status)
-    if status in _RETRYABLE_STATUSES or status >= _FIRST_SERVER_ERROR:
+    if status in _NODE_PROBLEMS or is_outage(response):
         return Unavailable(
             SYSTEM, _unavailable_detail(response), code=code, retry_after=response.retry_after
         )
@@ -178,7 +199,7 @@ def _status_error(response: HttpResponse) -> EffectError:
 
 def _unavailable_detail(response: HttpResponse) -> str:
     texts: Mapping[int, str] = {
-        412: "the node is behind the active node",
+        **_NODE_PROBLEMS,
         429: "too many requests",
         501: "the server is not initialized",
     }

@@ -8,16 +8,16 @@ from shlex import quote
 
 from hooks.clients.openbao.diagnostics import Diagnostics
 from hooks.clients.openbao.health import Health
-from hooks.clients.openbao.responses import ForeignResponse
 from hooks.clients.openbao.transport import UnreadableCa
 from hooks.commands.check import results
 from hooks.commands.check.results import Result, failed, not_checked, passed
-from hooks.core.errors import EffectError, Refused
+from hooks.core.errors import EffectError, Refused, Unavailable
 from hooks.core.messages import PLUGIN
 from hooks.settings import Settings
 
 _OLDEST = {"OpenBao": (2, 4), "Vault": (1, 14)}
 _NEEDED = {"data": {"create", "update", "read"}, "metadata": {"create", "update", "read", "delete"}}
+_NO_HEALTH = "sys/health is refused at this address"
 _EXTERNAL = "if the server is outside the cluster, see docs/start/openbao.md#external-server"
 
 
@@ -73,7 +73,10 @@ def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
         fix = "point OPENBAO_ADDRESS at the active node, such as the Service openbao-active"
         yield failed(results.VAULT_ACTIVE_NODE, f"a standby responded at {address}", fix)
         return
-    yield passed(results.VAULT_ACTIVE_NODE, "the active node responded")
+    if health.is_complete:
+        yield passed(results.VAULT_ACTIVE_NODE, "the active node responded")
+    else:
+        yield from not_checked(_NO_HEALTH, results.VAULT_ACTIVE_NODE)
     yield from _access(settings, server, "vault" if health.is_vault else "bao")
 
 
@@ -99,6 +102,9 @@ def _server(settings: Settings, health: Health) -> Result:
         return failed(
             name, f"{title} is sealed or not initialized", f"run {program} operator unseal"
         )
+    if not health.is_complete:  # the oldest version depends on the product
+        message = f"the server is unsealed, but its product is unknown: {_NO_HEALTH}"
+        return Result(name, "not checked", message)
     if settings.openbao_namespace and not health.has_namespaces:
         return failed(name, f"this edition of {title} has no namespaces", "unset OPENBAO_NAMESPACE")
     version = re.match(r"(\d+)\.(\d+)", health.version)
@@ -113,7 +119,7 @@ def _server(settings: Settings, health: Health) -> Result:
 def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[Result]:
     try:
         token = server.own_token()
-    except ForeignResponse:  # it says nothing about the login
+    except Unavailable:  # it says nothing about the login
         raise
     except EffectError as error:
         yield _rejected(settings, error)

@@ -92,6 +92,15 @@ def test_ready_objects_warn_while_the_ingress_has_no_route(env, without_route):
         assert_shown(TROUBLESHOOTING, "The response is not from OpenBao", warning)
 
 
+def test_ready_tenant_has_no_warning_while_a_gateway_has_no_backend(env):
+    env.create_ready_tenant()
+    with HttpServer(lambda _: Response(502, b"<html>Bad Gateway</html>")) as gateway:
+        wrap = using(env.openbao, TokenFile(env.directory / "token"), gateway.url)
+        response = env.sync(wrap=wrap)
+    assert response.ready["status"] == "True"
+    assert message(response, "Warning") == ""
+
+
 def test_deletion_waits_while_the_ingress_has_no_route(env, without_route):
     env.create_ready_tenant()
     env.delete()

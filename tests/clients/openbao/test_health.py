@@ -34,12 +34,43 @@ def test_product_and_edition_are_recognized(response, is_vault, has_namespaces, 
     assert health.has_stale_standbys == has_stale_standbys
 
 
+@pytest.mark.parametrize(
+    ("version", "is_vault"), [("2.7.2", False), ("", False), ("1.14.2", True), ("2.0.1+ent", True)]
+)
+def test_seal_status_reveals_vault_only_by_its_version(version, is_vault):
+    assert Health.of_seal_status({"version": version}).is_vault is is_vault
+
+
+@pytest.mark.parametrize("server", ["openbao"], indirect=True)
+@pytest.mark.parametrize(
+    ("status", "content"),
+    [
+        (400, {"errors": ["operation unavailable in namespaces"]}),
+        (403, {"message": "Forbidden"}),
+        (404, {"errors": ["unsupported path"]}),
+    ],
+)
+def test_seal_status_verifies_an_address_that_refuses_health(proxy, fronted, path, status, content):
+    replace_health(proxy, Response.of(content, status))
+    assert fronted.read(path) is None
+
+
+@pytest.mark.parametrize("server", ["openbao"], indirect=True)
+@pytest.mark.parametrize("status", [472, 474])
+def test_node_that_cannot_serve_is_an_outage(proxy, fronted, path, status):
+    replace_health(proxy, Response.of({"initialized": True, "sealed": False}, status))
+    with pytest.raises(Unavailable, match="the node is a"):
+        fronted.read(path)
+
+
+def replace_health(proxy, response):
+    forward = proxy.respond
+    proxy.respond = lambda sent: response if sent.path == "/v1/sys/health" else forward(sent)
+
+
 def report_health(proxy, health):
     forward = proxy.respond
-    health = {"initialized": True, **health}
-    proxy.respond = lambda request: (
-        Response.of(health) if request.path == "/v1/sys/health" else forward(request)
-    )
+    replace_health(proxy, Response.of({"initialized": True, **health}))
     return forward
 
 
