@@ -40,6 +40,11 @@ FAILING_SCRIPTS = {
         SELECT refuse()
     """,
     "without_table": "TABLE missing",
+    "preload_in_function": """
+        CREATE FUNCTION footnote() RETURNS void LANGUAGE plpgsql
+            AS $$BEGIN RAISE 'must be loaded via shared_preload_libraries'; END$$;
+        SELECT footnote()
+    """,
 }
 SERVER_PATH = '"$user", public, common'
 
@@ -84,6 +89,25 @@ def test_failure_of_a_script_is_explained(env, extension, expected):
     env.make_tenant(extensions=[extension])
     env.sync()
     assert env.status().message.endswith(expected)
+
+
+@pytest.mark.parametrize(
+    ("extension", "advice"),
+    [
+        ("in_function", "see the server's log, or remove it from spec.extensions"),
+        ("preload_in_function", "add it to shared_preload_libraries and restart the server"),
+    ],
+)
+def test_failure_of_a_script_keeps_its_advice_beside_an_event_trigger(env, extension, advice):
+    env.create_ready_tenant()
+    env.as_superuser(
+        "CREATE FUNCTION public.note() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN END$$",
+        "CREATE EVENT TRIGGER noted ON ddl_command_end EXECUTE FUNCTION public.note()",
+        database=env.name,
+    )
+    env.edit(extensions=[extension])
+    env.sync()
+    assert f"{advice}; if the server's log names an event trigger" in env.status().message
 
 
 def test_path_of_the_admin_role_does_not_become_the_default(env):

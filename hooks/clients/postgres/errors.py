@@ -10,7 +10,7 @@ it. The controller calls no stored function, so one in the context of an error r
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Literal
 
@@ -51,15 +51,13 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
 _SEE_LOG = "see the server's log for the cause"
 _LOCK_ADVICE = "if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it"
 _MISSING_OBJECT = f"an object that it needs does not exist: {_SEE_LOG}"
-_TRIGGER_ADVICE = (
-    "have an administrator find it in the server's log, and see"
-    " docs/operate/troubleshooting-databases.md#a-trigger-fails"
-)
+TRIGGER_PAGE = "docs/operate/troubleshooting-databases.md#a-trigger-fails"
+_TRIGGER_ADVICE = f"have an administrator find it in the server's log, and see {TRIGGER_PAGE}"
 
 # Such as "PL/pgSQL function note() line 1 at RAISE". The names of the language and of a DO block
 # are never localized.
 _STORED_FUNCTION = re.compile(
-    r"^(?!.*inline_code_block).*PL/(pgSQL|Perl|Python|Tcl)", flags=re.MULTILINE
+    r"^(?!.*inline_code_block).*PL/(?:pgSQL|Perl|Python|Tcl).*", flags=re.MULTILINE
 )
 _INTERRUPTIONS = ("40", "53100", "55P03", "57")
 """Prefixes of the SQLSTATEs that can end any statement, also while it runs a correct trigger."""
@@ -212,19 +210,23 @@ COLLATION = (
 
 @contextmanager
 def translating(
-    doing: str, special: Mapping[str, Meaning] | None = None, *, may_fire_triggers: bool = True
+    doing: str,
+    special: Mapping[str, Meaning] | None = None,
+    *,
+    triggers: Collection[str] | None = None,
 ) -> Iterator[None]:
     """Translate psycopg errors into EffectErrors; also usable as a decorator.
 
     Args:
         doing: the prefix of the message.
         special: meanings of SQLSTATEs that are specific to this statement.
-        may_fire_triggers: false if a stored function that fails is known not to be a trigger.
+        triggers: the names of the triggers' functions, if the statement also calls other stored
+            functions.
     """
     try:
         yield
     except psycopg.Error as error:
-        if may_fire_triggers and is_from_trigger(error):
+        if is_from_trigger(error) and (triggers is None or _names_any(error, triggers)):
             detail = f"{doing}: a trigger failed: {_TRIGGER_ADVICE} ({error.sqlstate})"
             raise TriggerFailed(SYSTEM, detail) from error
         raise _of_statement(error, doing, {**_STATEMENTS, **(special or {})}) from error
@@ -235,6 +237,17 @@ def is_from_trigger(error: psycopg.Error) -> bool:
     if error.sqlstate is None or error.sqlstate.startswith(_INTERRUPTIONS):
         return False
     return has_stored_function(error.diag.context or "")
+
+
+def _names_any(error: psycopg.Error, functions: Collection[str]) -> bool:
+    """Return whether the context of an error has one of these functions, which take no arguments.
+
+    PL/pgSQL and PL/Tcl write `note()`, with or without a schema. The other languages write "note".
+    """
+    frames = "\n".join(_STORED_FUNCTION.findall(error.diag.context or ""))
+    return any(
+        form in frames for name in functions for form in (f" {name}()", f".{name}()", quote(name))
+    )
 
 
 def has_stored_function(context: str) -> bool:

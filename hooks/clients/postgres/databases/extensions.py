@@ -12,7 +12,10 @@ from hooks.clients.postgres.errors import (
     EXTENSIONS,
     NAME_CLASHES,
     SYSTEM,
+    TRIGGER_PAGE,
     WITHOUT_REGISTRY,
+    TriggerFailed,
+    is_from_trigger,
     translating,
     with_fix,
 )
@@ -46,9 +49,11 @@ _OWNER = """
     FROM pg_database WHERE datname = current_database()
 """
 
-_HAS_EVENT_TRIGGERS = """
-    SELECT EXISTS (SELECT FROM pg_event_trigger WHERE evtenabled <> 'D' AND evtevent <> 'login')
+_TRIGGER_FUNCTIONS = """
+    SELECT proname::text FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
+    WHERE evtenabled <> 'D' AND evtevent <> 'login'
 """
+_OR_TRIGGER = f"if the server's log names an event trigger instead, see {TRIGGER_PAGE}"
 
 
 def manual_install(extension: str, database: str) -> str:
@@ -64,19 +69,26 @@ def create(connection: PostgresConnection, extension: str) -> None:
     statement = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA public CASCADE")
     doing = f"cannot install extension {extension}"
     with translating(doing):  # a script calls stored functions too
-        ((has_triggers,),) = connection.rows(_HAS_EVENT_TRIGGERS)
+        triggers = [name for (name,) in connection.rows(_TRIGGER_FUNCTIONS)]
     try:
-        with translating(doing, {**WITHOUT_REGISTRY, **EXTENSIONS}, may_fire_triggers=has_triggers):
+        with translating(doing, {**WITHOUT_REGISTRY, **EXTENSIONS}, triggers=triggers):
             for _ in range(_ATTEMPTS - 1):
                 with suppress(psycopg.errors.UniqueViolation, psycopg.errors.DuplicateObject):
                     return connection.run_without_timeout(
                         statement.format(sql.Identifier(extension))
                     )
             return connection.run_without_timeout(statement.format(sql.Identifier(extension)))
+    except TriggerFailed:
+        raise
     except EffectError as error:
-        if error.code not in EXTENSIONS or isinstance(error, Misconfigured):  # it has its fix
-            raise
-        raise _explained(error, connection, extension) from error
+        cause = error.__cause__
+        has_fix = error.code not in EXTENSIONS or isinstance(error, Misconfigured)
+        explained = error if has_fix else _explained(error, connection, extension)
+        # A trigger in C is not part of the context, but a stored function that it calls is.
+        if triggers and isinstance(cause, psycopg.Error) and is_from_trigger(cause):
+            detail = f"{explained.detail}; {_OR_TRIGGER}"
+            explained = type(explained)(SYSTEM, detail, code=explained.code)
+        raise explained from cause
 
 
 @translating("cannot find out why an extension was not installed")
