@@ -119,6 +119,8 @@ pgbouncer:
 e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on each PostgreSQL version
 	@ls /usr/lib/postgresql/*/lib/pg_cron.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		$(APT_INSTALL) '^postgresql-[0-9]+-cron$$'
+	@ls /usr/lib/postgresql/*/lib/pgaudit.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
+		$(APT_INSTALL) '^postgresql-[0-9]+-pgaudit$$'
 	@ls /usr/lib/postgresql/*/lib/postgis-3.so >/dev/null 2>&1 || test "$$(id -u)" != 0 || \
 		test -n "$(filter --skip-release,$(PYTEST_OPTIONS))" || $(APT_INSTALL) '^postgresql-[0-9]+-postgis-3$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \

@@ -26,7 +26,7 @@ jobs:
       - run: |
           sudo apt-get update
           sudo apt-get install --yes --no-install-recommends \
-            buildah debian-archive-keyring mmdebstrap pgbouncer postgresql-16-cron postgresql-16-postgis-3 uidmap
+            buildah debian-archive-keyring mmdebstrap pgbouncer postgresql-16-cron postgresql-16-pgaudit postgresql-16-postgis-3 uidmap
       - name: Allow the user namespaces that buildah and mmdebstrap need without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: ${{ !inputs.release }}

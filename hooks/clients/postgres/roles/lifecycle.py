@@ -135,13 +135,14 @@ class Roles:
         verifier = scram.verifier(credentials)
 
         def create() -> int:
-            # The comment shows that a controller created the role, but not which one owns it.
             self.with_verifier(
-                "CREATE ROLE %1$I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
-                " PASSWORD %2$L; COMMENT ON ROLE %1$I IS 'made by database-hooks'",
+                "CREATE ROLE %I NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION"
+                " PASSWORD %L",
                 credentials.username,
                 verifier,
             )
+            # The comment shows that a controller created the role, but not which one owns it.
+            self._alter("COMMENT ON ROLE {role} IS 'made by database-hooks'", credentials.username)
             self.grant_to_admin(credentials.username)
             recorded = self._table.read(
                 """
@@ -350,6 +351,9 @@ class Roles:
 
         log_statement logs statements and parameters, but neither COPY data nor dynamic SQL in a DO
         block. An error would quote the failed statement, so the block replaces it.
+
+        Pass only one statement: pgaudit logs the whole string for each, and redacts it only for
+        CREATE ROLE and ALTER ROLE.
         """
         handoff = sql.Identifier(self._table.schema, "handoff")
         self._connection.send(handoff, verifier)
