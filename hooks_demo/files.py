@@ -7,6 +7,7 @@ from pathlib import Path
 
 from hooks.commands import request_files
 from hooks.commands.request_files import STDIN, InvalidInput
+from hooks_demo.selection import SOPS
 from metalocal import kubernetes_yaml
 from metalocal.files import Files
 
@@ -40,8 +41,8 @@ class DemoFiles(Files):
 
     def _documents(self, path: Path) -> list[object]:
         if path in self._piped:
-            return kubernetes_yaml.read(self._piped[path])
-        documents = super()._documents(path)
+            return _with_empty_restored(kubernetes_yaml.read(self._piped[path]))
+        documents = _with_empty_restored(super()._documents(path))
         is_named = path in self.paths
         if not is_named and (reason := _reason_to_skip(documents)):
             self._on_skip(f"{path}: skipped: {reason}")
@@ -60,6 +61,11 @@ def _read_pipe(path: Path) -> tuple[Path, bytes]:
         return Path(name), request_files.read(str(path))
     except InvalidInput as error:
         raise UnusablePaths(f"{name}: {error}") from error
+
+
+def _with_empty_restored(documents: list[object]) -> list[object]:
+    """SOPS adds its key to an empty document too. Keep its place, as messages count documents."""
+    return [None if isinstance(each, dict) and set(each) == {SOPS} else each for each in documents]
 
 
 def _reason_to_skip(documents: list[object]) -> str:

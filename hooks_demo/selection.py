@@ -29,7 +29,7 @@ GROUPS = {
 """The API group of each kind that the controller reconciles."""
 
 _CORE_KINDS = ("Namespace", "ConfigMap", "Secret")
-_SOPS = "sops"
+SOPS = "sops"
 """The key that SOPS adds to every document of a file, even if it encrypts no value of that one."""
 _SIMILARITY = 0.9  # matches a typo, but not PostgresUser or another operator's postgresql
 _UNLABELLED = (
@@ -79,7 +79,7 @@ def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
     is_core = kind in _CORE_KINDS and "/" not in str(manifest["apiVersion"])
     if kind not in GROUPS and not is_core:
         return "the demo does not apply this kind"
-    if _SOPS in manifest and _has_encrypted_value(_without_sops(manifest)):
+    if SOPS in manifest and _has_encrypted_value(_without_sops(manifest)):
         return "it is encrypted with SOPS"
     if kind != POSTGRES_CLUSTER.kind:
         return ""
@@ -91,7 +91,7 @@ def _reason_to_skip(manifest: Manifest, *, has_node: bool) -> str:
 
 
 def _without_sops(manifest: Manifest) -> Manifest:
-    return {key: value for key, value in manifest.items() if key != _SOPS}
+    return {key: value for key, value in manifest.items() if key != SOPS}
 
 
 def _has_encrypted_value(value: object) -> bool:

@@ -11,6 +11,7 @@ from metalocal.files import Files
 from tests.support.tables import rows
 
 SECRET = "{apiVersion: v1, kind: Secret, metadata: {name: a}}\n"
+EMPTY_WITH_SOPS = "---\nsops: {version: 3.9.0}\n"
 NO_MANIFEST = "it is not a Kubernetes manifest"
 
 
@@ -51,6 +52,10 @@ def test_unusable_pipe_ends_the_demo_with_a_cause(content, expected, message, mo
         "chart": ("{apiVersion: v2, name: shop}", NO_MANIFEST),
         "JSON patch": ("[{op: remove, path: /spec}]", NO_MANIFEST),
         "encrypted kind": (SECRET.replace("Secret", "'ENC[a]'"), "it is encrypted with SOPS"),
+        "encrypted kind and an empty document": (
+            SECRET.replace("Secret", "'ENC[a]'") + EMPTY_WITH_SOPS,
+            "it is encrypted with SOPS",
+        ),
     },
 )
 def test_other_file_in_a_directory_is_skipped_with_a_note(text, reason, tmp_path):
@@ -59,6 +64,17 @@ def test_other_file_in_a_directory_is_skipped_with_a_note(text, reason, tmp_path
     _, problems = DemoFiles([tmp_path], notes.append).manifests()
     assert not problems
     assert notes == [f"{tmp_path}/a.yaml: skipped: {reason}"]
+
+
+@rows("path", {"directory": ".", "named file": "a.yaml", "pipe": "-"})
+def test_empty_document_of_a_sops_file_is_ignored(path, tmp_path, monkeypatch):
+    text = SECRET + EMPTY_WITH_SOPS
+    (tmp_path / "a.yaml").write_text(text)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(text.encode())))
+    found, problems = DemoFiles([Path(path)], print).manifests()
+    assert not problems
+    assert [each.manifest["kind"] for each in found] == ["Secret"]
 
 
 @rows(
