@@ -28,7 +28,10 @@ SERVED = ("enabled", legacy.COMPOSITE, config_maps.DECORATOR)
 RECORD = "database.ddupan.top/init-sql-applied"
 """Set by the controller instead of the status field, for such a cluster. Example: `my-configmap`"""
 MAX_ATTEMPTS = "database.ddupan.top/init-sql-max-attempts"
-"""Limits the attempts with the same SQL; by default there is no limit. Example: `3`"""
+"""Limits the attempts with the same SQL; by default there is no limit.
+
+If the last failed Job is deleted, the count restarts and the SQL runs again. Example: `3`
+"""
 
 _COUNT = re.compile(r"0*[1-9][0-9]{0,8}\Z", re.ASCII)
 """A positive integer below a billion, such as `3` or `03`."""
