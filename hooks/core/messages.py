@@ -17,6 +17,16 @@ REMOVE_FINALIZER = "docs/operate/troubleshooting.md#remove-a-finalizer"
 EXTERNAL_SECRETS_LOG = "kubectl -n external-secrets logs deployment/external-secrets"
 """Its log has the cause of a failure, which its Events may omit. The names are the manual's."""
 
+VAULT_LOGIN_CAUSES = (
+    "if onboard has already run, the vault's token reviewer may lack the binding to"
+    " system:auth-delegator, or the role may have another audience: see"
+    " docs/operate/troubleshooting.md#the-vault-rejects-a-kubernetes-login"
+)
+"""Follows the advice to run `onboard`. The vault sends the same 403 for each of these causes."""
+
+RUN_CHECK = f"{PLUGIN} check  # for an administrator"
+"""A next step of `why`, which `check` omits from its own output."""
+
 _FEW = 3
 
 

@@ -1,4 +1,7 @@
-"""`kubectl hooks why`: run `hooks why` in the controller's Pod, or else on this machine."""
+"""`kubectl hooks why`: run `hooks why` in the controller's Pod, or else on this machine.
+
+The controller may not read Events, so the plugin adds them, with the user's permissions.
+"""
 
 from __future__ import annotations
 
@@ -7,14 +10,22 @@ import json
 import os
 import subprocess
 import sys
+import textwrap
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
 
 from hooks.commands import EXIT_FAILURE, USAGE, names, print_errors
 from hooks.commands.kinds import MANAGED
-from hooks.core import messages
-from hooks.plugin import controller, overview, pause, selection
+from hooks.commands.names import Named
+from hooks.core import durations, messages
+from hooks.plugin import controller, events, overview, pause, selection
 from hooks.plugin.controller import Controller, NotRunning
+from hooks.plugin.events import Event, Events
 from hooks.plugin.kubectl import Failure, Kubectl
+from hooks.shared.manifests import Manifest
 
+_WIDTH = 80
 _SEES_LESS = (
     "so this diagnosis sees less: the Kubernetes objects, but not PostgreSQL, OpenBao or the"
     " controller's settings"
@@ -36,14 +47,78 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     namespace = selected.namespace or (kubectl.namespace() if is_namespaced else "")
     explainer = _Explainer(arguments, pod)
     codes: list[int] = []
-    for kind, name in selected.named:
+    for named in selected.named:
         if codes and arguments.output == "text":
             sys.stdout.write("\n")
-        where = f"--namespace={namespace if kind.namespaced else ''}"
-        codes.append(
-            explainer.run(["why", kind.short, name, where, f"--output={arguments.output}"])
-        )
+        where = f"--namespace={namespace if named.kind.namespaced else ''}"
+        words = ["why", named.kind.short, named.name, where, f"--output={arguments.output}"]
+        result = explainer.run(words)
+        is_not_ready = bool(result.printed) and result.code == EXIT_FAILURE
+        failures = _read_events(kubectl, named, where) if is_not_ready else Events()
+        if arguments.output == "json":
+            sys.stdout.write(_as_json(result.printed, failures, explainer.obstacle))
+        else:
+            sys.stdout.write(_as_text(result.printed, failures))
+        # A status that nothing updates does not show that the object is Ready.
+        codes.append(result.code or (EXIT_FAILURE if explainer.obstacle else 0))
     return max(codes)
+
+
+def _read_events(kubectl: Kubectl, named: Named, where: str) -> Events:
+    try:
+        current = kubectl.get(f"{named.kind.resource}/{named.name}", where)
+    except Failure as error:
+        return Events(unchecked=events.cause_of(error))
+    return events.of_failures(kubectl, current[0]) if current else Events()
+
+
+def _as_text(printed: str, failures: Events) -> str:
+    lines = [line for event in failures.found for line in _event_lines(event)]
+    if failures.unchecked:
+        lines += ["", f"Events: not checked: {failures.unchecked}"]
+    return printed + "".join(f"{line}\n" for line in lines)
+
+
+def _event_lines(event: Event) -> Iterator[str]:
+    age = durations.describe(_age_in_seconds(event), units=2)
+    yield ""
+    yield f"Event of {event.kind} {event.name}, {age} ago:"
+    yield from textwrap.wrap(
+        f"{event.reason}: {event.message}",
+        _WIDTH,
+        initial_indent="  | ",
+        subsequent_indent="  | ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def _as_json(printed: str, failures: Events, obstacle: str | None) -> str:
+    try:
+        document = json.loads(printed)
+    except ValueError:  # the command has failed, and has printed its error
+        return printed
+    if obstacle:
+        document["controller"] = obstacle
+    document["events"] = [_event_entry(each) for each in failures.found]
+    if failures.unchecked:
+        document["eventsNotChecked"] = failures.unchecked
+    return json.dumps(document, indent=2) + "\n"
+
+
+def _event_entry(event: Event) -> Manifest:
+    return {
+        "kind": event.kind,
+        "name": event.name,
+        "reason": event.reason,
+        "message": event.message,
+        "ageSeconds": _age_in_seconds(event),
+    }
+
+
+def _age_in_seconds(event: Event) -> int:
+    now = datetime.now(UTC)  # noqa: TID251  a command has no request time
+    return max(0, int((now - event.last_seen).total_seconds()))
 
 
 def _obstacle(pod: Controller | None) -> str | None:
@@ -55,23 +130,35 @@ def _obstacle(pod: Controller | None) -> str | None:
     return messages.PAUSED if pause.is_set(pod) else None
 
 
+@dataclass(frozen=True, slots=True)
+class _Result:
+    """The exit code and the output of `hooks why`."""
+
+    code: int
+    printed: str
+
+
 class _Explainer:
-    """Runs `hooks why` in the Pod until that proves impossible, and from then on locally."""
+    """Runs `hooks why` in the Pod until that proves impossible, and from then on locally.
+
+    Attributes:
+        obstacle: what keeps the controller from syncing, if that is known.
+    """
 
     def __init__(self, arguments: argparse.Namespace, pod: Controller | None) -> None:
         self._arguments, self._pod = arguments, pod
-        self._obstacle: str | None = None
+        self.obstacle: str | None = None
         if pod is None:
             self._leave_pod("this account cannot find the controller's Pod", None)
         elif not pod.may_exec():
             problem = "this account cannot run commands in the controller's Pod"
             self._leave_pod(problem, _obstacle(pod))
 
-    def run(self, words: list[str]) -> int:
-        code = self._in_pod(self._pod, words) if self._pod else None
-        return self._locally(words) if code is None else code
+    def run(self, words: list[str]) -> _Result:
+        result = self._in_pod(self._pod, words) if self._pod else None
+        return result or self._locally(words)
 
-    def _in_pod(self, pod: Controller, words: list[str]) -> int | None:
+    def _in_pod(self, pod: Controller, words: list[str]) -> _Result | None:
         try:
             result = pod.run(words, stdout=subprocess.PIPE)
         except NotRunning as error:
@@ -80,16 +167,15 @@ class _Explainer:
         if not result.stdout and result.returncode != USAGE:
             self._leave_pod("the command failed in the controller's Pod", None)
             return None
-        sys.stdout.write(result.stdout.decode(errors="replace"))
-        return result.returncode
+        return _Result(result.returncode, result.stdout.decode(errors="replace"))
 
     def _leave_pod(self, problem: str, obstacle: str | None) -> None:
-        self._pod, self._obstacle = None, obstacle
+        self._pod, self.obstacle = None, obstacle
         print_errors(f"{problem}, {_SEES_LESS}")
         if obstacle and self._arguments.output == "text":
             sys.stdout.write(f"Controller: {obstacle}\n\n")
 
-    def _locally(self, words: list[str]) -> int:
+    def _locally(self, words: list[str]) -> _Result:
         arguments = self._arguments
         environment = dict(os.environ)  # noqa: TID251  passed on unread
         if arguments.kubeconfig:
@@ -98,16 +184,10 @@ class _Explainer:
             each for each in Kubectl.of(arguments).options if not each.startswith("--kubeconfig=")
         ]
         options.append("--outside-pod")
-        if self._obstacle:
+        if self.obstacle:
             options.append("--controller-stopped")
         # -P: a directory named hooks in the working directory must not be imported.
         command = [sys.executable, "-P", "-m", "hooks", *words, *options]
         sys.stdout.flush()
         result = subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=False)  # noqa: S603  no shell
-        printed = result.stdout.decode(errors="replace")
-        if self._obstacle and printed and arguments.output == "json":
-            document = json.loads(printed) | {"controller": self._obstacle}
-            printed = json.dumps(document, indent=2) + "\n"
-        sys.stdout.write(printed)
-        # A status that nothing updates does not show that the object is Ready.
-        return result.returncode or (EXIT_FAILURE if self._obstacle else 0)
+        return _Result(result.returncode, result.stdout.decode(errors="replace"))

@@ -20,6 +20,7 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from structlog.typing import EventDict, Processor, WrappedLogger
 
 from hooks import __version__
+from hooks.core.redaction import mask_secrets
 from hooks.shared.masking import MASK
 
 MAX_REASONS = 100
@@ -35,33 +36,8 @@ _SECRET_PAIRS = frozenset({("secret", "id"), ("private", "key"), ("api", "key")}
 _WORD = re.compile(r"[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])")
 """One word of a name in any case: `clientAPIKey` has `client`, `API` and `Key`."""
 
-_SECRET_VALUES: tuple[tuple[re.Pattern[str], str], ...] = (
-    # A private key in PEM format, even if its end is cut off.
-    (re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*KEY-----|$)", re.S), MASK),
-    # PostgreSQL's password verifiers: `SCRAM-SHA-256$4096:...`, and `md5` with 32 hex digits.
-    (re.compile(r"SCRAM-SHA-256\$[^\s'\"]+"), MASK),
-    (re.compile(r"\bmd5[0-9a-f]{32}\b"), MASK),
-    # The tokens of Vault and OpenBao, such as `hvs.CAES...` and `s.Xk3...`.
-    (re.compile(r"\bhv[sbr]\.[A-Za-z0-9_-]+"), MASK),
-    (re.compile(r"(?<![\w.])[sbr]\.[A-Za-z0-9_-]{20,}"), MASK),
-    # A JWT, such as `eyJhbGci.eyJzdWIi.SIGNATURE`.
-    (re.compile(r"\beyJ[\w-]+\.eyJ[\w-]+\.[\w-]*"), MASK),
-    # The credentials in an Authorization header, such as `Bearer abc123`.
-    (re.compile(r"(?i)\b(bearer|basic)\s+[\w.~+/=-]{6,}"), rf"\1 {MASK}"),
-    # The password in a URL, such as `postgresql://orders:PASSWORD@host`.
-    (re.compile(r"(?i)\b(\w+://[^\s:/@]*):[^\s/]+@"), rf"\1:{MASK}@"),
-    # The value in `password=abc` or `"token": "abc"`, also with escaped quotes.
-    (
-        re.compile(
-            r"(?i)(password|passwd|token|secret|secret_id)(\s*=\s*|\\?[\"']\s*:\s*)"
-            r"('[^']*'|\\?\"[^\"]*\"|[^\s'\"\\,;&}]+)"
-        ),
-        rf"\1\2{MASK}",
-    ),
-)
-
 _NAME = re.compile(r"[\w/-]{0,253}")
-"""Nearly all values are names, which none of the patterns above can match except that for md5."""
+"""Nearly all values are names, which no pattern of `mask_secrets` matches except that for md5."""
 
 _BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 20.0, 30.0)
 
@@ -126,9 +102,7 @@ def _masked(value: object) -> object:
             return value
         if len(value) > MAX_VALUE_LENGTH:  # the patterns are slow on long untrusted input
             value = f"{value[:MAX_VALUE_LENGTH]}..."
-        for pattern, replacement in _SECRET_VALUES:
-            value = pattern.sub(replacement, value)
-        return value
+        return mask_secrets(value)
     if isinstance(value, Mapping):
         return {
             str(key): MASK if _is_secret_key(str(key)) else _masked(item)

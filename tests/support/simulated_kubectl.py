@@ -150,7 +150,8 @@ class SimulatedKubectl:
             return {"components": {"schemas": schemas}}
         labels = {tuple(each.split("=")) for each in options.get("selector", "").split(",") if each}
         found = filter(None, self._select(words, options, stdin))
-        return {"items": [e for e in found if labels <= e["metadata"].get("labels", {}).items()]}
+        labelled = (e for e in found if labels <= e["metadata"].get("labels", {}).items())
+        return {"items": [e for e in labelled if _has_fields(e, options.get("field-selector", ""))]}
 
     def _create(self, _words, _options, stdin):
         return self.cluster.create(json.loads(stdin))
@@ -184,6 +185,17 @@ class SimulatedKubectl:
             raise ApiError(422, "Invalid", "the test of the patch failed")
         del entries[index]
         self.cluster.load(found)
+
+
+def _has_fields(manifest, selector):
+    for requirement in filter(None, selector.split(",")):
+        path, _, wanted = requirement.partition("=")
+        value = manifest
+        for key in path.split("."):
+            value = (value or {}).get(key)
+        if value != wanted:
+            return False
+    return True
 
 
 def _completed(args, code, printed, error, stderr):

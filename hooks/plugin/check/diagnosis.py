@@ -9,15 +9,14 @@ from collections.abc import Iterator
 
 from hooks.commands import kinds
 from hooks.core.conditions import READY
-from hooks.core.messages import EXTERNAL_SECRETS_LOG
-from hooks.plugin.check import cluster
+from hooks.core.messages import EXTERNAL_SECRETS_LOG, RUN_CHECK
+from hooks.plugin import events
 from hooks.plugin.controller import Controller
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
 _WHY_SECONDS = 30
-_MAX_EVENT = 600
 _NOT_AUTHORIZED = re.compile(r"\(28000\)")
 """The SQLSTATE of a role that pg_hba.conf rejects. A new role does not have NOLOGIN."""
 _PG_HBA = (
@@ -32,15 +31,15 @@ _NO_STATUS = "see docs/operate/troubleshooting.md#no-status-or-an-old-one"
 def explain(kubectl: Kubectl, pod: Controller | None, tenant: Manifest) -> list[str]:
     """Return the cause, followed by the lines with the evidence and the next steps."""
     ready = manifests.condition(tenant, READY)
-    events = list(_events(kubectl, tenant))
+    quoted = list(_events(kubectl, tenant))
     if not ready:
-        return ["Metacontroller has not synced the Tenant", *events, _NO_STATUS]
+        return ["Metacontroller has not synced the Tenant", *quoted, _NO_STATUS]
     why = _why(pod, tenant) if pod else {}
     if why.get("ready") == "True":
-        return ["the Tenant works, but Metacontroller has not synced it again", *events, _NO_STATUS]
+        return ["the Tenant works, but Metacontroller has not synced it again", *quoted, _NO_STATUS]
     reported = why or ready
     message = str(reported.get("message"))
-    lines = [f"{reported.get('reason')}: {message}", *events]
+    lines = [f"{reported.get('reason')}: {message}", *quoted]
     lines += filter(None, (why.get(detail) for detail in ("secretStore", "paused")))
     if is_rejected(message):
         return [*lines, *_PG_HBA]
@@ -48,6 +47,7 @@ def explain(kubectl: Kubectl, pod: Controller | None, tenant: Manifest) -> list[
         return [*lines, _NAMESPACE]
     # The Tenant is about to be deleted, so commands that name it would fail.
     steps = [each for each in why.get("next", ()) if manifests.name(tenant) not in each]
+    steps = [each for each in steps if each != RUN_CHECK]
     if not why and manifests.status(tenant).get("phase") == "ExternalSecretCreated":
         steps.append(EXTERNAL_SECRETS_LOG)
     for step in steps:
@@ -77,22 +77,11 @@ def _why(pod: Controller, tenant: Manifest) -> Manifest:
 
 
 def _events(kubectl: Kubectl, tenant: Manifest) -> Iterator[str]:
-    """Quote the latest failure of Metacontroller and of External Secrets.
-
-    Members of the namespace can write Events, so no advice depends on them.
-    """
-    namespace = f"--namespace={manifests.namespace(tenant)}"
-    child = f"{tenant['spec']['instanceRef']}-{manifests.name(tenant)}-postgresql"
-    for kind, fields in (
-        ("Tenant", f"involvedObject.uid={manifests.uid(tenant)},reason=SyncError"),
-        ("ExternalSecret", f"involvedObject.kind=ExternalSecret,involvedObject.name={child}"),
-    ):
-        try:
-            events = kubectl.get("events", namespace, f"--field-selector=type=Warning,{fields}")
-        except Failure as error:
-            yield f"the Events were not checked: {cluster.cause(error)}"
-            return
-        if events:
-            latest = max(events, key=lambda each: each.get("lastTimestamp") or "")
-            text = f"{latest.get('reason')}: {latest.get('message')}".strip()[:_MAX_EVENT]
-            yield f"an Event of the {kind} says {json.dumps(text)}"
+    """Quote the latest failure of Metacontroller and of External Secrets."""
+    failures = events.of_failures(kubectl, tenant)
+    for event in failures.found:
+        subject = "Tenant" if event.kind == kinds.TENANT.name else event.kind
+        text = json.dumps(f"{event.reason}: {event.message}")
+        yield f"an Event of the {subject} says {text}"
+    if failures.unchecked:
+        yield f"the Events were not checked: {failures.unchecked}"
