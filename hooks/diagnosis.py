@@ -48,7 +48,7 @@ class Diagnosis:
         notes: notes on the condition, such as what the next sync will do.
         footer: a note on the diagnosis itself.
         details: further facts, by their key in the JSON output.
-        commands: what to run before the kind's next steps.
+        commands: what to run instead of the kind's next steps.
         needs_sync: an action is needed that the last sync did not know of, so none may be due.
         is_observed: it comes from the checks, and not only from the status.
     """

@@ -61,18 +61,12 @@ def commands(
     here = kubectl(manifest)
     target = f"{short} {manifests.name(manifest)}"
     namespace = manifests.namespace(manifest)
-    onboard = f"{messages.PLUGIN} onboard {namespace}"
     describe_child = f"{here} describe externalsecret {child}"
     return {
         Remedy.EDIT: [f"{here} edit {target}"],
         Remedy.WATCH: [f"{here} get {target} --watch"],
         Remedy.ADOPT: [messages.adopt_tenant_command(namespace, tenant)],
         Remedy.INSPECT_SERVER: ["kubectl get pginstance -o wide"],
-        Remedy.INSPECT_STORE: [
-            f"{here} get secretstore",
-            f"{onboard}  # if there is none; prints a script",
-            describe_child,
-            messages.EXTERNAL_SECRETS_LOG,
-        ],
+        Remedy.INSPECT_STORE: [describe_child],
         Remedy.INSPECT_CHILD: [describe_child],
     }.get(remedy, [f"{here} describe {target}"])

@@ -152,8 +152,9 @@ def _commands(
         return trigger
     # Nothing is in progress yet, so the usual advice to watch would not help.
     is_waiting = why.needs_sync and why.ready.status == "Unknown"
-    steps = () if is_waiting else kind.next_steps(manifest, why, controller_namespace)
-    return (*why.commands, *steps, *trigger, _page(kind, why))
+    usual = () if is_waiting else kind.next_steps(manifest, why, controller_namespace)
+    steps = why.commands or usual
+    return (*steps, *trigger, _page(kind, why))
 
 
 def _trigger_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> tuple[str, ...]:

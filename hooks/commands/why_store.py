@@ -11,36 +11,51 @@ from shlex import quote
 
 from hooks.account.spec import login_child_name
 from hooks.clients import EXTERNAL_SECRETS, Kubernetes
-from hooks.commands import onboard
+from hooks.commands import kinds, onboard
 from hooks.core import messages
+from hooks.core.conditions import READY
 from hooks.core.errors import Remedy, read_or_error
-from hooks.diagnosis import Diagnosis
+from hooks.diagnosis import Diagnosis, kubectl
 from hooks.settings import Settings
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.tenant.spec import child_name
 
 _CLUSTER_STORE = "ClusterSecretStore"
+_RETRY = (
+    "after a repair, External Secrets can take seven minutes to try again: see"
+    " docs/operate/troubleshooting.md#the-secret-is-not-updated-after-a-repair"
+)
 
 
 def with_store(
     why: Diagnosis, manifest: Manifest, kubernetes: Kubernetes, settings: Settings | None
 ) -> Diagnosis:
-    """Report a missing store, and add the commands that check a ClusterSecretStore.
+    """Report a missing store, and list the commands, first the one that shows the cause.
 
     `settings` are those of the controller, or None outside its Pod.
     """
     if why.next_step() is not Remedy.INSPECT_STORE:
         return why
     namespace = manifests.namespace(manifest)
-    child = read_or_error(
-        lambda: kubernetes.get(EXTERNAL_SECRETS, _child_name(manifest), namespace)
-    )
+    child_name = _child_name(manifest)
+    child = read_or_error(lambda: kubernetes.get(EXTERNAL_SECRETS, child_name, namespace))
+    short = kinds.BY_NAME[manifest["kind"]].short
+    describe_parent = f"{kubectl(manifest)} describe {short} {manifests.name(manifest)}"
+    describe_child = f"{kubectl(manifest)} describe externalsecret {child_name}"
+    # If Metacontroller cannot create or update the child, the cause is in the parent's Events.
+    if child is None:
+        return replace(why, commands=(describe_parent, messages.RUN_CHECK))
+    state = manifests.condition(child, READY).get("status") if isinstance(child, dict) else None
+    describe = (describe_parent, describe_child) if state == "True" else (describe_child,)
+    if state == "False":
+        why = replace(why, details={**why.details, "retry": _RETRY})
     reference = _section(child, "spec", "secretStoreRef")
     kind = reference.get("kind")
     name = str(reference.get("name") or "")
+    general = (messages.EXTERNAL_SECRETS_LOG, messages.RUN_CHECK)
     if kind not in ("SecretStore", _CLUSTER_STORE) or not name:
-        return why
+        return replace(why, commands=(*describe, *general))
     is_shared = kind == _CLUSTER_STORE
     resource = replace(EXTERNAL_SECRETS, plural=f"{kind.lower()}s")
     store = read_or_error(lambda: kubernetes.get(resource, name, "" if is_shared else namespace))
@@ -48,11 +63,12 @@ def with_store(
         fix = "see docs/start/openbao.md#secret-stores"
         missing = {"secretStore": f"{kind} {name} does not exist: {fix}"}
         why = replace(why, details={**why.details, **missing})
-    if not is_shared:
-        return why
-    describe = f"kubectl describe clustersecretstore {quote(name)}"
-    commands = (describe, messages.EXTERNAL_SECRETS_LOG, *_checks(store, settings))
-    return replace(why, remedy=Remedy.INSPECT_CHILD, commands=commands)
+    if is_shared:
+        show_store = f"kubectl describe clustersecretstore {quote(name)}"
+        return replace(why, commands=(*describe, show_store, *general, *_checks(store, settings)))
+    show_store = f"{kubectl(manifest)} get secretstore"
+    create_store = f"{messages.PLUGIN} onboard {namespace}  # if there is none; prints a script"
+    return replace(why, commands=(*describe, show_store, create_store, *general))
 
 
 def _child_name(manifest: Manifest) -> str:

@@ -70,9 +70,11 @@ def diagnose(cluster: Manifest, kubernetes: Kubernetes, now: datetime) -> Diagno
     # Applied SQL stays applied, even if the gates would not allow a run now.
     steps = () if isinstance(decision.verdict, Met) else diagnosis.gate_steps(gates.GATES, decision)
     why = Diagnosis(ready_from_status(status.ready(state)), steps)
-    if isinstance(decision.verdict, Act) and decision.verdict.message not in before:
-        if why.ready.reason == gates.RECONCILING:
-            why = replace(why, ready=replace(why.ready, message=_NEXT_ATTEMPT))
+    if not isinstance(decision.verdict, Act):
+        return why
+    if why.ready.reason == gates.RECONCILING:
+        why = replace(why, ready=replace(why.ready, message=_NEXT_ATTEMPT))
+    if decision.verdict.message not in before:
         return diagnosis.with_pending_action(why, _NEXT_ATTEMPT, cluster)
     return why
 
@@ -97,6 +99,8 @@ def next_steps(cluster: Manifest, why: Diagnosis, controller_namespace: str) -> 
     here = kubectl(cluster)
     source = parse(cluster).source
     reason = why.ready.reason
+    # If the Job is rejected, the cause is in the cluster's Events.
+    is_creating_job = (why.unmet_gate, reason) == ("SQLApplied", gates.RECONCILING)
     if source is None:
         yield f"{here} edit postgrescluster {name}"
     elif _is_unlabelled(cluster):
@@ -109,7 +113,7 @@ def next_steps(cluster: Manifest, why: Diagnosis, controller_namespace: str) -> 
         yield f"{here} create configmap {source.name} --from-file={key}=init.sql"
     elif reason in (gates.KEY_MISSING, gates.SQL_FAILED):
         yield f"{here} edit configmap {source.name}"
-    elif why.unmet_gate == "ClusterActive":
+    elif why.unmet_gate == "ClusterActive" or is_creating_job:
         yield f"{here} describe postgrescluster {name}"
     else:
         yield f"{here} describe jobs,pods -l {UID}={manifests.uid(cluster)}"

@@ -49,7 +49,7 @@ def check(
 def _result(instance: Manifest, why: Diagnosis, controller_namespace: str) -> Result:
     ready = why.ready
     if ready.status == "False":
-        steps = (*why.commands, *KIND.next_steps(instance, why, controller_namespace))
+        steps = tuple(KIND.next_steps(instance, why, controller_namespace))
         fix = (*steps, f"see {KIND.page(ready.reason)}")
         return failed(INSTANCE, f"{ready.reason}: {ready.message}", *fix)
     if ready.status != "True":
