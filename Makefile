@@ -125,7 +125,8 @@ e2e-postgres: $(STAMP) pgbouncer ## Test the client and the Tenant lifecycle on 
 		test -n "$(filter --skip-release,$(PYTEST_OPTIONS))" || $(APT_INSTALL) '^postgresql-[0-9]+-postgis-3$$'
 	@$(PYTEST) $(MATRIX) -n 2 --dist loadgroup \
 		tests/e2e/postgres tests/clients/postgres tests/account tests/login tests/tenant \
-		tests/plugin/data tests/security
+		tests/plugin/data tests/security tests/commands/test_why_activity.py \
+		tests/docs/test_troubleshooting_applications.py
 
 e2e-apiserver: $(STAMP) ## Test installation and reconciliation on a real kube-apiserver
 	@$(PYTEST) $(MATRIX) tests/e2e/apiserver metalocal/tests --ignore metalocal/tests/browser

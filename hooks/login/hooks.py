@@ -6,11 +6,12 @@ from collections.abc import Callable
 from functools import partial
 
 from hooks import diagnosis
+from hooks.account.activity import with_activity
 from hooks.account.explain import diagnose
 from hooks.account.finalize import Finalizer
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.secret import external_secret
-from hooks.account.session import connect
+from hooks.account.session import AccountSession, connect
 from hooks.account.spec import Config
 from hooks.account.sync import AccountSync
 from hooks.clients import LOGINS, TENANTS, Services
@@ -24,7 +25,7 @@ from hooks.login.deletion import DELETION_GATES, KEEPS_CHILD
 from hooks.login.explain import KIND
 from hooks.login.gates import PROVISIONING_GATES
 from hooks.login.lock import LoginLocks
-from hooks.login.spec import LOGIN, parse
+from hooks.login.spec import LOGIN, LoginSpec, parse
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -89,16 +90,22 @@ class LoginHooks:
     def explain(self, login: Manifest, services: Services) -> Diagnosis:
         """Diagnose a login without changing anything."""
         spec = parse(login, self._config)
-        tenant = manifests.spec_text(login, "tenantRef")
         kind = LOGIN if isinstance(spec, list) else spec.kind
         with connect(kind, self._config, services) as session:
-            if tenant and manifests.deleting(login):
-                left = facts.gather_deletion(login, tenant, self._config, session)
-                return self._finalizer.explain(left, login, services)
-            if isinstance(spec, list):
-                return diagnosis.invalid(INVALID_SPEC, spec)
-            observed = facts.gather(spec, login, session)
-            return diagnose(self._sync, observed, login, services)
+            why = self._diagnose(login, spec, session)
+            return with_activity(why, login, session)
+
+    def _diagnose(
+        self, login: Manifest, spec: LoginSpec | list[str], session: AccountSession
+    ) -> Diagnosis:
+        tenant = manifests.spec_text(login, "tenantRef")
+        if tenant and manifests.deleting(login):
+            left = facts.gather_deletion(login, tenant, self._config, session)
+            return self._finalizer.explain(left, login, session.services)
+        if isinstance(spec, list):
+            return diagnosis.invalid(INVALID_SPEC, spec)
+        observed = facts.gather(spec, login, session)
+        return diagnose(self._sync, observed, login, session.services)
 
     def _kv_path(self, login: Manifest) -> str:
         tenant = manifests.spec_text(login, "tenantRef") or ""

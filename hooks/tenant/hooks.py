@@ -6,6 +6,7 @@ from collections.abc import Callable
 from functools import partial
 
 from hooks import diagnosis
+from hooks.account.activity import with_activity
 from hooks.account.explain import diagnose
 from hooks.account.facts import Provision
 from hooks.account.finalize import Finalizer
@@ -13,7 +14,7 @@ from hooks.account.lock import own_lock
 from hooks.account.reasons import INVALID_SPEC
 from hooks.account.role import gates as role
 from hooks.account.secret import external_secret
-from hooks.account.session import connect
+from hooks.account.session import AccountSession, connect
 from hooks.account.spec import Config
 from hooks.account.sync import AccountSync
 from hooks.clients import INSTANCES, TENANTS, Services
@@ -103,16 +104,20 @@ class TenantHooks:
     def explain(self, tenant: Manifest, services: Services) -> Diagnosis:
         """Diagnose a Tenant without changing anything."""
         with connect(TENANT, self._config, services) as session:
-            if manifests.deleting(tenant):
-                if deletion.wants_retain(tenant):
-                    return KIND.by_status(tenant)
-                left = deletion.gather(tenant, self._config, session)
-                return self._finalizer.explain(left, tenant, services)
-            spec = parse(tenant, self._config)
-            if isinstance(spec, list):
-                return diagnosis.invalid(INVALID_SPEC, spec)
-            observed = facts.gather(spec, status.previous(tenant), session)
-            return diagnose(self._sync, observed, tenant, services)
+            why = self._diagnose(tenant, session)
+            return with_activity(why, tenant, session)
+
+    def _diagnose(self, tenant: Manifest, session: AccountSession) -> Diagnosis:
+        if manifests.deleting(tenant):
+            if deletion.wants_retain(tenant):
+                return KIND.by_status(tenant)
+            left = deletion.gather(tenant, self._config, session)
+            return self._finalizer.explain(left, tenant, session.services)
+        spec = parse(tenant, self._config)
+        if isinstance(spec, list):
+            return diagnosis.invalid(INVALID_SPEC, spec)
+        observed = facts.gather(spec, status.previous(tenant), session)
+        return diagnose(self._sync, observed, tenant, session.services)
 
 
 def _refuse_admission(on_server: facts.TenantFacts) -> Decision[Provision] | None:

@@ -2,8 +2,6 @@
 
 import json
 import re
-import subprocess
-from contextlib import contextmanager
 
 import pytest
 
@@ -13,9 +11,7 @@ from tests.support.accounts.adoption import run_cli
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment, set_policy
 from tests.support.accounts.rotation import Account
-from tests.support.server.process import until
-
-CREATE = "SELECT pg_create_logical_replication_slot(%s, 'pgoutput')"
+from tests.support.postgres.slots import CREATE, consuming
 
 
 @pytest.fixture(autouse=True)
@@ -42,26 +38,6 @@ def listed(env):
 
 def warning(env, instance="shared"):
     return manifests.condition(env.get(INSTANCES, instance), "Warning").get("message", "")
-
-
-def is_active(env):
-    query = "SELECT active FROM pg_replication_slots WHERE slot_name = %s"
-    return env.query_column(query, env.name) == [True]
-
-
-@contextmanager
-def consuming(env):
-    login = env.postgres.superuser
-    where = f"host=127.0.0.1 port={env.postgres.port} user={login.name} dbname={env.name}"
-    command = [env.postgres.programs / "pg_recvlogical", f"--dbname={where}", f"--slot={env.name}"]
-    options = ["--start", "--file=-", "--option=proto_version=1", "--option=publication_names=p"]
-    with subprocess.Popen([*command, *options], env={"PGPASSWORD": login.password}) as consumer:
-        try:
-            until(lambda: is_active(env))
-            yield
-        finally:
-            consumer.kill()
-    until(lambda: not is_active(env))
 
 
 @pytest.mark.matrix

@@ -11,6 +11,7 @@ from typing import Generic, TypeVar
 from psycopg import sql
 
 from hooks.clients.postgres import locks, writability
+from hooks.clients.postgres.activity import Activity
 from hooks.clients.postgres.connecting.connection import PostgresConnection
 from hooks.clients.postgres.databases.adoption import Adoption
 from hooks.clients.postgres.databases.inventory import Inventory
@@ -164,6 +165,7 @@ class Admin:
         self.limits = Limits(tenants)
         self.adoption = Adoption(tenants, self.databases)
         self.inventory = Inventory(tenants)
+        self.activity = Activity(connection)
         self.blockers = locks.Blockers(connection)
         self._connection = connection
         self._schema = schema

@@ -74,7 +74,7 @@ _SESSIONS = """
 # What blocks DROP DATABASE other than sessions.
 _IN_USE = """
     SELECT EXISTS (SELECT FROM pg_prepared_xacts x WHERE x.database = d.datname),
-        EXISTS (SELECT FROM pg_replication_slots s WHERE s.datoid = d.oid AND s.active),
+        (SELECT min(slot_name::text) FROM pg_replication_slots WHERE datoid = d.oid AND active),
         EXISTS (SELECT FROM pg_subscription s WHERE s.subdbid = d.oid)
     FROM pg_database d WHERE d.oid = %s::int8::oid
 """
@@ -200,12 +200,16 @@ class Databases:
     def _in_use(self, name: str, oid: int) -> Blocked:
         """Return an error that names what is using the database, and the fix."""
         rollback = "ROLLBACK PREPARED for each of its gids in pg_catalog.pg_prepared_xacts"
+        applies = next(iter(self._connection.rows(_IN_USE, [oid])), (False, None, False))
+        _, slot, _ = applies
         causes = (
             f"a transaction is prepared in it: {in_database(name, rollback)}",
-            "a replication slot in it is being read: disable the subscription that does so",
+            (
+                f"its replication slot {slot!r} is being read: stop the reader, such as a connector"
+                " for change data capture or a subscription"
+            ),
             f"it has a subscription: {in_database(name, 'DROP SUBSCRIPTION')}",
         )
-        applies = next(iter(self._connection.rows(_IN_USE, [oid])), ())
         cause = next(compress(causes, applies), None)
         who = messages.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
         if who and not cause:
