@@ -20,6 +20,18 @@ PASTE = """(text) => {
   input.dispatchEvent(new ClipboardEvent("paste", {clipboardData, cancelable: true}));
 }"""
 
+APPLICATION_ERRORS = (
+    "permission denied for table credit_notes",
+    "canceling statement due to statement timeout",
+    'password authentication failed for user "contacts"',
+    "cannot execute INSERT in a read-only transaction",
+    "remaining connection slots are reserved for roles with the SUPERUSER attribute",
+    "remaining connection slots are reserved for non-replication superuser connections",
+    'secret "shared-wishlist-postgresql" not found',
+    "pg_hba.conf rejects connection for host",
+    "namespace stays Terminating",
+)
+
 
 @pytest.fixture(scope="module")
 def site():
@@ -37,10 +49,20 @@ def test_pasted_message_with_flags_finds_its_section_first(site, page, tmp_path)
     shown = own_blocks(TROUBLESHOOTING, "Resolve a Conflict")
     message = next(each.text for each in shown if each.language == "output")
     with Chromium(tmp_path) as browser:
-        browser.open(f"{site}/{page}/")
-        browser.until("document.body?.textContent.includes('Type to start searching')")
-        browser.evaluate(f"({PASTE})({json.dumps(message)})")
-        first = browser.until(
-            "document.querySelector('.md-search-result__link[href*=\"#\"]')?.hash"
-        )
-    assert first == "#resolve-a-conflict"
+        first = first_result(browser, f"{site}/{page}/", message)
+    assert first.endswith("#resolve-a-conflict")
+
+
+def test_error_of_an_application_finds_its_page_first(site, tmp_path):
+    with Chromium(tmp_path) as browser:
+        found = {error: first_result(browser, site, error) for error in APPLICATION_ERRORS}
+    page = "/troubleshooting-applications/"
+    assert {error: link for error, link in found.items() if page not in link} == {}
+
+
+def first_result(browser, url, text):
+    """Paste a text into the search, and return the link to the first section that it finds."""
+    browser.open(url)
+    browser.until("document.body?.textContent.includes('Type to start searching')")
+    browser.evaluate(f"({PASTE})({json.dumps(text)})")
+    return browser.until("document.querySelector('.md-search-result__link[href*=\"#\"]')?.href")
