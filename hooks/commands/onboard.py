@@ -51,11 +51,14 @@ _CHECK_ROLE_OWNER = """\
 # A role for a different path belongs to another cluster: overwriting it would lock that out.
 role={role}
 policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
-case $(for policy in $policies; do bao policy read "$policy"; done) in
+rules=$(for policy in $policies; do bao policy read "$policy"; done) || true
+case $rules in
   '' | *'"{path}/{below}'*) ;;
   *)
     echo "$role is for a path other than {path}: if another cluster uses it, set" \\
       "OPENBAO_AUTH_MOUNT; if not, run bao delete $role" >&2
+    printf '%s\\n' "$rules" |
+      sed -n 's/^[[:space:]]*path *\\("[^"]*"\\).*/its policy has the path \\1/p' >&2
     exit 1
     ;;
 esac

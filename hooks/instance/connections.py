@@ -46,8 +46,7 @@ def largest_user(admin: Admin) -> list[str]:
         who = f"Tenant {name} (role {roles})" if roles else f"the unmanaged role {name!r}"
         how = f"annotation {CONNECTION_LIMIT}" if roles else "ALTER ROLE"
         fix = f"limit it with {how}, then terminate its sessions"
-        page = "docs/operate/troubleshooting.md#the-server-is-full"
-        return [f"{who} has the most connections: {fix}; see {page}"]
+        return [f"{who} has the most connections: {fix}"]
     return []
 
 

@@ -112,6 +112,7 @@ def _report_rejected_login(facts: Facts, error: EffectError) -> Wait:
         affected = " and the ".join(what for what, value in values.items() if value.endswith("\n"))
         if affected:
             text += f": in the Secret a newline follows the {affected}; remove it"
+    text += "; see docs/operate/troubleshooting.md#the-server-rejects-the-admin-role"
     remedy = Remedy.REPLACE_CREDENTIALS
     return Wait(AUTHENTICATION_FAILED, text, evidence=Evidence.OBSTACLE, remedy=remedy)
 

@@ -203,6 +203,29 @@ def test_token_that_cannot_list_its_capabilities_does_not_pass(controller, tmp_p
     assert only_failure(controller.check()).name == "VaultPolicy"
 
 
+def test_refused_token_review_names_the_reviewer_after_onboard(openbao, tmp_path):
+    with HttpServer(lambda _: Response.of({"kind": "Status", "code": 403}, 403)) as forbidden:
+        controller = configured(openbao, forbidden, tmp_path)
+        controller.onboard()
+        of_controller = only_failure(controller.check())
+        of_store = only_failure(controller.check_store(controller.store()))
+    for failure in (of_controller, of_store):
+        assert failure.fix[0] == "run kubectl hooks onboard --all-namespaces | sh"
+        assert "system:auth-delegator" in failure.fix[1]
+
+
+@pytest.mark.exhaustive
+def test_onboard_prints_the_path_for_which_it_refuses_a_role(openbao, reviewer, tmp_path):
+    controller = configured(openbao, reviewer, tmp_path)
+    controller.onboard()
+    without_data = 'path "secret/postgresql/*" { capabilities = ["read"] }'
+    openbao.write_policy(f"{controller.store_role}@{controller.name}", without_data)
+    script = f"exec 2>&1\n{onboard.for_all_namespaces(controller.settings)}"
+    code, output = run_script(shell_of(openbao, tmp_path), script)
+    assert code == 1
+    assert output.endswith('\nits policy has the path "secret/postgresql/*"\n')
+
+
 def test_untrusted_certificate_fails(controller, tmp_path):
     controller.variables["OPENBAO_CA_FILE"] = str(Authority(tmp_path / "other").ca_file)
     assert states(controller.check()) == ["failed"] + ["not checked"] * 5
@@ -285,7 +308,8 @@ def test_role_of_the_cluster_store_is_verified_by_a_login(openbao, reviewer, tmp
     openbao.write_policy("whole-base-path", onboard.reader_policy(MOUNT, "postgresql"))
     faults = {
         "was rejected": "true",  # onboard ran without --all-namespaces
-        "cannot read the passwords of a namespace": (  # the auth mount has a new accessor
+        "its policy needs read on secret/data/postgresql/<namespace>/*": (
+            # The auth mount has a new accessor.
             f"bao policy read {policy} | sed 's/auth_kubernetes_/&0/' | bao policy write {policy} -"
         ),
         "lets a namespace read the passwords of others": (

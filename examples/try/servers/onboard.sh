@@ -30,11 +30,14 @@ END
 # A role for a different path belongs to another cluster: overwriting it would lock that out.
 role=auth/kubernetes/role/database-hooks
 policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
-case $(for policy in $policies; do bao policy read "$policy"; done) in
+rules=$(for policy in $policies; do bao policy read "$policy"; done) || true
+case $rules in
   '' | *'"secret/data/postgresql/*"'*) ;;
   *)
     echo "$role is for a path other than secret/data/postgresql: if another cluster uses it, set" \
       "OPENBAO_AUTH_MOUNT; if not, run bao delete $role" >&2
+    printf '%s\n' "$rules" |
+      sed -n 's/^[[:space:]]*path *\("[^"]*"\).*/its policy has the path \1/p' >&2
     exit 1
     ;;
 esac
@@ -43,11 +46,14 @@ bao write auth/kubernetes/role/database-hooks token_policies=database-hooks toke
 # A role for a different path belongs to another cluster: overwriting it would lock that out.
 role=auth/kubernetes/role/database-hooks_all-namespaces
 policies=$(bao read -field=token_policies "$role" 2>/dev/null | tr -d '[]') || true
-case $(for policy in $policies; do bao policy read "$policy"; done) in
+rules=$(for policy in $policies; do bao policy read "$policy"; done) || true
+case $rules in
   '' | *'"secret/data/postgresql/{{'*) ;;
   *)
     echo "$role is for a path other than secret/data/postgresql: if another cluster uses it, set" \
       "OPENBAO_AUTH_MOUNT; if not, run bao delete $role" >&2
+    printf '%s\n' "$rules" |
+      sed -n 's/^[[:space:]]*path *\("[^"]*"\).*/its policy has the path \1/p' >&2
     exit 1
     ;;
 esac

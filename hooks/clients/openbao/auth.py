@@ -19,10 +19,12 @@ from hooks.clients.openbao.responses import SYSTEM, body
 from hooks.clients.openbao.transport import OpenBaoRequest, Transport
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused, Unavailable
+from hooks.core.messages import VAULT_LOGIN_CAUSES
 
 _TTL_FRACTION = 2 / 3
 _OK = 200
 _BAD_REQUEST = 400
+_FORBIDDEN = 403
 _LOOKUP_SELF = OpenBaoRequest("GET", "auth/token/lookup-self")
 
 _BACKOFF_SECONDS = 5
@@ -152,6 +154,8 @@ def _refused(auth: AppRole | KubernetesAuth, status: int) -> Refused:
             "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
             " kubectl hooks onboard again"
         )
+        if status == _FORBIDDEN:
+            detail += f"; {VAULT_LOGIN_CAUSES}"
     elif status == _BAD_REQUEST:
         detail = (
             "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"

@@ -51,6 +51,9 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
 _SEE_LOG = "see the server's log for the cause"
 _LOCK_ADVICE = "if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it"
 _MISSING_OBJECT = f"an object that it needs does not exist: {_SEE_LOG}"
+_SERVER_IS_FULL = (
+    "the server has no free connection: see docs/operate/troubleshooting.md#the-server-is-full"
+)
 TRIGGER_PAGE = "docs/operate/troubleshooting-databases.md#a-trigger-fails"
 _TRIGGER_ADVICE = f"have an administrator find it in the server's log, and see {TRIGGER_PAGE}"
 
@@ -84,7 +87,7 @@ _STATEMENTS: Mapping[str, Meaning] = {
     "42P01": (Blocked, "the ownership registry does not exist"),
     "42P04": (Taken, "the name is already in use"),
     "53100": (Blocked, "the server's disk is full"),
-    "53300": (Unavailable, "the server has no free connection"),
+    "53300": (Unavailable, _SERVER_IS_FULL),
     "55006": (Blocked, "it is in use"),
     "55P03": (Blocked, f"another session holds a lock: {_LOCK_ADVICE}"),
     "57014": (Blocked, "the statement timed out"),
@@ -148,7 +151,7 @@ _LOGINS: Mapping[str, Meaning] = {
         Misconfigured,
         "the server does not know a setting that every PostgreSQL 13 has",
     ),
-    "53300": (Unavailable, "the server has no free connection"),
+    "53300": (Unavailable, _SERVER_IS_FULL),
     "55000": (Blocked, "the database accepts no connections"),
     "57P03": (Unavailable, "the server is starting up or shutting down"),
 }

@@ -22,7 +22,7 @@ from hooks.commands.check.results import (
     passed,
 )
 from hooks.core.errors import EffectError
-from hooks.core.messages import EXTERNAL_SECRETS_LOG, PLUGIN
+from hooks.core.messages import EXTERNAL_SECRETS_LOG, PLUGIN, VAULT_LOGIN_CAUSES
 from hooks.settings import Settings
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -132,10 +132,12 @@ def _login(settings: Settings, server: Diagnostics, login: Manifest, jwt: str) -
     fix = vault.onboard(settings)
     token = server.token_for(mount, role, jwt)
     if token is None:
-        return failed(STORE_LOGIN, f"the login with {title} was rejected", fix)
+        return failed(STORE_LOGIN, f"the login with {title} was rejected", fix, VAULT_LOGIN_CAUSES)
     own_path = vault.probe_path(settings, "data", settings.controller_namespace)
     if not server.may_read(token, own_path):
-        return failed(STORE_LOGIN, f"{title} cannot read the passwords of a namespace", fix)
+        needed = f"{settings.openbao_mount}/data/{settings.openbao_base_path}/<namespace>/*"
+        problem = f"{title} cannot read the passwords of a namespace"
+        return failed(STORE_LOGIN, f"{problem}: its policy needs read on {needed}", fix)
     if server.may_read(token, vault.probe_path(settings, "data", "_other")):
         return failed(STORE_LOGIN, f"{title} lets a namespace read the passwords of others", fix)
     return passed(STORE_LOGIN, "a namespace can read its own passwords, and no others")

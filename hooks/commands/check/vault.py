@@ -12,7 +12,7 @@ from hooks.clients.openbao.transport import UnreadableCa
 from hooks.commands.check import results
 from hooks.commands.check.results import Result, failed, not_checked, passed
 from hooks.core.errors import EffectError, Refused, Unavailable
-from hooks.core.messages import PLUGIN
+from hooks.core.messages import PLUGIN, VAULT_LOGIN_CAUSES
 from hooks.settings import Settings
 
 _OLDEST = {"OpenBao": (2, 4), "Vault": (1, 14)}
@@ -167,7 +167,8 @@ def _rejected(settings: Settings, error: EffectError) -> Result:
         return failed(name, problem, fix or "check the mounted credentials")
     role = f"auth/{settings.openbao_auth_mount}/role/{settings.openbao_role}"
     cause = "was rejected" if isinstance(error, Refused) else f"failed: {error.detail}"
-    return failed(name, f"the login with {role} {cause}", onboard(settings), _EXTERNAL)
+    others = [VAULT_LOGIN_CAUSES] if error.code == "403" else []
+    return failed(name, f"the login with {role} {cause}", onboard(settings), *others, _EXTERNAL)
 
 
 def _mount(settings: Settings, program: str, *, is_kv2: bool | None) -> Result:
