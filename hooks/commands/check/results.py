@@ -79,7 +79,8 @@ Vault Community Edition, which would ignore it.
 VAULT_ACTIVE_NODE = "VaultActiveNode"
 """The active node responds. The controller follows no redirect, and cannot create or change a
 password through a standby of OpenBao 2.5.0 to 2.6.1 or a performance standby of Vault. An address
-that balances between nodes can pass by chance.
+that balances between nodes can pass by chance. This is not checked at an address that refuses
+`sys/health`.
 """
 VAULT_LOGIN = "VaultLogin"
 """The controller can log in."""

@@ -14,6 +14,7 @@ from hooks.clients import Credentials, StoredCredential
 from hooks.clients.openbao import AppRole, Auth, KubernetesAuth, OpenBao, TokenFile
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused
+from hooks.core.messages import VAULT_LOGIN_CAUSES
 from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 from metalocal.http_server import HttpServer, Request, Response
 from tests.support.builders import Clock
@@ -276,7 +277,7 @@ def test_kubernetes_login_rereads_service_account_token(
     other_token = reading(openbao, path)
     file.write_text(jwt("hooks"))
     ours = reading(openbao, path)
-    assert other_token == Refused(SYSTEM, REJECTED, code="403")
+    assert other_token == Refused(SYSTEM, f"{REJECTED}; {VAULT_LOGIN_CAUSES}", code="403")
     assert ours is None
 
 
