@@ -32,9 +32,14 @@ PRIVILEGES_MISSING = "PrivilegesMissing"
 also if its own reason is `ExcessPrivileges`. Otherwise it is absent.
 """
 
+_ORIGINS = ("tables", "views", "functions")
 _REVOKES_ARE_LOST = (
-    "A manual revoke does not survive a restore or a recreated table: to limit the role to some"
+    "A manual revoke does not survive a restore or a recreated table. To limit the role to some"
     " schemas or tables, use spec.access Custom"
+)
+_ONLY_OWN_TABLES = (
+    "The controller grants privileges only on the tables of the Tenant's role. To transfer a table"
+    " to that role, see docs/operate/administration.md#give-a-table-to-the-owner"
 )
 _PUBLIC_IS_SHARED = (
     "A revoke from PUBLIC affects every role, so first give EXECUTE to the logins that need it"
@@ -89,22 +94,45 @@ def _match(facts: LoginFacts, privileges: Privileges) -> Condition:
     if excess:
         parts.append(f"exceeds {access}: {drift.describe(excess)}")
     if missing:
-        parts.append(f"lacks {drift.describe(missing)}")
+        parts.append(f"lacks {drift.summarize(missing)}")
     parts += _other_problems(privileges)
     notes += drift.large_objects(privileges)
     if any(each.is_shared for each in excess):
         notes.append(_PUBLIC_IS_SHARED)
-    if missing and not access.is_authoritative:
-        notes.append(_REVOKES_ARE_LOST)
-    if facts.revision and any(not each.fix for each in missing):
-        login = facts.spec.identity
-        notes.append(
-            f"To grant what is missing, run kubectl -n {login.namespace} annotate --overwrite"
-            f" pglogin {login.name} {REAPPLY}={facts.revision}"
-        )
+    notes += _cautions(privileges, missing)
+    notes += _fixes(facts, privileges, missing)
     message = ". ".join([f"role {privileges.role!r} {'. It '.join(parts)}", *notes])
     reason = "ExcessPrivileges" if excess else "MissingPrivileges"
     return Condition(PRIVILEGES_MATCH, "False", reason, message)
+
+
+def _cautions(privileges: Privileges, missing: Sequence[drift.Difference]) -> Iterator[str]:
+    """Yield what to know before granting the missing privileges."""
+    if owners := [each.ownership for each in drift.shown(missing) if each.ownership]:
+        yield from dict.fromkeys(owners)
+        yield _ONLY_OWN_TABLES
+    may_be_revoked = any(not each.ownership for each in missing)
+    if may_be_revoked and not privileges.access.is_authoritative:
+        yield _REVOKES_ARE_LOST
+
+
+def _fixes(
+    facts: LoginFacts, privileges: Privileges, missing: Sequence[drift.Difference]
+) -> Iterator[str]:
+    """Yield a sentence for each statement or command that grants missing privileges."""
+    lists = (missing, *(advice.missing_for(privileges, noun) for noun in _ORIGINS))
+    statements = (each.fix for listed in lists for each in drift.shown(listed) if each.fix)
+    opening = "To grant what is missing"
+    for fix in dict.fromkeys(statements):
+        yield f"{opening}, {fix}"
+        opening = "Also"
+    if facts.revision and any(not each.fix for each in missing):
+        login = facts.spec.identity
+        yield "The next command undoes every manual revoke"
+        yield (
+            f"To grant what is missing, run kubectl -n {login.namespace} annotate --overwrite"
+            f" pglogin {login.name} {REAPPLY}={facts.revision}"
+        )
 
 
 def _other_problems(privileges: Privileges) -> Iterator[str]:
@@ -117,9 +145,9 @@ def _other_problems(privileges: Privileges) -> Iterator[str]:
             "cannot use the operators of extension types in its tables, so comparisons can fail or"
             f" return wrong rows, without USAGE on {drift.describe(for_types)}"
         )
-    for noun in ("tables", "views", "functions"):
+    for noun in _ORIGINS:
         if lacking := advice.missing_for(privileges, noun):
-            yield f"cannot fully use its {noun} without {drift.describe(lacking)}"
+            yield f"cannot fully use its {noun} without {drift.summarize(lacking)}"
 
 
 def _whole_schemas(facts: LoginFacts) -> Iterator[str]:

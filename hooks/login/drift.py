@@ -25,11 +25,13 @@ class Difference:
     Attributes:
         fix: the statement that removes it, and who must run it; empty if none is safe to suggest.
         is_shared: the statement affects every role.
+        ownership: a sentence that names the owner, for tables of another role than the Tenant's.
     """
 
     description: str
     fix: str = ""
     is_shared: bool = False
+    ownership: str = ""
 
 
 class _Revocation(NamedTuple):
@@ -123,7 +125,15 @@ def missing(privileges: Privileges) -> Iterator[Difference]:
                 yield Difference(description)
             else:
                 grant = group.grant(lacking, _names(group), privileges.role)
-                yield Difference(description, _fix_on(privileges, group, grant, group.owner))
+                fix = _fix_on(privileges, group, grant, group.owner)
+                yield Difference(description, fix, ownership=_ownership(privileges, group))
+
+
+def _ownership(privileges: Privileges, group: ObjectGroup) -> str:
+    is_table = (group.kind, group.scope) == ("TABLE", "object")
+    if is_table and group.owner != privileges.owner and not group.closed_schema:
+        return f"Role {group.owner!r} owns {objects(group)}"[:MAX_LENGTH]
+    return ""
 
 
 def large_objects(privileges: Privileges) -> Iterator[str]:
@@ -223,8 +233,18 @@ def open_schema(privileges: Privileges) -> str | None:
 
 def describe(differences: Sequence[Difference]) -> str:
     """List the first differences, each with its statement and the role that must run it."""
-    shown = [each.description[:MAX_LENGTH] + _advice(each) for each in differences[:_MAX_SHOWN]]
-    return "; ".join(shown) + ("; and more" if len(differences) > _MAX_SHOWN else "")
+    listed = [each.description[:MAX_LENGTH] + _advice(each) for each in shown(differences)]
+    return "; ".join(listed) + ("; and more" if len(differences) > _MAX_SHOWN else "")
+
+
+def summarize(differences: Sequence[Difference]) -> str:
+    """List the first differences without their statements, which follow as sentences."""
+    return describe([replace(each, fix="") for each in differences])
+
+
+def shown(differences: Sequence[Difference]) -> Sequence[Difference]:
+    """Return the differences that a message lists."""
+    return differences[:_MAX_SHOWN]
 
 
 def _advice(difference: Difference) -> str:

@@ -7,12 +7,14 @@ import pytest
 
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import HBA
+from tests.support.accounts.controller import LOGINS
 from tests.support.accounts.environment import set_policy
 from tests.support.accounts.login_advice import open_schema
 from tests.support.accounts.privileges import attempt, close_public_schema, entry
 from tests.support.accounts.rotation import Account
+from tests.support.docs.advice import psql
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import DOCS
+from tests.support.docs.pages import DOCS, sql_blocks
 
 PAGE = DOCS / "operate" / "troubleshooting-logins.md"
 
@@ -99,6 +101,28 @@ def test_revoked_privilege(env):
     message = reported(env, login, "PrivilegesMatch")
     message = re.sub(r"(?<=reapply-privileges=)\w+", "r5c1e07a2", message)  # differs per login
     assert_shown(PAGE, "A login lacks privileges", message)
+
+
+@pytest.mark.usefixtures("account")
+def test_table_of_another_role(env):
+    env.create_ready_login()
+    env.as_superuser("CREATE TABLE credit_notes ()", database=env.name)
+    env.settle_login()
+    message = reported(env, env.login_manifest(), "PrivilegesMatch")
+    assert_shown(PAGE, "Another role owns a table", message)
+
+
+@pytest.mark.usefixtures("account")
+def test_login_reads_a_table_after_its_transfer_and_the_annotation(env):
+    env.create_ready_login()
+    env.as_superuser("CREATE TABLE queue ()", database=env.name)
+    (transfer,) = sql_blocks("Give a table to the owner")
+    psql(env.postgres, transfer.replace("orders", env.name), env.name)
+    env.settle_login()
+    message = reported(env, env.login_manifest(), "PrivilegesMatch")
+    env.annotate("reader", kind=LOGINS, reapply_privileges=message.rpartition("=")[2])
+    env.settle_login()
+    assert Account(env, "reader").sql("TABLE queue") == []
 
 
 @pytest.mark.usefixtures("account")

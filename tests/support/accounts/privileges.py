@@ -103,7 +103,7 @@ def follow(env, message, database=""):
         "the admin role": server.admin,
         f"role '{env.name}'": env.owner_credentials(),
     }
-    end = r"(?: there| in '|, with another schema| \(\w{5}\)|\)(?:[;.]|$)|$)"
+    end = r"(?: there| in '|, with another schema| \(\w{5}\)|\)(?:[;.]|$)|\. [A-Z]|$)"
     advice = re.findall(rf"(?:have|as) ({'|'.join(roles)}),? run (.*?){end}", message)
     assert advice, message
     for who, statements in advice:

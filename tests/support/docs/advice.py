@@ -9,7 +9,7 @@ from tests.support.docs.pages import commands
 POINTER = f"(connect as in {CONNECT})"
 _ADVICE = re.compile(
     rf"in database '([^']+)' {re.escape(POINTER)}, have .*? run (.*?)"
-    r"(?:, with another schema .*| \(\w{5}\)$|$)",
+    r"(?:, with another schema .*| \(\w{5}\)$|\. [A-Z]|$)",
     re.M,
 )
 
