@@ -24,7 +24,7 @@ from hooks.clients import (
 )
 from hooks.clients.postgres.admin import Accounts
 from hooks.clients.postgres.registry.rows import Rows
-from hooks.core import other_clusters
+from hooks.core import messages, other_clusters
 from hooks.core.decision import Stuck
 from hooks.core.errors import Remedy
 from hooks.core.names import DNS_SUBDOMAIN, IDENTIFIER, IDENTIFIER_RULE, MAX_NAME
@@ -130,14 +130,29 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Fix:
-    """Advice, as the end of a message and as data for `hooks why`."""
+    """Advice, as the end of a message and as data for `hooks why`.
+
+    Attributes:
+        sentences: the same advice, with a sentence for each condition, if it has any.
+    """
 
     text: str
     remedy: Remedy
+    sentences: tuple[str, ...] = ()
 
     def conflict(self, problem: str) -> Stuck:
         """Return a Conflict whose message ends with this advice."""
         return Stuck(CONFLICT, f"{problem} {self.text}", self.remedy)
+
+    def contested_conflict(self, *problem: str) -> Stuck:
+        """Return a Conflict in sentences: the problem, the caution about clusters, this advice."""
+        message = messages.sentences(
+            *problem,
+            other_clusters.database_caution_in_sentences("the database"),
+            "adopt it only in a recovery or a move",
+            *(self.sentences or (self.text,)),
+        )
+        return Stuck(CONFLICT, message, self.remedy)
 
     def with_caution(self) -> Fix:
         """Return the advice for a database or role that another cluster may be using."""

@@ -40,6 +40,11 @@ def adopt_instance_command(instance: str) -> str:
     return f"{PLUGIN} adopt pginstance/{instance}"
 
 
+def sentences(first: str, *others: str) -> str:
+    """Join clauses as sentences. Like any message, the result has no capital and no full stop."""
+    return ". ".join([first, *(each[0].upper() + each[1:] for each in others)])
+
+
 def few(names: Iterable[str]) -> str:
     """List the first three names, and count the rest."""
     known = sorted(names)

@@ -5,12 +5,23 @@ They say "may", because what a lost cluster has left behind looks the same.
 
 from __future__ import annotations
 
+from hooks.core.messages import sentences
+
 PAGE = "docs/operate/clusters.md"
+_DATABASE_NAMES = "namespace or Tenant name, database and role"
 
 
 def database_caution(subject: str) -> str:
     """Word the caution for a database or its roles; `subject` is a name or a pronoun."""
-    return _caution(subject, "namespace or Tenant name, database and role")
+    return _caution(subject, _DATABASE_NAMES)
+
+
+def database_caution_in_sentences(subject: str) -> str:
+    """Word the same caution for a message that consists of sentences."""
+    return sentences(
+        f"another cluster may be using {subject}",
+        f"a separate environment needs its own {_DATABASE_NAMES}: see {PAGE}",
+    )
 
 
 def path_caution(subject: str) -> str:

@@ -21,6 +21,8 @@ from hooks.tenant.steps import (
     with_adoption_advice,
 )
 
+_DROPS_NOTHING = "deleting this Tenant drops nothing"
+
 
 def registered(facts: TenantFacts) -> Verdict[Provision]:
     """The registry has a row for this Tenant, and it matches the spec."""
@@ -88,11 +90,10 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     elif facts.previous.provisioned:
         problem = "is now registered for another Tenant of this name"
         if is_contested:
-            problem = f"{problem}, so deleting this Tenant drops nothing"
-        else:
-            instead = "deleting this Tenant drops nothing"
+            return fix.contested_conflict(f"{subject} {problem}", _DROPS_NOTHING)
+        instead = _DROPS_NOTHING
     if is_contested:
-        return fix.with_caution().conflict(f"{subject} {problem}:")
+        return fix.contested_conflict(f"{subject} {problem}")
     return fix.conflict(f"{subject} {problem}: {instead}; or")
 
 

@@ -286,7 +286,7 @@ class Roles:
             first = databases[0] if databases else connection.session_info.database
             where = messages.few(map(repr, databases)) or "the server"
             why = (
-                f"it has objects or privileges in {where}:"
+                f"it has objects or privileges in {where}."
                 f" {owned_objects.removal_advice(connection, name, first)}"
             )
         return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")

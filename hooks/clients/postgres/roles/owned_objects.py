@@ -55,13 +55,14 @@ def databases_advice(connection: PostgresConnection, role: str, databases: Seque
 def removal_advice(
     connection: PostgresConnection, role: str, database: str, revokes: Sequence[str] = ()
 ) -> str:
-    """Return how to remove a role from a database, with `revokes` ahead of DROP OWNED."""
+    """Return the sentences on removing a role from a database; `revokes` precede DROP OWNED."""
     owns_objects, needs_more_steps, member_of = _row(connection, _OWNERSHIP, role, database)
     statements = [*revokes, f"DROP OWNED BY {quote(role)}"]
     if not owns_objects:
-        return advice.in_database(database, "; ".join(statements))
+        return f"To remove them, {advice.in_database(database, '; '.join(statements))}"
+    choice = f"You can drop its objects in {database!r}, or keep them"
     if needs_more_steps:
-        return f"drop its objects in {database!r}; or, to keep them, follow {advice.KEEP_OBJECTS}"
+        return f"{choice}. To keep them, follow {advice.KEEP_OBJECTS}"
     create: list[str] = []
     if member_of:
         owner = quote(member_of)
@@ -70,10 +71,9 @@ def removal_advice(
     # In one transaction, because after a failed transfer, DROP OWNED would drop the objects.
     statements = ["BEGIN", *create, f"REASSIGN OWNED BY {quote(role)} TO {owner}", *statements]
     keep = advice.in_database(database, "; ".join([*statements, "COMMIT"]))
-    grants = (
-        "" if member_of else f" (they and a dump then need the grants in {advice.KEEP_OBJECTS})"
-    )
-    return f"drop its objects; or, to keep them{grants}, {keep}"
+    grants = f"kept objects need the grants in {advice.KEEP_OBJECTS}, and so does a dump"
+    cautions = [] if member_of else [grants]
+    return messages.sentences(choice, *cautions, f"to keep them, {keep}")
 
 
 def _new_owner(connection: PostgresConnection, role: str) -> tuple[str, list[str]]:
