@@ -210,11 +210,18 @@ def _lines(
         groups[cause.reason, cause.message].append(each)
     for reason, message in sorted(groups, key=lambda k: (k[0] == WARNING, -len(groups[k]))):
         members = groups[reason, message]
-        shortened = message if len(message) <= _MAX_MESSAGE else f"{message[:_MAX_MESSAGE]} ..."
         first, *others = {_cause(each, known) for each in members}
         subject = "" if others else f"{name(first)}: "
-        yield f"{subject}{reason}: {shortened}"
+        yield f"{subject}{reason}: {_shortened(message)}"
         for each in members:
             if others or each is not first:
                 own_reason = "" if each.reason == reason else f": {each.reason}"
                 yield f"  {name(each)}{own_reason}"
+
+
+def _shortened(message: str) -> str:
+    """Cut a long message between words, unless its first word is already too long."""
+    if len(message) <= _MAX_MESSAGE:
+        return message
+    whole_words, _, _ = message[: _MAX_MESSAGE + 1].rpartition(" ")
+    return f"{whole_words or message[:_MAX_MESSAGE]} ..."

@@ -162,3 +162,13 @@ def test_only_clusters_that_request_init_sql_are_listed(kubectl):
         f"postgrescluster/failed: {gates.SQL_FAILED}: line 1",
         "1 of 2 objects are Ready.",
     ]
+
+
+@pytest.mark.parametrize(
+    ("message", "shown"),
+    [("abcdef " * 100, "abcdef " * 85 + "..."), ("a" * 601, "a" * 600 + " ...")],
+    ids=["words", "one word"],
+)
+def test_long_message_is_cut_between_words(kubectl, message, shown):
+    add(kubectl, "Tenant/a/orders", ("Conflict", message))
+    assert kubectl.plugin("why -n a").stdout[0] == f"pgtenant/orders: Conflict: {shown}"
