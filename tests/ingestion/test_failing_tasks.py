@@ -160,6 +160,14 @@ def test_last_failures_of_the_previous_spec_do_not_count(failing):
     assert failing.warning() == ""
 
 
+def test_warning_is_recognized_after_its_advice_has_changed(failing, monkeypatch):
+    advice = "the supervisor's tasks keep failing: see another page. The newest error is: "
+    monkeypatch.setattr("hooks.ingestion.supervisors.failing._PREFIX", advice)
+    activate_task(failing, age=0)
+    failing.sync()
+    assert failing.warning() == f"{advice}bad record"
+
+
 def test_failures_replace_another_warning(env):
     run(env)
     activate_task(env, age=301, runner_state="PENDING")

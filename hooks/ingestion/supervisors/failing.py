@@ -21,15 +21,17 @@ STABLE_SECONDS = 300.0
 _HANDOVER = timedelta(seconds=5)
 """The status has the time at which a sync began, so the previous spec ran a little longer."""
 
+_FIRST_CLAUSE = "the supervisor's tasks keep failing"
+"""A stored format: a later sync, also of another release, recognizes the warning by it."""
 _PREFIX = (
-    "the supervisor's tasks keep failing: read their logs in the Druid console; see"
+    f"{_FIRST_CLAUSE}: read their logs in the Druid console; see"
     " docs/operate/troubleshooting-druid.md#a-supervisors-tasks-fail. The newest error is: "
 )
 
 
 def is_reported(facts: Facts) -> bool:
     """Return whether the status has this warning."""
-    return facts.warning.startswith(_PREFIX)
+    return facts.warning.startswith(_FIRST_CLAUSE)
 
 
 def warning(supervisor: Supervisor, facts: Facts) -> str:
