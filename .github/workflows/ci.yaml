@@ -15,7 +15,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.release && 180 || 90 }}
+    timeout-minutes: ${{ inputs.release && 300 || 90 }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - name: Keep the programs that are downloaded and built
