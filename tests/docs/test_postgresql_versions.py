@@ -15,8 +15,9 @@ STATEMENTS = [
     ("hooks_demo/servers/postgres.py", f"_MIN_VERSION = {OLDEST}"),
     ("README.md", f"PostgreSQL {OLDEST}+"),
     ("docs/start/postgresql.md", f"PostgreSQL {OLDEST} or later"),
-    ("docs/start/compatibility.md", f"| PostgreSQL | {OLDEST} to {NEWEST} |"),
-    ("docs/start/compatibility.md", f"other than {OLDEST}, {PINNED} and {NEWEST}, on demand"),
+    ("docs/start/compatibility.md", f"| PostgreSQL | {OLDEST} and later | {OLDEST} to {NEWEST} |"),
+    ("docs/develop/tested-systems.md", f"| PostgreSQL | {OLDEST} to {NEWEST} |"),
+    ("docs/develop/tested-systems.md", f"other than {OLDEST}, {PINNED} and {NEWEST}, on demand"),
     ("docs/reference/client-pod.md", f"| Default image | `{IMAGE}:{NEWEST}` |"),
     ("docs/reference/restore.md", f"version {NEWEST} are tested on servers from {OLDEST} on"),
     (
