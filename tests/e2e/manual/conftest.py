@@ -1,17 +1,13 @@
 """Each module has its own cluster and servers, so that it can use the names of the manual."""
 
-import shlex
-import sys
-
 import pytest
 
 from hooks_demo.servers.openbao import OpenBaoServer
 from hooks_demo.servers.postgres import PostgresServer
 from tests.e2e.manual.reader import Reader
-from tests.support.cluster import control_plane
+from tests.support.cluster import control_plane, plugin
 from tests.support.cluster.installation import install, prepared
 from tests.support.cluster.operation import run_installation
-from tests.support.docs.pages import ROOT
 
 
 @pytest.fixture(scope="module")
@@ -23,18 +19,8 @@ def installation(tmp_path_factory, authority):
     ):
         result = prepared(tmp_path_factory.mktemp("installation"), cluster, postgres, openbao)
         install(result)
-        _use_local_plugin(result)
+        plugin.use_local_processes(result.directory, postgres.ca_file)
         yield result
-
-
-def _use_local_plugin(installation):
-    module = "tests.e2e.manual.local_plugin"
-    command = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-P", "-m", module]
-    command.append(str(installation.postgres.ca_file))
-    program = installation.directory / "bin" / "kubectl-hooks"
-    shebang, rest = program.read_text().split("\n", 1)
-    local = f'case $1 in psql | dump | restore) exec {shlex.join(command)} "$@" ;; esac'
-    program.write_text("\n".join([shebang, local, rest]))
 
 
 @pytest.fixture(scope="module")

@@ -48,3 +48,13 @@ def install(directory: Path, *, has_node: bool) -> Path:
         (programs / name).write_text(text.format(module=module, function=function, **values))
         (programs / name).chmod(0o755)
     return programs
+
+
+def use_local_processes(directory: Path, ca_file: Path) -> None:
+    """Make the installed plugin run `psql`, `dump` and `restore` without a Pod."""
+    module = "tests.support.cluster.local_plugin"
+    command = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-P", "-m", module, str(ca_file)]
+    plugin = directory / "bin" / "kubectl-hooks"
+    shebang, rest = plugin.read_text().split("\n", 1)
+    local = f'case $1 in psql | dump | restore) exec {shlex.join(command)} "$@" ;; esac'
+    plugin.write_text("\n".join([shebang, local, rest]))

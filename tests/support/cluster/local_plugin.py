@@ -1,6 +1,6 @@
 """`kubectl hooks`, with local processes in place of the Pod of `psql`, `dump` and `restore`.
 
-Usage: python -m tests.e2e.manual.local_plugin CA_FILE ARGUMENT...
+Usage: python -m tests.support.cluster.local_plugin CA_FILE ARGUMENT...
 """
 
 import sys
