@@ -25,6 +25,7 @@ from tests.support.cluster.installation import (
 from tests.support.cluster.operation import GROUP
 from tests.support.cluster.tenants import login, tenant
 from tests.support.cluster.third_party import Stoppable
+from tests.support.docs.access import disabling
 from tests.support.docs.advice import psql
 from tests.support.docs.output import matches, own_blocks
 from tests.support.docs.pages import UNINSTALL, commands, sql_blocks
@@ -168,7 +169,7 @@ def test_rotated_tenant_and_login_outlive_the_installation(cluster, tool):
         until(lambda: cluster.run_sql(controllers) == [])
         cluster.run_sql(drop)
         other_registries = cluster.run_sql(schemas)
-        cluster.run_sql("".join(sql_blocks("Remove an admin role")))
+        cluster.run_sql(disabling("hooks_admin") + "".join(sql_blocks("Remove an admin role")))
         connected = [session.execute("SELECT current_user").fetchone() for session in sessions]
     cluster.run_sql(*sql_blocks("Retire the previous password"))
 

@@ -1,5 +1,6 @@
 """The page on access shows what its commands print."""
 
+import re
 import shlex
 from dataclasses import replace
 
@@ -7,6 +8,7 @@ import pytest
 
 from tests.support.cluster.installation import ADMIN_SECRET
 from tests.support.cluster.tenants import tenant
+from tests.support.docs.access import CLOSE, COMPARE
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import DOCS, commands, sql_blocks
 from tests.support.docs.procedure import follow_steps
@@ -38,20 +40,16 @@ def create_tenant(reader, name):
     reader.operation.administrator.apply(manifest)
 
 
-def query_as_admin(reader, query):
-    """Return the table that psql prints."""
+def run_as_admin(reader, script):
+    """Return what psql prints."""
     server = reader.operation.installation.postgres
     parameters = server.parameters(server.admin) | {"database": "postgres"}
     variables = [f"PG{key.upper()}={value}" for key, value in parameters.items()]
-    return reader.run(shlex.join(["env", *variables, f"{server.programs}/psql", "-Xc", query]))
+    psql = shlex.join(["env", *variables, f"{server.programs}/psql", "-X"])
+    return reader.run(f"{psql} <<'SQL'\n{script}SQL")
 
 
 def test_review_and_revocation(reader):
-    def adopt_archive():
-        create_tenant(reader, "archive")
-        reader.run("kubectl -n team-a wait pgtenant/archive --for=condition=Ready=False")
-        reader.run("kubectl hooks adopt pgtenant/archive -n team-a --apply retained")
-
     for name in ("archive", "orders"):
         create_tenant(reader, name)
         reader.operation.await_ready("pgtenant", name, "team-a")
@@ -59,11 +57,15 @@ def test_review_and_revocation(reader):
     reader.operation.await_ready("pglogin", "reader", "team-a")
     reader.run("kubectl -n team-a delete pgtenant archive")
 
-    roles = query_as_admin(reader, *sql_blocks("Find out who can connect"))
+    roles = run_as_admin(reader, *sql_blocks("Find out who can connect"))
     metadata = reader.run(*commands("Find out when a password last changed"))
-    actions = {"Recreate the Tenant": adopt_archive}
-    _, revocation = follow_steps("Someone leaves a team", reader.run, actions=actions)
+    rows = run_as_admin(reader, reader.run(*commands(COMPARE)) + sql_blocks(COMPARE)[0])
+    (uid,) = re.findall(r"\| (\S{36})$", rows, re.M)
+    closed = run_as_admin(reader, sql_blocks(CLOSE)[0].replace("OLD_UID", uid))
+    (revocation,) = follow_steps("Someone leaves a team", reader.run)
 
     assert_shown(PAGE, "Find out who can connect", roles)
     assert_shown(PAGE, "Find out when a password last changed", metadata)
+    assert_shown(PAGE, COMPARE, rows)
+    assert_shown(PAGE, CLOSE, closed)
     assert_shown(PAGE, "Someone leaves a team", revocation)

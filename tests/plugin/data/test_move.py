@@ -6,9 +6,9 @@ from hooks_demo.servers.postgres import PostgresServer
 from metalocal.cluster.kinds import SECRET
 from tests.support.accounts.drill import Drill
 from tests.support.accounts.environment import TenantEnvironment, try_sql
-from tests.support.docs.advice import psql
+from tests.support.docs.access import close, recorded_uid
 from tests.support.docs.manual import Manual
-from tests.support.docs.pages import commands, sql_blocks
+from tests.support.docs.pages import commands
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 from tests.support.postgres_versions import NEWEST
 
@@ -47,8 +47,7 @@ def create_on_other(env, name):
 
 
 def close_old_database(env):
-    (close,) = sql_blocks("Close a retained database")
-    psql(env.postgres, close.replace("orders", env.name), login=env.postgres.admin)
+    close(env, recorded_uid(env, env.name))
 
 
 @pytest.mark.variants("release")

@@ -14,6 +14,7 @@ from tests.support.accounts import privileges
 from tests.support.accounts.adoption import SCRAM, create_role
 from tests.support.accounts.environment import major_version, try_sql
 from tests.support.accounts.rotation import Account
+from tests.support.docs.access import disabling
 from tests.support.docs.advice import StatementFailed
 from tests.support.docs.pages import fenced, headings, page_with_heading, pages, section
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
@@ -349,7 +350,7 @@ def terminate_admin_sessions(db, terminate):
 
 
 @follows("Remove an admin role")
-def remove_admin(db, disable, regrant, drop):
+def remove_admin(db, regrant, drop):
     db.names["hooks_admin"] = db.names["jobs"]
     db.as_superuser(
         "CREATE ROLE jobs LOGIN CREATEROLE; GRANT CREATE ON DATABASE postgres TO jobs;"
@@ -357,7 +358,7 @@ def remove_admin(db, disable, regrant, drop):
     )
     if major_version(db.env) < 16:
         regrant = ""
-    db.as_superuser(disable + regrant + drop, "postgres")
+    db.as_superuser(disabling("hooks_admin") + regrant + drop, "postgres")
     assert db.as_superuser("SELECT pg_has_role('orders_user', 'orders_group', 'USAGE')") == [("t",)]
 
 
@@ -384,6 +385,28 @@ def remove_registry(db, instances, controllers, drop, schemas):
 @follows("Find out who can connect")
 def list_roles(db, query):
     assert f"pgtenant team-a/{db.env.name}" in [row[1] for row in db.as_admin(query)]
+
+
+@follows("Find the rows without an object")
+def compare_rows(db, query):
+    uid = manifests.uid(db.env.tenant())
+    rows = db.as_admin(f"\\set namespace team-a \\set uids other,\n{query}")
+    assert ("pgtenant", db.env.name, db.env.name, "f", uid) in rows
+
+
+@follows("Disable a role")
+def disable_role(db, disable):
+    with db.env.session(guest(db)):
+        terminated = db.as_superuser(disable.replace("legacy", "jobs"))
+        assert ("t",) in terminated
+    assert not attribute(db, "rolcanlogin", "jobs")
+
+
+@follows("End the earlier sessions")
+def list_sessions(db, query):
+    with db.env.session(db.owner) as session:
+        listed = db.as_superuser(query.replace("REVOKED_AT", "infinity"))
+        assert str(session.info.backend_pid) in [row[0] for row in listed]
 
 
 @follows("Close a retained database")

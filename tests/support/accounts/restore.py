@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 import pytest
@@ -18,7 +18,7 @@ from tests.support.accounts.privileges import close_public_schema
 from tests.support.builders import merged
 from tests.support.faults import FaultInjector
 
-Restore = Callable[[], None]
+Restore = Callable[..., None]
 
 
 def run_adoption(
@@ -55,13 +55,33 @@ def take_oids(server: PostgresServer, count: int) -> int:
     return oid
 
 
+def _assign_oids(dump: Path, oids: Mapping[str, int], highest: int) -> None:
+    """Make a dump give its roles these ascending OIDs, and all later objects new ones."""
+    advance = (
+        "DO $$ BEGIN WHILE pg_nextoid('pg_database', 'oid', 'pg_database_oid_index') < {} LOOP"
+        " END LOOP; END $$;\n"
+    )
+    script = dump.read_text()
+    previous = 0
+    for role, oid in oids.items():
+        create = f"CREATE ROLE {role};\n"
+        before = advance.format(oid - 1) if oid - 1 > previous else ""
+        after = advance.format(highest) if oid == max(oids.values()) else ""
+        script = script.replace(create, before + create + after)
+        previous = oid
+    dump.write_text(script)
+
+
 @pytest.fixture
 def restore(env: TenantEnvironment, authority: Authority, tmp_path: Path) -> Iterator[Restore]:
-    """A function that dumps the whole server, restores it into a new one and switches to that."""
+    """A function that dumps the whole server, restores it into a new one and switches to that.
+
+    Its optional argument has the OIDs that roles are to get, in the order of their names.
+    """
     before = env.postgres
     with PostgresServer.start(tmp_path / "restored", authority, programs=before.programs) as server:
 
-        def restore() -> None:
+        def restore(oids: Mapping[str, int] | None = None) -> None:
             dump = str(tmp_path / "dump.sql")
             # Databases of other tests may refuse connections.
             query = "SELECT quote_ident(datname) FROM pg_database WHERE datname !~ %s"
@@ -69,7 +89,10 @@ def restore(env: TenantEnvironment, authority: Authority, tmp_path: Path) -> Ite
             others = [f"--exclude-database={name}" for (name,) in before.sql(query, [own])]
             run_client(before, "pg_dumpall", f"--file={dump}", *others)
             highest = take_oids(before, 1)
-            take_oids(server, highest)  # so that every restored object gets a new OID
+            if oids:
+                _assign_oids(Path(dump), oids, highest)
+            else:
+                take_oids(server, highest)  # so that every restored object gets a new OID
             password = sql.Literal(before.superuser.password)
             server.sql(sql.SQL("ALTER ROLE postgres PASSWORD {}").format(password))
             server.superuser, server.admin = before.superuser, before.admin
