@@ -14,7 +14,7 @@ from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials
 from tests.e2e.chart import checking
 from tests.e2e.chart.operating import operating, own_servers
-from tests.support.cluster import control_plane
+from tests.support.cluster import control_plane, plugin
 from tests.support.cluster.installation import (
     ADMIN_SECRET,
     NAMESPACE,
@@ -27,9 +27,9 @@ from tests.support.cluster.tenants import login, tenant
 from tests.support.cluster.third_party import Stoppable
 from tests.support.docs.access import disabling
 from tests.support.docs.advice import psql
-from tests.support.docs.output import matches, own_blocks
-from tests.support.docs.pages import UNINSTALL, commands, sql_blocks
-from tests.support.docs.procedure import follow_steps
+from tests.support.docs.output import assert_shown, matches, own_blocks
+from tests.support.docs.pages import UNINSTALL, commands, split_commands, sql_blocks
+from tests.support.docs.procedure import follow_steps, steps
 from tests.support.server.process import until
 from tests.support.tools.programs import path_from_env
 
@@ -97,6 +97,7 @@ def cluster(tool, authority, tmp_path_factory):
         own_servers(started, authority, tmp_path_factory) as installation,
     ):
         checking.supply_platform(installation)
+        plugin.use_local_processes(installation.directory, installation.postgres.ca_file)
         if tool == "Helm":
             checking.install(installation)
             installation.administrator.run_shell(
@@ -138,9 +139,10 @@ def rotated_once(cluster):
 
 def keep_everything(cluster):
     """Follow the procedure, until its last step prints what the manual shows."""
-    follow_steps(KEEP, cluster.admin.run_shell, actions={"this script": cluster.reload_simulator})
+    actions = {"log in with each Secret": cluster.reload_simulator}
+    follow_steps(KEEP, cluster.admin.run_shell, actions=actions)
     shown = own_blocks(UNINSTALL, KEEP)[-1].text
-    until(lambda: matches(shown, cluster.admin.run_shell(commands(KEEP)[-1])))
+    until(lambda: matches(shown, cluster.admin.run_shell(*steps(KEEP)[-1].commands)))
 
 
 def assert_applications_work(cluster):
@@ -188,16 +190,48 @@ def test_returning_finalizer_stops_the_script_which_can_be_repeated(cluster):
     create_accounts(cluster)
     cluster.admin.kubectl("delete", "compositecontroller", f"postgresqllogins.{GROUP}")
     cluster.reload_simulator()
-    _, delete_controllers, script, _ = commands(KEEP)
+    _, delete_controllers, check_logins, script, *_ = commands(KEEP)
 
     with pytest.raises(AssertionError, match=r"Conflict.*ResourceVersion in the precondition"):
         cluster.admin.run_shell(AFTER_THE_FINALIZER_RETURNS, script)
     refused = cluster.admin.get("pgtenant/orders", "-n", "team-a")
     keep_everything(cluster)
-    cluster.admin.run_shell(delete_controllers, script)  # when nothing is left
+    cluster.admin.run_shell(delete_controllers, check_logins, script)  # when nothing is left
 
     assert not manifests.deleting(refused)
     assert_applications_work(cluster)
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "secret"), [("pgtenant", "orders", OWNER), ("pglogin", "reader", READER)]
+)
+def test_revoked_password_fails_the_check_until_the_controllers_are_restored(
+    cluster, kind, name, secret
+):
+    create_accounts(cluster)
+    revoked = cluster.credentials(secret)
+    save, delete_controllers, check_logins, *_ = commands(KEEP)
+    cluster.admin.run_shell(save, delete_controllers)
+    cluster.reload_simulator()
+    # What remains of a revocation whose response Metacontroller has not applied.
+    cluster.admin.kubectl("annotate", kind, name, "-n", "team-a", f"{GROUP}/rotate-now=leak")
+    cluster.run_sql(f"ALTER ROLE {revoked.name} PASSWORD 'not-in-the-secret'")
+    cluster.admin.kubectl("wait", *ACCOUNTS, "--for=condition=Ready", "--timeout=0")
+
+    with pytest.raises(AssertionError, match="password authentication failed") as failure:
+        cluster.admin.run_shell(check_logins)
+    recreate, sync = split_commands(*commands("Restore the controllers"))
+    cluster.admin.run_shell(recreate)
+    cluster.reload_simulator()
+    cluster.admin.run_shell(sync)
+    logins = cluster.admin.run_shell(check_logins)
+    keep_everything(cluster)
+
+    assert f"{kind} team-a/{name}\\n'," in str(failure.value)  # the last line of the output
+    assert_shown(UNINSTALL, KEEP, logins)
+    assert_applications_work(cluster)
+    with pytest.raises(psycopg.OperationalError, match="password authentication failed"):
+        cluster.connect(revoked)
 
 
 def test_queries_find_a_controller_without_tenants_and_a_second_registry(cluster):
