@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.cluster.tenants import API
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import TROUBLESHOOTING, commands, rows, section
+from tests.support.docs.pages import TROUBLESHOOTING, page_with_heading, commands, rows, section
 
 FINALIZER = "Remove a finalizer"
 TENANT = {
@@ -54,7 +54,8 @@ def test_adoption_resolves_a_conflict(reader, admin):
     reader.run("kubectl -n team-a delete pgtenant orders")
     admin.apply(TENANT)
     await_failure(admin, "pgtenant/orders")
-    reader.follow(TROUBLESHOOTING, "Resolve a Conflict", exit_codes=(0, 1))
+    reader.follow(TROUBLESHOOTING, "Resolve a Conflict", exit_codes=(1,))
+    reader.follow(page_with_heading("Adopt a database"), "Adopt a database", exit_codes=(0, 1))
 
 
 @pytest.mark.usefixtures("tenant")
