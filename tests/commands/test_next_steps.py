@@ -20,6 +20,7 @@ from tests.support.docs.reasons import constants, reasons_in_code
 from tests.support.druid.builders import parent as ingestion
 from tests.support.initsql.builders import cluster
 
+DESCRIBE_CHILD = "-n team-a describe externalsecret"
 HOME = "database-hooks"
 ENABLED = cluster(metadata={"labels": LABELS})
 LOGIN = ingestion(auth={"secretRef": {"name": "login"}})
@@ -39,8 +40,20 @@ def steps(kind: ExplainedKind, found: Manifest, reason: str, held: str | Remedy)
     [
         (why.TENANT, tenant(), "ImmutableField", "", "-n team-a edit pgtenant orders"),
         (why.TENANT, tenant(), "InstanceNotReady", "", "get pginstance -o wide"),
-        (why.TENANT, tenant(), "CredentialProjectionFailed", "", "-n team-a get secretstore"),
-        (why.TENANT, tenant(), "Reconciling", Remedy.INSPECT_STORE, "-n team-a get secretstore"),
+        (
+            why.TENANT,
+            tenant(),
+            "CredentialProjectionFailed",
+            "",
+            f"{DESCRIBE_CHILD} shared-orders-postgresql",
+        ),
+        (
+            why.TENANT,
+            tenant(),
+            "Reconciling",
+            Remedy.INSPECT_STORE,
+            f"{DESCRIBE_CHILD} shared-orders-postgresql",
+        ),
         (
             why.TENANT,
             tenant(),
@@ -52,7 +65,7 @@ def steps(kind: ExplainedKind, found: Manifest, reason: str, held: str | Remedy)
         (why.LOGIN, login(), "TenantNotReady", "TenantFound", "-n team-a get pgtenant -o wide"),
         (why.LOGIN, login(), "Conflict", "Registered", "-n team-a edit pglogin reader"),
         (why.LOGIN, login(), "Reconciling", "", "-n team-a get pglogin reader --watch"),
-        (why.LOGIN, login(), "CredentialProjectionFailed", "", "-n team-a get secretstore"),
+        (why.LOGIN, login(), "CredentialProjectionFailed", "", f"{DESCRIBE_CHILD} reader-login"),
         (why.INSTANCE, instance(), "InvalidSpec", "", "edit pginstance shared"),
         (
             why.INSTANCE,
@@ -185,9 +198,3 @@ def test_every_reason_has_a_next_step(
     kind: ExplainedKind, found: Manifest, reasons: set[str]
 ) -> None:
     assert {reason for reason in reasons if not list(steps(kind, found, reason, ""))} == set()
-
-
-@pytest.mark.parametrize(("kind", "found"), [(why.TENANT, tenant()), (why.LOGIN, login())])
-def test_failed_projection_suggests_onboarding_the_namespace(kind, found):
-    _, command, _, _ = steps(kind, found, "CredentialProjectionFailed", "")
-    assert command.startswith("kubectl hooks onboard team-a ")

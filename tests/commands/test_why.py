@@ -150,13 +150,13 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
             missing_store,
             "CredentialProjected",
             "has no status: check that External Secrets runs and that SecretStore openbao exists",
-            "kubectl -n team-a get secretstore",
+            "kubectl -n team-a describe externalsecret shared-NAME-postgresql",
         ),
         (
             store_without_permissions,
             "CredentialProjected",
             "SecretStore openbao exists and is Ready, and may read postgresql/team-a/NAME",
-            "kubectl -n team-a get secretstore",
+            "kubectl -n team-a describe externalsecret shared-NAME-postgresql",
         ),
         (
             wrong_password,
@@ -251,7 +251,7 @@ def test_why_in_pod_shows_all_gates_passed_for_ready_tenant(env: TenantEnvironme
     env.settle()
     manual = Manual(env, env.reader.parent)
     manual.follow("kubectl hooks why pgtenant/orders -n team-a")
-    first, _, *gates = manual.output
+    first, _, *gates, _, _connections, _link = manual.output
     assert first.startswith(f"PostgreSQLTenant team-a/{env.name} is Ready since 2")
     assert gates == [f"ok {gate.name}" for gate in PROVISIONING_GATES]
 

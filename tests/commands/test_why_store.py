@@ -51,6 +51,7 @@ def test_missing_secret_store_is_reported(env):
     found = diagnosis(unprojected(env, "SecretStore"))
     assert found["secretStore"] == f"SecretStore {MISSING}"
     assert found["next"][:2] == [DESCRIBE.format(env.name), "kubectl -n team-a get secretstore"]
+    assert found["next"][2].startswith("kubectl hooks onboard team-a ")
     assert LOG in found["next"]
 
 

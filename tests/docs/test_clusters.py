@@ -116,7 +116,7 @@ def test_credential_is_stored_under_the_own_base_path(add_cluster):
 
 
 def assert_caution_comes_first(text):
-    before_offer = OFFER.split(text)[0]
+    before_offer = OFFER.split(text)[0].lower()
     assert CAUTION in before_offer, text
     assert "a separate environment needs its own" in before_offer, text
 

@@ -21,6 +21,7 @@ from tests.support.tables import outcome, rows
 SPEC = parse(instance())
 assert isinstance(SPEC, Spec)
 
+REJECTED_ADMIN = "docs/operate/troubleshooting.md#the-server-rejects-the-admin-role"
 CERTIFICATE = CertificateNames(
     covers_host=True,
     covers_hostaddr=True,
@@ -46,6 +47,8 @@ READY = Facts(
     server=SERVER,
     registry=REGISTRY,
 )
+
+REJECTED_ADMIN = "docs/operate/troubleshooting.md#the-server-rejects-the-admin-role"
 
 
 def facts(**changes: Any) -> Facts:
@@ -82,7 +85,7 @@ def test_trailing_newline_in_rejected_admin_password_is_reported(
     verdict = evaluate(facts(credentials=Credentials("admin", password), server=refused)).verdict
     assert verdict == Wait(
         "AuthenticationFailed",
-        f"spec.adminCredentialRef: {refused}{expected}",
+        f"spec.adminCredentialRef: {refused}{expected}; see {REJECTED_ADMIN}",
         evidence=Evidence.OBSTACLE,
         remedy=Remedy.REPLACE_CREDENTIALS,
     )

@@ -29,7 +29,8 @@ def warning_of(env, found):
     for diagnosis in (hooks.explain(found, env.services()), hooks.kind.by_status(found)):
         printed = " ".join(why.text(hooks.kind, found, diagnosis, "database-hooks").split())
         assert diagnosis.ready.status == "True"
-        _, _, printed_warning = printed.partition("Warning: ")
+        before_activity, _, _ = printed.partition(" Connections: ")
+        _, _, printed_warning = before_activity.partition("Warning: ")
         assert printed_warning == message
     return message
 

@@ -322,10 +322,13 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
         " SELECT on table public.theirs (in database 'NAME'"
         f" {POINTER}, have role 'postgres' run"
         " REVOKE SELECT ON TABLE"
-        ' public.theirs FROM "NAME_reader" CASCADE). It lacks SELECT on table reporting.theirs'
-        " (in database 'NAME'"
+        ' public.theirs FROM "NAME_reader" CASCADE). It lacks SELECT on table reporting.theirs.'
+        " Role 'postgres' owns table reporting.theirs. The controller grants privileges only on the"
+        " tables of the Tenant's role. To transfer a table to that role, see"
+        " docs/operate/administration.md#give-a-table-to-the-owner. To grant what is missing, in"
+        " database 'NAME'"
         f" {POINTER}, have role 'postgres' run"
-        ' GRANT SELECT ON TABLE reporting.theirs TO "NAME_reader")'
+        ' GRANT SELECT ON TABLE reporting.theirs TO "NAME_reader"'
     )
     env.settle_login()
     follow(env, env.status_of("reader").message)
@@ -456,5 +459,5 @@ def test_manual_revoke_from_a_level_points_to_custom(env):
     assert_ready_with(env, MISSING)
     assert (
         "lacks SELECT on table public.pay. A manual revoke does not survive a restore or a"
-        " recreated table: to limit the role to some schemas or tables, use spec.access Custom."
+        " recreated table. To limit the role to some schemas or tables, use spec.access Custom."
     ) in message_of(env)

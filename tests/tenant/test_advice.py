@@ -659,7 +659,7 @@ DELETION_CASES = [
         subscribe,
         lambda admin: admin.run_in_database(sql_blocks("What keeps a database")[1]),
     ),
-    Case("a replication slot in it is being read", read_a_slot, stop_reading),
+    Case("is being read: stop the reader", read_a_slot, stop_reading),
     Case(
         DEPENDENT_OBJECTS_STILL_EXIST,
         lambda env: env.as_superuser("CREATE TABLE theirs ()", "ALTER TABLE theirs OWNER TO {me}"),

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.cluster.tenants import API
 from tests.support.docs.output import assert_shown
-from tests.support.docs.pages import TROUBLESHOOTING, page_with_heading, commands, rows, section
+from tests.support.docs.pages import TROUBLESHOOTING, commands, page_with_heading, rows, section
 
 FINALIZER = "Remove a finalizer"
 TENANT = {

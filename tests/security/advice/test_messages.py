@@ -255,9 +255,9 @@ def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, 
     privileges.attempt(env, "SELECT lo_create(0)")
     env.settle_login()
 
-    pieces = re.findall(
-        r"\((in database .*? run .*?)\)(?:\. |; (?=or |\w+ on |and )|$)", privileges.match_of(env)
-    )
+    message = privileges.match_of(env)
+    pieces = re.findall(r"\((in database .*? run .*?)\)(?:\. |; (?=or |\w+ on |and )|$)", message)
+    pieces += re.findall(r"(?:is missing|Also), (in database .*? run .*?)(?:\. [A-Z]|$)", message)
     follow(db.server, "\n".join(pieces))
 
     env.settle_login()
