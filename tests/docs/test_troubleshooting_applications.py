@@ -5,6 +5,7 @@ import shlex
 import psycopg
 import pytest
 
+from tests.support.accounts.privileges import close_public_schema
 from tests.support.docs.pages import commands
 from tests.support.postgres.lock_chain import lock_chain
 
@@ -29,6 +30,7 @@ def test_table_of_another_role_is_listed(env):
 
 def test_root_of_a_lock_chain_is_listed(env):
     env.create_ready_tenant()
+    close_public_schema(env)
     env.create_ready_login()
     with lock_chain(env, env.credentials_of("reader")) as chain:
         roots = run_query(env, "canceling statement due to statement timeout")
