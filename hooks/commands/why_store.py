@@ -48,7 +48,7 @@ def with_store(
         return replace(why, commands=(describe_parent, messages.RUN_CHECK))
     state = manifests.condition(child, READY).get("status") if isinstance(child, dict) else None
     describe = (describe_parent, describe_child) if state == "True" else (describe_child,)
-    if state == "False":
+    if state != "True":
         why = replace(why, details={**why.details, "retry": _RETRY})
     reference = _section(child, "spec", "secretStoreRef")
     kind = reference.get("kind")

@@ -27,7 +27,8 @@ def test_every_option_is_classified():
 def test_invalid_option_holds_back_only_the_new_objects_that_depend_on_it(env, option):
     env.create_ready_tenant()
     env.create_ready_login()
-    secrets = env.secret(), env.secret_of("reader")
+    of_tenant = env.secret()
+    of_login = env.secret_of("reader")
     set_policy(env, **{option.replace("-", "_"): "not valid!"})
     env.make_tenant(f"{env.name}new")
     env.make_login("new")
@@ -41,4 +42,5 @@ def test_invalid_option_holds_back_only_the_new_objects_that_depend_on_it(env, o
     assert {kind for kind, reason in reasons.items() if reason != "Ready"} == WAITING[option]
     assert env.reason() == "Ready"
     assert env.status_of("reader").reason == "Ready"
-    assert (env.secret(), env.secret_of("reader")) == secrets
+    assert env.secret() == of_tenant
+    assert env.secret_of("reader") == of_login

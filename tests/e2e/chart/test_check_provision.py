@@ -210,6 +210,7 @@ def test_store_with_a_wrong_address_fails_only_when_it_is_tried(running):
     assert running.leftovers() == []
     assert 'an Event of the ExternalSecret says "UpdateFailed: ' in text
     assert "run kubectl describe clustersecretstore database-hooks" in text
+    assert "hooks check" not in text
 
 
 def test_role_that_pg_hba_rejects_is_reported_as_such(running):
