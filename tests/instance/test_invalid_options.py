@@ -7,7 +7,7 @@ from tests.support.accounts.environment import set_policy
 
 WAITING = {
     "allowed-namespaces": {"Tenant"},
-    "client-endpoint": {"Tenant", "login"},
+    "client-endpoint": set(),  # it restricts nothing: a new Secret gets the server's address
     "connection-limit": {"Tenant", "login"},
     "connection-limit-exceptions": {"Tenant", "login"},
     "max-logins": {"login"},

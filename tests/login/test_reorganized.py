@@ -18,7 +18,7 @@ from tests.support.tables import rows
 
 _ADVICE = re.compile(
     r"(?:as|have) (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser),? run (?P<sql>.*?)"
-    r"(?: in '\w+')?(?: \(\w{5}\)$|\)|$)"
+    r"(?: in '\w+')?(?: \(\w{5}\)$|\)|\. [A-Z]|$)"
 )
 
 # The privileges in the database of all roles other than the Tenant's and its logins'.

@@ -258,7 +258,9 @@ def test_no_entry_is_advised_for_a_system_catalog_or_a_listed_table(env):
     env.as_superuser("CREATE TABLE theirs ()", database=env.name)
     env.as_owner(f"CREATE VIEW v {INVOKER} SELECT pg_ls_dir('.') FROM pg_authid, theirs")
     env.create_ready_login(access="Custom", grants=[entry("public")])
-    _, _, needs = match_of(env).partition("its views without ")
+    _, _, rest = match_of(env).partition("its views without ")
+    needs, _, fixes = rest.partition(". ")
+    assert "pg_catalog" not in fixes
     assert needs == (
         "SELECT on table pg_catalog.pg_authid for view public.v; EXECUTE on routine"
         " pg_catalog.pg_ls_dir(pg_catalog.text) for view public.v; SELECT on table public.theirs"
