@@ -5,7 +5,7 @@ import json
 import pytest
 
 from hooks.shared import manifests
-from tests.e2e.apiserver.init_sql_controllers import running_init_sql
+from tests.e2e.apiserver.init_sql_controllers import HOOKS, running_init_sql
 from tests.e2e.apiserver.init_sql_objects import TEAM
 from tests.support.cluster import admission
 from tests.support.cluster import control_plane as control_planes
@@ -13,6 +13,7 @@ from tests.support.cluster.administrator import administrator
 from tests.support.cluster.tenants import create_ready_tenant, tenant
 from tests.support.docs.pages import commands
 from tests.support.server.process import until
+from tests.support.tools.programs import path_from_env
 
 HERE = ("-n", "team-a")
 EXTERNAL_SECRETS = ("external-secrets.io", "externalsecrets")
@@ -60,6 +61,9 @@ def await_cause(admin, cause, *target):
     return diagnosis()
 
 
+@pytest.mark.skipif(
+    not path_from_env("EXTERNAL_SECRETS_BIN"), reason="the simulator reports no rejected Secret"
+)
 def test_full_quota_is_shown_and_an_annotation_ends_the_wait(shared, admin, new):
     name = manifests.name(new)
     with admission.applied(admin, NO_SECRETS):
@@ -95,12 +99,21 @@ def test_rejected_update_after_rotate_now_is_shown(admin, working):
     assert found["next"][0] == f"kubectl -n team-a describe pgtenant {working}"
 
 
+def let_simulator_record_events(admin):
+    """It reads and replaces an Event, which the real Metacontroller patches."""
+    rule = ("--verb=get,update", "--resource=events")
+    account = f"--serviceaccount={HOOKS}:metacontroller"
+    admin.kubectl("create", "role", "events", *rule, "-n", TEAM)
+    admin.kubectl("create", "rolebinding", "events", "--role=events", account, "-n", TEAM)
+
+
 def test_rejected_init_sql_job_is_shown(authority, tmp_path):
     with (
         control_planes.started(tmp_path / "control-plane", authority) as control_plane,
         running_init_sql(control_plane, tmp_path, managed=True) as env,
     ):
         admin = administrator(tmp_path / "shell", control_plane, None)
+        let_simulator_record_events(admin)
         admission.add_viewer(admin, TEAM, "postgres-operator.crunchydata.com", "postgresclusters")
         admin.apply(*admission.denying_policy("batch", "jobs", "CREATE", MESSAGE))
         admission.await_refusal(admin, MESSAGE, f"create job a --image=a -n {TEAM}")

@@ -64,8 +64,9 @@ def await_refusal(admin, text, *args):
 def add_viewer(admin, namespace, group, resource):
     """Give the user `viewer` the ClusterRole view, and read access to one more resource."""
     here = ("-n", namespace)
+    user = ("--user=viewer",)
     rule = ("--verb=get,list", f"--resource={resource}.{group}")
     admin.kubectl("create", "role", "viewer", *rule, *here)
-    admin.kubectl("create", "rolebinding", "viewer", "--role=viewer", "--user=viewer", *here)
-    admin.kubectl("create", "rolebinding", "view", "--clusterrole=view", "--user=viewer", *here)
+    admin.kubectl("create", "rolebinding", "viewer", "--role=viewer", *user, *here)
+    admin.kubectl("create", "rolebinding", "viewer-view", "--clusterrole=view", *user, *here)
     until(lambda: admin.can("list", "events", *here, "--as=viewer"))
