@@ -11,6 +11,7 @@ from tests.e2e.node.node import Node
 from tests.e2e.node.trial import SERVERS, Trial
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import TRY
+from tests.support.server.process import until
 
 _DATABASE = "Get a database"
 _CLUSTER_WIDE = "namespaces,crds,clusterroles,clusterrolebindings,validatingadmissionpolicies"
@@ -38,6 +39,11 @@ def _cluster_wide_objects(trial: Trial) -> set[str]:
     return {name for name in names if "/system:" not in name}
 
 
+def _server_pod_uids(trial: Trial) -> set[str]:
+    pods = trial.admin.get("pods", "-n", SERVERS)["items"]
+    return {pod["metadata"]["uid"] for pod in pods}
+
+
 @pytest.mark.usefixtures("empty_cluster")
 def test_check_and_query_print_what_the_page_shows(trial: Trial) -> None:
     trial.follow("Set up")
@@ -60,7 +66,10 @@ def test_namespace_can_read_only_its_own_passwords(trial: Trial) -> None:
 
 def test_servers_keep_their_data_when_their_pods_are_replaced(trial: Trial) -> None:
     admin = trial.admin
-    admin.kubectl("delete", "pods", "--all", "-n", SERVERS)
+    old = _server_pod_uids(trial)
+    # kubectl's own wait can hang on a StatefulSet's new Pod, which has the name of the old one.
+    admin.kubectl("delete", "pods", "--all", "-n", SERVERS, "--wait=false")
+    until(lambda: old.isdisjoint(_server_pod_uids(trial)), seconds=120)
     pods = ("pod/openbao-0", "pod/postgresql-0", "-n", SERVERS, "--timeout=120s")
     admin.kubectl("wait", "--for=create", *pods)
     admin.kubectl("wait", "--for=condition=Ready", *pods)
