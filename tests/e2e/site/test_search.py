@@ -12,6 +12,10 @@ from metalocal.tests.browser.chromium import Chromium
 from tests.support.docs.output import own_blocks
 from tests.support.docs.pages import ROOT, TROUBLESHOOTING
 
+# site.js has run, and the theme has built its index. Either can finish first.
+IS_READY = """document.readyState === "complete"
+  && document.querySelector(".md-search-result__meta")?.textContent === "Type to start searching"
+"""
 PASTE = """(text) => {
   const input = document.querySelector(".md-search__input");
   const clipboardData = new DataTransfer();
@@ -63,6 +67,6 @@ def test_error_of_an_application_finds_its_page_first(site, tmp_path):
 def first_result(browser, url, text):
     """Paste a text into the search, and return the link to the first section that it finds."""
     browser.open(url)
-    browser.until("document.body?.textContent.includes('Type to start searching')")
+    browser.until(IS_READY)
     browser.evaluate(f"({PASTE})({json.dumps(text)})")
     return browser.until("document.querySelector('.md-search-result__link[href*=\"#\"]')?.href")
