@@ -14,6 +14,7 @@ from typing import Generic, TypeVar
 
 from hooks.core.conditions import MAX_BACKOFF_MANUAL, MAX_BACKOFF_TRANSIENT, RECONCILING
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Remedy, Unavailable
+from hooks.core.messages import failure, sentences
 
 A = TypeVar("A")
 A_co = TypeVar("A_co", covariant=True)
@@ -41,11 +42,14 @@ class Act(Generic[A_co]):
     Attributes:
         action: what to do, as data that holds no secrets.
         reason: the condition reason if the action fails; empty to use that of the error.
+        message: the work, such as "creating the database", to which a failure adds "failed".
+        states_problem: the message instead states the problem that the action repairs.
     """
 
     action: A_co
     reason: str
     message: str
+    states_problem: bool = False
 
 
 class Evidence(Enum):
@@ -87,11 +91,23 @@ class Wait:
         return self.evidence is not Evidence.STATE
 
     @classmethod
-    def on(cls, error: EffectError, *, reason: str | None = None, subject: str = "") -> Wait:
-        """Wait for a read that failed."""
-        text = f"{subject}: {error}" if subject else str(error)
+    def on(
+        cls, error: EffectError, *, reason: str | None = None, subject: str = "", context: str = ""
+    ) -> Wait:
+        """Wait for a read that failed.
+
+        Args:
+            error: why it failed.
+            reason: the condition reason; None to use that of the error.
+            subject: what was being checked, such as "the registry".
+            context: the first sentence of a failure, if not that checking the subject failed.
+        """
         if isinstance(error, OutOfTime):
-            return cls(RECONCILING, text, evidence=Evidence.NONE)
+            progress = f"{subject}: {error}" if subject else str(error)
+            return cls(RECONCILING, progress, evidence=Evidence.NONE)
+        if subject and not context:
+            context = f"checking {subject} failed"
+        text = failure(str(error), context=context)
         reason = reason or error.reason
         return cls(
             reason, text, evidence=Evidence.NONE, recheck=error.retry_after, remedy=error.remedy
@@ -199,14 +215,15 @@ def decide(gates: Sequence[Gate[F, A]], facts: F) -> Decision[A]:
             return Decision(phase, gate.name, verdict, gate.reasons)
         phase = gate.phase or phase
         notes.append(verdict.note)
-    return Decision(phase, "", Met("; ".join(filter(None, notes))))
+    return Decision(phase, "", Met(sentences(*notes)))
 
 
 def failed(error: EffectError, act: Act[object]) -> Wait | Stuck:
     """Return the verdict of a gate whose action failed."""
-    text = f"{act.message}: {error}"
     if isinstance(error, OutOfTime):
-        return Wait(RECONCILING, text)
+        return Wait(RECONCILING, f"{act.message}: {error}")
+    context = act.message if act.states_problem else f"{act.message} failed"
+    text = failure(str(error), context=context)
     # An unreachable system has the same reason for every action.
     reason = error.reason if isinstance(error, Unavailable) else act.reason or error.reason
     if isinstance(error, Misconfigured):

@@ -20,6 +20,8 @@ from collections.abc import Callable
 from enum import Enum, auto
 from typing import TypeVar
 
+from hooks.core.messages import failure
+
 T = TypeVar("T")
 
 
@@ -42,7 +44,8 @@ class EffectError(Exception):
 
     Attributes:
         system: "PostgreSQL", "OpenBao" or "Kubernetes", for example.
-        detail: the problem and its fix, safe to show.
+        problem: what is wrong, safe to show.
+        fix: any caution, and what to do about the problem; empty if nothing is known.
         code: a SQLSTATE or an HTTP status, if there is one.
         retry_after: the delay in seconds that the server requested, if any.
     """
@@ -55,22 +58,28 @@ class EffectError(Exception):
     def __init__(
         self,
         system: str,
-        detail: str,
+        problem: str,
         *,
+        fix: str = "",
         code: str | None = None,
         retry_after: float | None = None,
         remedy: Remedy | None = None,
     ) -> None:
-        super().__init__(system, detail)
+        super().__init__(system, problem)
         self.system = system
-        self.detail = detail
+        self.problem = problem
+        self.fix = fix
         self.code = code
         self.retry_after = retry_after
         self.remedy = remedy
 
+    @property
+    def detail(self) -> str:
+        """The problem and its fix, without the system and the code."""
+        return failure(self.problem, fix=self.fix)
+
     def __str__(self) -> str:
-        suffix = f" ({self.code})" if self.code else ""
-        return f"{self.system}: {self.detail}{suffix}"
+        return failure(f"{self.system}: {self.problem}", code=self.code, fix=self.fix)
 
     def __eq__(self, other: object) -> bool:
         return type(self) is type(other) and str(self) == str(other)

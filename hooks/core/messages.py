@@ -1,7 +1,13 @@
-"""Building blocks of messages."""
+"""Building blocks of messages.
+
+A message states what is wrong, then any caution, and then the fixes, safest first. A command
+follows the word "run". It ends the message, or stands between backticks if anything can follow it,
+as another warning can follow a warning.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 
 PLUGIN = "kubectl hooks"
@@ -28,6 +34,7 @@ RUN_CHECK = f"{PLUGIN} check  # for an administrator"
 """A next step of `why`, which `check` omits from its own output."""
 
 _FEW = 3
+_ORDINARY_WORD = re.compile(r"[a-z]+,? ")
 
 
 def adopt_tenant_command(namespace: str, tenant: str) -> str:
@@ -40,9 +47,26 @@ def adopt_instance_command(instance: str) -> str:
     return f"{PLUGIN} adopt pginstance/{instance}"
 
 
-def sentences(first: str, *others: str) -> str:
-    """Join clauses as sentences. Like any message, the result has no capital and no full stop."""
-    return ". ".join([first, *(each[0].upper() + each[1:] for each in others)])
+def sentences(*clauses: str) -> str:
+    """Join clauses as sentences, without the empty and the repeated ones.
+
+    Like any message, the result gets no initial capital and no final full stop. An identifier such
+    as spec.loginRole keeps its case. One that looks like a word must not begin a clause unquoted.
+    """
+    text = ""
+    for clause in dict.fromkeys(filter(None, clauses)):
+        text = f"{text.removesuffix('.')}. {_capitalized(clause)}" if text else clause
+    return text
+
+
+def _capitalized(clause: str) -> str:
+    return clause[0].upper() + clause[1:] if _ORDINARY_WORD.match(clause) else clause
+
+
+def failure(problem: str, *, context: str = "", code: str | None = None, fix: str = "") -> str:
+    """Word a failure as sentences: what was attempted, the problem with its code, and the fix."""
+    with_code = f"{problem} ({code})" if code else problem
+    return sentences(context, with_code, fix)
 
 
 def few(names: Iterable[str]) -> str:

@@ -79,7 +79,7 @@ def act(action: Action, facts: Facts, druid: Cluster, record: Record) -> Facts:
         return _act(action, facts, druid, record)
     except DruidUnavailable as error:
         if error.druid_message:
-            error.detail += f": {facts.redact(error.druid_message)}"
+            error.problem += f": {facts.redact(error.druid_message)}"
         raise
 
 
