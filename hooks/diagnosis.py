@@ -13,6 +13,7 @@ from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING, Condition, ready_from_status
 from hooks.core.decision import A, Act, Decision, F, Gate, Met, Wait
 from hooks.core.errors import Remedy
+from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -137,7 +138,7 @@ def never_synced() -> Diagnosis:
 
 def invalid(reason: str, problems: Sequence[str]) -> Diagnosis:
     """Return the diagnosis of an object with an invalid spec."""
-    return Diagnosis(Condition(READY, "False", reason, "; ".join(problems)))
+    return Diagnosis(Condition(READY, "False", reason, sentences(*problems)))
 
 
 def of_decision(

@@ -128,8 +128,8 @@ def known(facts: DeletionFacts, *, instance_missing: Fix) -> Verdict[Removal]:
         return Wait.on(facts.credential, reason=DEPENDENCY_UNAVAILABLE)
     if server is UNREAD:
         fix = facts.manual_fix if facts.begun else instance_missing
-        message = f"{subject} does not exist, so nothing can be dropped on its server: {fix.text}"
-        return Wait(INSTANCE_NOT_READY, message)
+        problem = f"{subject} does not exist, so nothing can be dropped on its server"
+        return Wait(INSTANCE_NOT_READY, messages.sentences(problem, fix.text))
     unregistered = server.row is None and facts.identity.owns(facts.credential)
     return _report_missing_row(facts) if unregistered else Met()
 
@@ -139,7 +139,7 @@ def _wait_for_server(error: EffectError, subject: str) -> Wait:
     if wait.reason == RECONCILING:
         return wait
     fix = f"if the server is gone for good, remove the finalizer: see {messages.REMOVE_FINALIZER}"
-    return replace(wait, message=f"{wait.message}; {fix}")
+    return replace(wait, message=messages.sentences(wait.message, fix))
 
 
 def _was_never_provisioned(facts: DeletionFacts) -> bool:
@@ -159,7 +159,7 @@ def _report_missing_row(facts: DeletionFacts) -> Stuck:
     kind = facts.identity.kind
     return facts.manual_fix.conflict(
         f"OpenBao holds a credential of this {kind.noun} at {facts.kv_path}, but the registry has"
-        f" no row for it, so its {kind.asset} cannot be verified and nothing was deleted:"
+        f" no row for it. Its {kind.asset} cannot be verified, so nothing was deleted"
     )
 
 
@@ -173,7 +173,7 @@ def recorded(facts: DeletionFacts, *, instance_replaced: Fix, message: str) -> V
         fix = facts.manual_fix if row.state == "deleting" else instance_replaced
         return fix.conflict(
             f"the {facts.identity.kind.asset} belongs to a previous PostgreSQLInstance"
-            f" {instance.name} (another UID), and was not dropped:"
+            f" {instance.name} (another UID), and was not dropped"
         )
     if isinstance(facts.credential, StoredCredential) and not facts.identity.owns(facts.credential):
         foreign = f"the credential at {facts.kv_path} has another owner: nothing was deleted"
@@ -233,7 +233,8 @@ def role_disabled(facts: DeletionFacts) -> Verdict[Removal]:
     if role.oid != row.role_oid:
         return oid_mismatch(facts, f"role {row.role!r}")
     if not role.administered:
-        return Act(RegainRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
+        problem = not_administered(row.role)
+        return Act(RegainRole(row.role), PROVISIONING_FAILED, problem, states_problem=True)
     if not any(each.can_login for each in (role, *facts.members)):
         return Met()
     return Act(ForbidLogin(row.role), PROVISIONING_FAILED, f"setting role {row.role!r} to NOLOGIN")

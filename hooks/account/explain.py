@@ -29,7 +29,8 @@ def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Servi
     if isinstance(planned, Act):
         conditions = filter(None, sync.status(facts).conditions.values())
         unmet = (each.message for each in conditions if each.status == "False")
-        differences = (each for each in unmet if each not in result.ready.message)
+        shown = _without_joining(result.ready.message)
+        differences = (each for each in unmet if _without_joining(each) not in shown)
         result = replace(result, notes=(*differences, *result.notes))
     account = facts.observation
     if isinstance(account, AccountFacts) and isinstance(account.credential, EffectError):
@@ -39,6 +40,11 @@ def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Servi
         return result
     details = rotation_status.summary(facts.row_if_read.rotation, manifest, services.now)
     return replace(result, details={**result.details, **details})
+
+
+def _without_joining(message: str) -> str:
+    """Remove what `sentences` may add to a message that becomes part of another."""
+    return message.replace("`", "").lower()
 
 
 def commands(

@@ -28,6 +28,7 @@ from hooks.core.conditions import (
 from hooks.core.contract import Request, Response
 from hooks.core.decision import Decision, Met, Stuck, Verdict
 from hooks.core.errors import EffectError, read_or_error
+from hooks.core.messages import sentences
 from hooks.core.reconcile import ReconcileResult
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -75,7 +76,7 @@ class Responder:
         """Report an invalid spec, and leave the Secret as it is."""
         parent = self.request.parent
         decision: Decision[Provision] = Decision(
-            PENDING, "", Stuck(INVALID_SPEC, "; ".join(problems))
+            PENDING, "", Stuck(INVALID_SPEC, sentences(*problems))
         )
         kept = self._keep(None)
         others = {PROJECTED: kept.condition, **rotation_status.unobserved(parent)}

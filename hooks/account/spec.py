@@ -130,34 +130,20 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Fix:
-    """Advice, as the end of a message and as data for `hooks why`.
-
-    Attributes:
-        sentences: the same advice, with a sentence for each condition, if it has any.
-    """
+    """Advice, as the end of a message and as data for `hooks why`."""
 
     text: str
     remedy: Remedy
-    sentences: tuple[str, ...] = ()
 
-    def conflict(self, problem: str) -> Stuck:
-        """Return a Conflict whose message ends with this advice."""
-        return Stuck(CONFLICT, f"{problem} {self.text}", self.remedy)
-
-    def contested_conflict(self, *problem: str) -> Stuck:
-        """Return a Conflict in sentences: the problem, the caution about clusters, this advice."""
-        message = messages.sentences(
-            *problem,
-            other_clusters.database_caution_in_sentences("the database"),
-            "adopt it only in a recovery or a move",
-            *(self.sentences or (self.text,)),
-        )
-        return Stuck(CONFLICT, message, self.remedy)
+    def conflict(self, *clauses: str) -> Stuck:
+        """Return a Conflict with the problem and any safer fix, and then this advice."""
+        return Stuck(CONFLICT, messages.sentences(*clauses, self.text), self.remedy)
 
     def with_caution(self) -> Fix:
-        """Return the advice for a database or role that another cluster may be using."""
-        caution = other_clusters.database_caution("it")
-        return Fix(f"{caution}; in a recovery or a move, {self.text}", self.remedy)
+        """Return the advice for a database that another cluster may be using, or for its roles."""
+        caution = other_clusters.database_caution("the database")
+        text = messages.sentences(caution, "adopt it only in a recovery or a move", self.text)
+        return Fix(text, self.remedy)
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,10 +213,10 @@ def problems_of(error: ValidationError) -> list[str]:
 def identifier_problems(path: str, value: str, *, default: str | None = None) -> Iterator[str]:
     """Validate a role or database name; `default` names its source if the field is unset."""
     if not IDENTIFIER.match(value):
-        hint = f" (it defaults to {default}: set {path})" if default else ""
-        yield f"{path}: {value!r} cannot be used: {IDENTIFIER_RULE}{hint}"
+        hint = f"it defaults to {default}, so set {path}" if default else ""
+        yield messages.sentences(f"{path}: {value!r} cannot be used", hint, IDENTIFIER_RULE)
     elif value in RESERVED or value.startswith("pg_"):
-        yield f"{path}: {value!r} is reserved by PostgreSQL: choose another name"
+        yield f"{path}: {value!r} is reserved by PostgreSQL. Choose another name for {path}"
 
 
 def reference_problems(path: str, value: str) -> Iterator[str]:
@@ -242,4 +228,4 @@ def reference_problems(path: str, value: str) -> Iterator[str]:
 def reserved_role_problems(role: str, config: Config) -> Iterator[str]:
     """Reject the name of a role that retains CONNECT on every database."""
     if role in config.connect_roles:
-        yield f"spec.loginRole: {role!r} is reserved here: choose another name"
+        yield f"spec.loginRole: {role!r} is reserved here. Choose another name for spec.loginRole"

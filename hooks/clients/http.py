@@ -159,14 +159,15 @@ def translate_error(system: str, error: BaseException, *, check: str) -> EffectE
     cause = chain[-1]
     closed = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # for example, by a restart
     if isinstance(cause, ssl.SSLError) and not isinstance(cause, closed):
-        return Refused(system, f"no trusted TLS connection: check {check}")
+        return Refused(system, "no trusted TLS connection", fix=f"check {check}")
     if any(isinstance(each, ConnectTimeoutError | ProxyError) for each in chain):
         return Unavailable(system, "no connection")  # NewConnectionError is the former too
     if isinstance(cause, Urllib3Timeout | TimeoutError):
         return Unavailable(system, "the request timed out")
     if isinstance(cause, OSError | http.client.IncompleteRead):
         return Unavailable(system, "the server closed the connection")
-    return Misconfigured(system, "the response is not HTTP: check the server's address and port")
+    fix = "check the server's address and port"
+    return Misconfigured(system, "the response is not HTTP", fix=fix)
 
 
 def _unwrap(error: BaseException) -> list[BaseException]:

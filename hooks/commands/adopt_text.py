@@ -86,7 +86,7 @@ def remaining(document: Manifest, command: Callable[[Sequence[str]], str]) -> It
     contested = [each for each in document["tenants"] if each.get("caution")]
     if contested:
         names = messages.few(f"{each['namespace']}/{each['name']}" for each in contested)
-        caution = other_clusters.database_caution_in_sentences(f"the databases of {names}")
+        caution = other_clusters.database_caution(f"the databases of {names}")
         yield f"\n# Caution: {caution}"
     if document["toReview"]:
         yield "\n# These Tenants need other steps. Review each without --apply first:"

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from hooks.core.messages import sentences
+
 CONNECT = "docs/operate/administration.md#connect-to-a-teams-database"
 CONNECT_FOR_POSTGIS = "docs/guides/databases.md#postgis"
 KEEP_OBJECTS = "docs/operate/administration.md#keep-the-objects-of-a-role"
@@ -45,4 +47,9 @@ def in_database(
 def install_extensions(database: str, statements: str, extensions: Iterable[str]) -> str:
     """Word the advice that a superuser run the statements that install these extensions."""
     connect = CONNECT if _NEED_ORDINARY_PATH.isdisjoint(extensions) else CONNECT_FOR_POSTGIS
-    return in_database(database, statements, risk=EXTENSION_RISK, connect=connect)
+    return despite(EXTENSION_RISK, in_database(database, statements, connect=connect))
+
+
+def despite(risk: str, fix: str) -> str:
+    """Word a risk and then its fix, as sentences of a message."""
+    return sentences(risk, f"if you accept that, then {fix}")

@@ -25,8 +25,8 @@ class Recreation:
     def warning(self) -> str:
         """The message, for the status and for kubectl."""
         return (
-            f"{self.kind} {self.key} {self.effect}, and a recreated object does not get its"
-            " database or role back: unless that is intended, see"
+            f"{self.kind} {self.key} {self.effect}. A recreated object does not get its"
+            " database or role back. Unless that is intended, see"
             " docs/guides/charts.md#run-migrations"
         )
 

@@ -1,8 +1,7 @@
 """Building blocks of messages.
 
 A message states what is wrong, then any caution, and then the fixes, safest first. A command
-follows the word "run". It ends the message, or stands between backticks if anything can follow it,
-as another warning can follow a warning.
+follows the word "run" and ends its clause, so that `sentences` can keep it apart from what follows.
 """
 
 from __future__ import annotations
@@ -35,6 +34,9 @@ RUN_CHECK = f"{PLUGIN} check  # for an administrator"
 
 _FEW = 3
 _ORDINARY_WORD = re.compile(r"[a-z]+,? ")
+_QUOTED = r"""`[^`]*`|"[^"]*"|(?<!\w)'[^']*'"""
+_FIRST_WORDS = "ALTER|BEGIN|CREATE|DO|DROP|GRANT|REASSIGN|REVOKE|ROLLBACK|SELECT|SET|kubectl"
+_QUOTED_OR_RUN = re.compile(rf"{_QUOTED}|(?P<run>\b[Rr]un )(?=(?:{_FIRST_WORDS})\b)")
 
 
 def adopt_tenant_command(namespace: str, tenant: str) -> str:
@@ -52,11 +54,24 @@ def sentences(*clauses: str) -> str:
 
     Like any message, the result gets no initial capital and no final full stop. An identifier such
     as spec.loginRole keeps its case. One that looks like a word must not begin a clause unquoted.
+    A command that no longer ends the text is put between backticks.
     """
-    text = ""
-    for clause in dict.fromkeys(filter(None, clauses)):
-        text = f"{text.removesuffix('.')}. {_capitalized(clause)}" if text else clause
-    return text
+    first, *others = list(dict.fromkeys(filter(None, clauses))) or [""]
+    *leading, last = first, *map(_capitalized, others)
+    return " ".join([*map(_with_full_stop, leading), last])
+
+
+def split_command(text: str) -> tuple[str, str]:
+    """Split a text before the command that ends it, which is empty if there is none."""
+    for match in _QUOTED_OR_RUN.finditer(text):
+        if match["run"]:
+            return text[: match.end()], text[match.end() :]
+    return text, ""
+
+
+def _with_full_stop(clause: str) -> str:
+    prose, command = split_command(clause)
+    return f"{prose}`{command}`." if command else f"{prose.removesuffix('.')}."
 
 
 def _capitalized(clause: str) -> str:

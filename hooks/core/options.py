@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, fields
 from difflib import get_close_matches
 from typing import Any, Self, TypeVar
 
+from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -63,16 +64,16 @@ class Options:
             try:
                 values[name.replace("-", "_")] = _parse(given[PREFIX + name], declared[name])
             except ValueError as error:
-                problems.append(f"annotation {PREFIX}{name} is invalid: {error}")
+                problems.append(sentences(f"annotation {PREFIX}{name} is invalid", str(error)))
                 invalid.add(name.replace("-", "_"))
         unknown = []
         for key in sorted(key for key in given if _is_unknown(key, declared))[:MAX_COMPARED]:
             meant = _guessed(key, declared) or _closest(key, declared)
-            fix = "remove it; docs/reference/annotations.md lists those of each kind"
+            fix = "remove it, or find its name in docs/reference/annotations.md"
             if meant and PREFIX + meant not in given:
                 fix = f"rename it to {PREFIX}{meant}"
                 invalid.add(meant.replace("-", "_"))
-            unknown.append(f"annotation {key} is unknown: {fix}")
+            unknown.append(sentences(f"annotation {key} is unknown", fix))
         notes = tuple(_without_prefix(given, declared))
         return cls((*problems, *unknown[:MAX_UNKNOWN]), frozenset(invalid), notes, **values)
 

@@ -16,21 +16,13 @@ def database_caution(subject: str) -> str:
     return _caution(subject, _DATABASE_NAMES)
 
 
-def database_caution_in_sentences(subject: str) -> str:
-    """Word the same caution for a message that consists of sentences."""
-    return sentences(
-        f"another cluster may be using {subject}",
-        f"a separate environment needs its own {_DATABASE_NAMES}: see {PAGE}",
-    )
-
-
 def path_caution(subject: str) -> str:
     """Word the caution for a path in OpenBao."""
     return _caution(subject, "OPENBAO_BASE_PATH")
 
 
 def _caution(subject: str, names: str) -> str:
-    return (
-        f"another cluster may be using {subject}, and a separate environment needs its own {names}"
-        f" (see {PAGE})"
+    return sentences(
+        f"another cluster may be using {subject}",
+        f"a separate environment needs its own {names}: see {PAGE}",
     )

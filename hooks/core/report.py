@@ -19,6 +19,7 @@ from hooks.core.conditions import (
     set_conditions,
 )
 from hooks.core.decision import A, Act, Decision, Evidence, Met, Stuck, Wait
+from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest, condition, generation
 
@@ -49,12 +50,8 @@ def ready_condition(
         case Wait(grace=grace, message=message) if _is_new(before, grace, now):
             current = Condition(READY, "Unknown", RECONCILING, message)
         case Wait(overdue=reason, message=message) if reason and _is_overdue(before, now):
-            current = Condition(
-                READY,
-                "False",
-                reason,
-                f"{message}; this has taken more than a minute: see the Events of this object",
-            )
+            overdue = "this has taken more than a minute: see the Events of this object"
+            current = Condition(READY, "False", reason, sentences(message, overdue))
         case Wait(reason=reason, message=message) | Stuck(reason=reason, message=message):
             in_flight = reason == RECONCILING
             current = Condition(READY, "Unknown" if in_flight else "False", reason, message)

@@ -76,5 +76,6 @@ def enforce(
             break  # the next sync continues
         on_effect(action, type(error).__name__ if error else "ok")
         if error:
-            failures.append(f"role {action.role!r} does not have its connection limit: {error}")
+            problem = f"role {action.role!r} does not have its connection limit"
+            failures.append(messages.sentences(problem, str(error)))
     return failures[:_MAX_FAILURES]

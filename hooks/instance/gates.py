@@ -14,6 +14,7 @@ from hooks.core.advice import in_database
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Decision, Evidence, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Remedy
+from hooks.core.messages import sentences
 from hooks.instance.facts import Facts
 from hooks.instance.writes import (
     Action,
@@ -69,15 +70,15 @@ def server_authenticated(facts: Facts) -> Verdict[Action]:
         return Met()
     missing = _names_missing_from_certificate(certificate, endpoint.host, endpoint.hostaddr)
     if missing:
-        managed = 'on a managed server set spec.endpoint.hostaddr to "0.0.0.0"; on your own '
-        alternative = managed if certificate.covers_host else ""
-        return Stuck(
-            AUTHENTICATION_FAILED,
-            f"the server's certificate does not cover {' and '.join(missing)}:"
-            f" {alternative}issue one with both host and hostaddr as subject"
-            " alternative names, or correct spec.endpoint",
-            Remedy.INSPECT_CERTIFICATE,
+        problem = f"the server's certificate does not cover {' and '.join(missing)}"
+        fix = (
+            "issue one with both host and hostaddr as subject alternative names, or correct"
+            " spec.endpoint"
         )
+        if certificate.covers_host:
+            managed = 'on a managed server, set spec.endpoint.hostaddr to "0.0.0.0"'
+            fix = sentences(managed, f"on your own server, {fix}")
+        return Stuck(AUTHENTICATION_FAILED, sentences(problem, fix), Remedy.INSPECT_CERTIFICATE)
     return Met()
 
 
@@ -106,28 +107,33 @@ def logged_in(facts: Facts) -> Verdict[Action]:
 
 def _report_rejected_login(facts: Facts, error: EffectError) -> Wait:
     """Report a rejected login, and a trailing newline that an editor or echo may have added."""
-    text = f"spec.adminCredentialRef: {error}"
+    newline = ""
     if isinstance(facts.credentials, Credentials):
         values = {"user name": facts.credentials.username, "password": facts.credentials.password}
         affected = " and the ".join(what for what, value in values.items() if value.endswith("\n"))
         if affected:
-            text += f": in the Secret a newline follows the {affected}; remove it"
-    text += "; see docs/operate/troubleshooting.md#the-server-rejects-the-admin-role"
+            newline = f"in the Secret, a newline follows the {affected}: remove it"
+    text = sentences(
+        "the server rejected the credentials of spec.adminCredentialRef",
+        str(error),
+        newline,
+        "see docs/operate/troubleshooting.md#the-server-rejects-the-admin-role",
+    )
     remedy = Remedy.REPLACE_CREDENTIALS
     return Wait(AUTHENTICATION_FAILED, text, evidence=Evidence.OBSTACLE, remedy=remedy)
 
 
 def _report_external_authentication(facts: Facts, error: EffectError) -> Wait:
     """Report external authentication, and its cause on Amazon RDS."""
-    alternative = (
-        "" if facts.spec.endpoint.ssl_mode == "verify-full" else ", or sslMode to verify-full"
+    is_verified = facts.spec.endpoint.ssl_mode == "verify-full"
+    message = sentences(
+        str(error),
+        "" if is_verified else "to keep the server's method, set sslMode to verify-full",
+        "on Amazon RDS, this happens when a Tenant's role has rds_iam, because the admin role is a"
+        " member of it",
+        "in that case, run REVOKE rds_iam FROM <Tenant's role>",
     )
-    return Wait(
-        AUTHENTICATION_FAILED,
-        f"{error}{alternative}; on Amazon RDS this happens when a Tenant's role has rds_iam,"
-        " because the admin role is a member of it: run REVOKE rds_iam FROM <Tenant's role>",
-        evidence=Evidence.OBSTACLE,
-    )
+    return Wait(AUTHENTICATION_FAILED, message, evidence=Evidence.OBSTACLE)
 
 
 def _check_server_is_usable(server: ServerInfo) -> Verdict[Action]:
@@ -160,8 +166,8 @@ def privileges_sufficient(facts: Facts) -> Verdict[Action]:
         if server.registry_schema and not server.registry_creatable:
             fix = in_database(facts.spec.endpoint.database, statements)
         else:
-            fix = f"run {statements} as a superuser"
-        return Stuck(INSUFFICIENT_PRIVILEGES, f"the admin role lacks privileges: {fix}")
+            fix = f"as a superuser, run {statements}"
+        return Stuck(INSUFFICIENT_PRIVILEGES, sentences("the admin role lacks privileges", fix))
     return Met()
 
 
@@ -206,11 +212,9 @@ def registry_current(facts: Facts) -> Verdict[Action]:
     if not registry.writable:
         assert isinstance(facts.server, ServerInfo)  # noqa: S101  guaranteed by the order of the gates
         grant = _ALL_TABLES.format(facts.server.registry_schema)
-        return Wait(
-            DEPENDENCY_UNAVAILABLE,
-            "the registry cannot be written by the admin role:"
-            f" {in_database(facts.spec.endpoint.database, grant)}",
-        )
+        problem = "the registry cannot be written by the admin role"
+        fix = in_database(facts.spec.endpoint.database, grant)
+        return Wait(DEPENDENCY_UNAVAILABLE, sentences(problem, fix))
     return Met()
 
 

@@ -12,6 +12,7 @@ from pydantic.alias_generators import to_camel
 
 from hooks.clients import Endpoint
 from hooks.clients.instances import endpoint_of
+from hooks.core.messages import sentences
 from hooks.core.names import DNS_SUBDOMAIN, IDENTIFIER, IDENTIFIER_RULE, MAX_NAME
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -93,7 +94,7 @@ def _problems(model: _Instance) -> Iterator[str]:
         yield f"spec.endpoint.hostaddr: {endpoint.hostaddr!r} is not one IPv4 or IPv6 address"
     if not IDENTIFIER.match(endpoint.database):
         named = f"spec.endpoint.database: {endpoint.database!r}"
-        yield f"{named} cannot be used: {IDENTIFIER_RULE}"
+        yield sentences(f"{named} cannot be used", IDENTIFIER_RULE)
     name = model.admin_credential_ref.name
     if not DNS_SUBDOMAIN.match(name):
         yield f"spec.adminCredentialRef.name: {name!r} is not a valid name for a Kubernetes object"

@@ -8,6 +8,7 @@ from hooks.clients import ServerInfo
 from hooks.core import report
 from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.decision import Decision
+from hooks.core.messages import sentences
 from hooks.instance.facts import Facts
 from hooks.instance.gates import INVALID_SPEC
 from hooks.instance.spec import DELETING, PHASES
@@ -34,7 +35,7 @@ def present(facts: Facts, decision: Decision[Action], parent: Manifest, now: dat
 
 def invalid(problems: list[str], parent: Manifest, now: datetime) -> Manifest:
     """Return the status of an Instance whose spec cannot be used."""
-    current = Condition(READY, "False", INVALID_SPEC, "; ".join(problems))
+    current = Condition(READY, "False", INVALID_SPEC, sentences(*problems))
     return report.build_status({"phase": PHASES[0]}, current, parent, now)
 
 

@@ -31,9 +31,11 @@ def with_warnings(
     """Return the decision to report."""
     reported = ignoring_maintenance(decision)
     if not isinstance(reported.verdict, Met):
-        return reported.reworded(lambda failure: "; ".join((failure, *facts.connection_notes)))
+        return reported.reworded(
+            lambda failure: messages.sentences(failure, *facts.connection_notes)
+        )
     notes = [*options.warnings, *_unsupported(options, facts), *facts.connection_notes]
-    return replace(reported, verdict=Met("; ".join([*notes, *_notes(facts, decision)])))
+    return replace(reported, verdict=Met(messages.sentences(*notes, *_notes(facts, decision))))
 
 
 def unknown_exceptions(
@@ -84,27 +86,29 @@ def _notes(facts: Facts, decision: Decision[Action]) -> Iterator[str]:
     if decision.gate == MIGRATED and isinstance(decision.verdict, Wait | Stuck):
         yield decision.verdict.message
     if isinstance(facts.registry, RegistryInfo) and facts.registry.migration:
-        yield (
-            "the registry needs a migration, and another role owns its tables:"
-            f" {in_database(database, facts.registry.migration)}"
+        yield messages.sentences(
+            "the registry needs a migration, and another role owns its tables",
+            in_database(database, facts.registry.migration),
         )
     if isinstance(facts.hand_over, str) and facts.hand_over:
-        yield (
-            "the admin role may not administer roles of Tenants that another role created:"
-            f" {in_database(database, facts.hand_over, runner='that role or a superuser')}"
+        yield messages.sentences(
+            "the admin role may not administer roles of Tenants that another role created",
+            in_database(database, facts.hand_over, runner="that role or a superuser"),
         )
     if isinstance(facts.inherited, tuple) and facts.inherited:
-        yield (
+        yield messages.sentences(
             f"databases of {messages.few(facts.inherited)} belong to another PostgreSQLInstance"
-            f" of this name: {other_clusters.database_caution('them')}; if this Instance replaces"
-            " that one, list the adoption steps with"
-            f" {messages.adopt_instance_command(facts.spec.name)}"
+            " of this name",
+            other_clusters.database_caution("them"),
+            "if this Instance replaces that one, list the adoption steps: run"
+            f" {messages.adopt_instance_command(facts.spec.name)}",
         )
     if isinstance(facts.leftover_logins, dict) and facts.leftover_logins:
         statements = "; ".join(islice(facts.leftover_logins.values(), _MAX_LEFTOVERS))
         yield (
             f"PostgreSQLLogin {messages.few(facts.leftover_logins)} does not exist, but its role"
-            f" can log in: create it again and adopt it; or, if it was deleted, run {statements}"
+            " can log in. If it is still needed, create it again and adopt it. If it was deleted,"
+            f" run {statements}"
         )
     if isinstance(facts.replication_slots, tuple):
         yield from _retained_wal(facts.replication_slots)
@@ -116,8 +120,8 @@ def _retained_wal(slots: Sequence[ReplicationSlot]) -> Iterator[str]:
     for slot in large[:_MAX_LEFTOVERS]:
         yield (
             f"replication slot {slot.name!r} in database {slot.database!r} is inactive and retains"
-            f" over {_MAX_RETAINED_GIB} GiB of WAL: start its consumer; or, if it is no longer"
-            f" needed, have a superuser run {slot.drop_statement}"
+            f" over {_MAX_RETAINED_GIB} GiB of WAL. If it is needed, start its consumer. If it is"
+            f" no longer needed, have a superuser run {slot.drop_statement}"
         )
     if large[_MAX_LEFTOVERS:]:
         yield f"further replication slots retain as much: see {messages.PLUGIN} list"

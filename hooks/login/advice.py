@@ -24,7 +24,8 @@ def missing_for_types(privileges: Privileges) -> Iterator[Difference]:
     """Yield the schemas of extension types that the spec should list, each with its entry."""
     for schema in privileges.type_schemas:
         entry = f"{{schema: {_yaml(schema)}, tables: []}}"
-        yield Difference(f"schema {quote(schema)} (add the entry {entry})")
+        description = f"schema {quote(schema)}"
+        yield Difference(description, edit=f"for {description}, add the entry {entry}")
 
 
 def missing_for(privileges: Privileges, origin: str) -> list[Difference]:
@@ -50,8 +51,9 @@ def _missing(privileges: Privileges, need: Need, *, is_suggested: bool) -> Diffe
         if is_listed or (is_suggested and not is_system_schema(need.schema)):
             return Difference(description)
         return _manual_grant(privileges, need.routine, description)
-    fix = _least_entry(privileges.access, need, drift.MAX_LENGTH - len(f"{description} ()"))
-    return Difference(f"{description} ({fix})" if fix else description)
+    entry = _least_entry(privileges.access, need, drift.MAX_LENGTH - len(description))
+    edit = f"for {lacking} on {need.identity}, {entry}" if entry else ""
+    return Difference(description, edit=edit)
 
 
 def _least_entry(access: Access, need: Need, max_length: int) -> str:
@@ -63,7 +65,7 @@ def _least_entry(access: Access, need: Need, max_length: int) -> str:
     table = _yaml(need.name)
     listed = access.listed_columns(need.schema, need.name)
     if level == "ReadWrite" and listed:
-        return "only a ReadWrite entry gives that, which would expose the table's unlisted columns"
+        return "only a ReadWrite entry suffices, which would expose the table's unlisted columns"
     if level == "ReadWrite" or (need.columns is None and not listed):
         return f"add the entry {{schema: {schema}, tables: [{table}], access: {level}}}"
     return _column_entry(need, listed, max_length)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from hooks.clients import Privileges
 from hooks.core.conditions import Condition
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.core.reads import UNREAD
 from hooks.core.text import quote
 from hooks.login import advice, drift
@@ -37,9 +38,9 @@ _REVOKES_ARE_LOST = (
     "A manual revoke does not survive a restore or a recreated table. To limit the role to some"
     " schemas or tables, use spec.access Custom"
 )
-_ONLY_OWN_TABLES = (
-    "The controller grants privileges only on the tables of the Tenant's role. To transfer a table"
-    " to that role, see docs/operate/administration.md#give-a-table-to-the-owner"
+_ONLY_OWN_OBJECTS = "The controller grants privileges only on the objects of the Tenant's role"
+_TRANSFER = (
+    "To transfer a table to that role, see docs/operate/administration.md#give-a-table-to-the-owner"
 )
 _PUBLIC_IS_SHARED = (
     "A revoke from PUBLIC affects every role, so first give EXECUTE to the logins that need it"
@@ -68,9 +69,10 @@ def privilege_conditions(facts: LoginFacts) -> dict[str, Condition | None]:
 def _not_verified(
     error: EffectError, excess: Sequence[drift.Difference] = ()
 ) -> dict[str, Condition | None]:
-    message = f"the privileges were not verified: {error}"
+    message = sentences("the privileges were not verified", str(error))
     if excess:
-        message += f". The role exceeds its spec: {drift.describe(excess)}"
+        problem = f"the role exceeds its spec: {drift.describe(excess)}"
+        message = sentences(message, problem, *_revocations(excess))
     unknown = Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)
     return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
 
@@ -94,23 +96,38 @@ def _match(facts: LoginFacts, privileges: Privileges) -> Condition:
     if excess:
         parts.append(f"exceeds {access}: {drift.describe(excess)}")
     if missing:
-        parts.append(f"lacks {drift.summarize(missing)}")
+        parts.append(f"lacks {drift.describe(missing)}")
     parts += _other_problems(privileges)
     notes += drift.large_objects(privileges)
-    if any(each.is_shared for each in excess):
-        notes.append(_PUBLIC_IS_SHARED)
+    notes += _revocations(excess)
     notes += _cautions(privileges, missing)
     notes += _fixes(facts, privileges, missing)
-    message = ". ".join([f"role {privileges.role!r} {'. It '.join(parts)}", *notes])
+    message = sentences(f"role {privileges.role!r} {'. It '.join(parts)}", *notes)
     reason = "ExcessPrivileges" if excess else "MissingPrivileges"
     return Condition(PRIVILEGES_MATCH, "False", reason, message)
+
+
+def _revocations(excess: Sequence[drift.Difference]) -> Iterator[str]:
+    """Yield a sentence for each statement that removes an excess, after their caution."""
+    if any(each.is_shared for each in excess):
+        yield _PUBLIC_IS_SHARED
+    yield from _statements("To revoke the excess", drift.shown(excess))
+
+
+def _statements(purpose: str, differences: Iterable[drift.Difference]) -> Iterator[str]:
+    opening = purpose
+    for fix in dict.fromkeys(each.fix for each in differences if each.fix):
+        yield f"{opening}, {fix}"
+        opening = "Also"
 
 
 def _cautions(privileges: Privileges, missing: Sequence[drift.Difference]) -> Iterator[str]:
     """Yield what to know before granting the missing privileges."""
     if owners := [each.ownership for each in drift.shown(missing) if each.ownership]:
-        yield from dict.fromkeys(owners)
-        yield _ONLY_OWN_TABLES
+        yield from owners
+        yield _ONLY_OWN_OBJECTS
+    if any(each.is_transferable for each in drift.shown(missing)):
+        yield _TRANSFER
     may_be_revoked = any(not each.ownership for each in missing)
     if may_be_revoked and not privileges.access.is_authoritative:
         yield _REVOKES_ARE_LOST
@@ -121,11 +138,10 @@ def _fixes(
 ) -> Iterator[str]:
     """Yield a sentence for each statement or command that grants missing privileges."""
     lists = (missing, *(advice.missing_for(privileges, noun) for noun in _ORIGINS))
-    statements = (each.fix for listed in lists for each in drift.shown(listed) if each.fix)
-    opening = "To grant what is missing"
-    for fix in dict.fromkeys(statements):
-        yield f"{opening}, {fix}"
-        opening = "Also"
+    shown = [each for listed in lists for each in drift.shown(listed)]
+    for_types = drift.shown(list(advice.missing_for_types(privileges)))
+    yield from (each.edit for each in (*for_types, *shown))
+    yield from _statements("To grant what is missing", shown)
     if facts.revision and any(not each.fix for each in missing):
         login = facts.spec.identity
         yield "The next command undoes every manual revoke"
@@ -142,12 +158,12 @@ def _other_problems(privileges: Privileges) -> Iterator[str]:
         yield f"is waiting for objects in {privileges.access} that do not exist: {absent}"
     if for_types := list(advice.missing_for_types(privileges)):
         yield (
-            "cannot use the operators of extension types in its tables, so comparisons can fail or"
-            f" return wrong rows, without USAGE on {drift.describe(for_types)}"
+            "cannot use the operators of extension types in its tables without USAGE on"
+            f" {drift.describe(for_types)}, so comparisons can fail or return wrong rows"
         )
     for noun in _ORIGINS:
         if lacking := advice.missing_for(privileges, noun):
-            yield f"cannot fully use its {noun} without {drift.summarize(lacking)}"
+            yield f"cannot fully use its {noun} without {drift.describe(lacking)}"
 
 
 def _whole_schemas(facts: LoginFacts) -> Iterator[str]:

@@ -18,8 +18,8 @@ from hooks.login.facts import LoginDeletion
 from hooks.login.writes import TakeRights
 
 _HANDED_OVER = Fix(
-    "if another cluster has adopted its database, remove the finalizer, which drops nothing;"
-    " otherwise adopt the Tenant first",
+    "if another cluster has adopted its database, remove the finalizer, which drops nothing."
+    " Otherwise, adopt the Tenant first",
     Remedy.DESCRIBE,
 )
 
@@ -52,7 +52,8 @@ def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
     if role.oid != row.role_oid:
         return left.recovery.role_replaced.conflict(
             f"role {row.role!r} is not the one that was created for this PostgreSQLLogin, and was"
-            " not dropped: rename it; or"
+            " not dropped",
+            "to keep it, rename it",
         )
     replaced = isinstance(left.instance, Instance) and row.instance_uid != left.instance.uid
     if replaced and isinstance(facts.tenant_row, Row) and facts.tenant_row.state == "managed":
@@ -61,7 +62,7 @@ def role_verified(facts: LoginDeletion) -> Verdict[Removal]:
             fix = _HANDED_OVER
         return fix.conflict(
             f"role {row.role!r} belongs to a previous PostgreSQLInstance {row.instance_name}"
-            " (another UID):"
+            " (another UID)"
         )
     return Met()
 

@@ -11,6 +11,7 @@ from hooks.clients.postgres.privileges.access import INCLUDED
 from hooks.clients.postgres.privileges.catalog import SAMPLE_NAMES
 from hooks.clients.postgres.privileges.model import Grant, ObjectGroup, quote_grantee
 from hooks.core.advice import in_database
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 
 _MAX_NAMES = SAMPLE_NAMES - 1  # one more shows that there are others
@@ -25,13 +26,17 @@ class Difference:
     Attributes:
         fix: the statement that removes it, and who must run it; empty if none is safe to suggest.
         is_shared: the statement affects every role.
-        ownership: a sentence that names the owner, for tables of another role than the Tenant's.
+        ownership: a sentence that names the owner, for relations of another role than the Tenant's.
+        is_transferable: those are tables. A view would read with the privileges of its new owner.
+        edit: a sentence with the change to the spec that removes the difference.
     """
 
     description: str
     fix: str = ""
     is_shared: bool = False
     ownership: str = ""
+    is_transferable: bool = False
+    edit: str = ""
 
 
 class _Revocation(NamedTuple):
@@ -126,18 +131,19 @@ def missing(privileges: Privileges) -> Iterator[Difference]:
             else:
                 grant = group.grant(lacking, _names(group), privileges.role)
                 fix = _fix_on(privileges, group, grant, group.owner)
-                yield Difference(description, fix, ownership=_ownership(privileges, group))
+                ownership = _ownership(privileges, group)
+                is_table = bool(ownership) and group.relation == "table"
+                yield Difference(description, fix, ownership=ownership, is_transferable=is_table)
 
 
 def _ownership(privileges: Privileges, group: ObjectGroup) -> str:
-    is_table = (group.kind, group.scope) == ("TABLE", "object")
-    if is_table and group.owner != privileges.owner and not group.closed_schema:
+    if group.relation and group.owner != privileges.owner and not group.closed_schema:
         return f"Role {group.owner!r} owns {objects(group)}"[:MAX_LENGTH]
     return ""
 
 
 def large_objects(privileges: Privileges) -> Iterator[str]:
-    """Yield a sentence, with both fixes, for each of the login's roles that owns large objects."""
+    """Yield the problem and both fixes for each of the login's roles that owns large objects."""
     for role in privileges.large_object_owners:
         owned = (
             "FROM pg_catalog.pg_largeobject_metadata"
@@ -154,11 +160,13 @@ def large_objects(privileges: Privileges) -> Iterator[str]:
             " COMMIT; END LOOP; END $$"
         )
         delete = f"SET ROLE NONE; SELECT pg_catalog.lo_unlink(oid) {owned}"
-        yield (
-            f"The large objects of role {role!r} make the owner's pg_dump fail, and block the"
-            " deletion of this login: give them to the owner, after which the login can still read"
-            f" and write them, but not unlink them ({fix_as(privileges, '', transfer)});"
-            f" or delete them ({fix_as(privileges, role, delete)})"
+        yield sentences(
+            f"the large objects of role {role!r} make the owner's pg_dump fail, and block the"
+            " deletion of this login",
+            "if they belong to the owner, the login can still read and write them, but not unlink"
+            " them",
+            f"to give them to the owner, {fix_as(privileges, '', transfer)}",
+            f"to delete them instead, {fix_as(privileges, role, delete)}",
         )
 
 
@@ -219,36 +227,27 @@ def open_schema(privileges: Privileges) -> str | None:
             schema = group.names[0]
             revoke = f"REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
             if group.is_managed:
-                fix = f"have role {privileges.owner!r} run {revoke} there"
+                fix = f"in that database, have role {privileges.owner!r} run {revoke}"
             else:  # REVOKE alone would lock the owner out too
                 grant = f"GRANT CREATE ON SCHEMA {schema} TO {quote(privileges.owner)}"
                 fix = in_database(privileges.database, f"{grant}; {revoke}")
-            return (
+            return sentences(
                 f"PUBLIC can create objects in schema {schema} of database"
-                f" {privileges.database!r}, so the login could plant code that other roles run:"
-                f" {fix}"
+                f" {privileges.database!r}, so the login could plant code that other roles run",
+                fix,
             )
     return None
 
 
 def describe(differences: Sequence[Difference]) -> str:
-    """List the first differences, each with its statement and the role that must run it."""
-    listed = [each.description[:MAX_LENGTH] + _advice(each) for each in shown(differences)]
+    """List the first differences without their fixes, which follow as sentences."""
+    listed = [each.description[:MAX_LENGTH] for each in shown(differences)]
     return "; ".join(listed) + ("; and more" if len(differences) > _MAX_SHOWN else "")
-
-
-def summarize(differences: Sequence[Difference]) -> str:
-    """List the first differences without their statements, which follow as sentences."""
-    return describe([replace(each, fix="") for each in differences])
 
 
 def shown(differences: Sequence[Difference]) -> Sequence[Difference]:
     """Return the differences that a message lists."""
     return differences[:_MAX_SHOWN]
-
-
-def _advice(difference: Difference) -> str:
-    return f" ({difference.fix})" if difference.fix else ""
 
 
 def _usable(grants: Iterable[Grant]) -> set[str]:
@@ -261,7 +260,8 @@ def _names(group: ObjectGroup) -> str:
 
 def objects(group: ObjectGroup) -> str:
     """Name the first objects of a group."""
-    kind = ("SECURITY DEFINER " if group.is_definer else "") + group.kind.lower()
+    noun = group.relation or group.kind.lower()
+    kind = f"SECURITY DEFINER {noun}" if group.is_definer else noun
     names = _names(group) + (" and others" if len(group.names) > _MAX_NAMES else "")
     if group.scope == "object":
         return f"{kind} {names}"

@@ -24,6 +24,7 @@ from hooks.core import report
 from hooks.core.decision import Evidence, Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
 from hooks.core.instance_options import MAX_LOGINS
+from hooks.core.messages import sentences
 from hooks.core.reads import ABSENT
 from hooks.login.facts import LoginFacts
 from hooks.login.ownership import predecessor_removed, registered, with_adoption_advice
@@ -58,7 +59,7 @@ def tenant_ready(facts: LoginFacts) -> Verdict[Provision]:
     if row and isinstance(facts.tenant_row, Row) and row.database != facts.owner.database:
         return RECREATE.conflict(
             f"the role was created for database {row.database!r}, but {tenant} now has"
-            f" database {facts.owner.database!r}:"
+            f" database {facts.owner.database!r}"
         )
     if facts.tenant_row is ABSENT or not facts.owner.was_enabled or facts.owner.state != "managed":
         failed = isinstance(facts.tenant, dict) and report.has_failed(facts.tenant)
@@ -92,8 +93,8 @@ def name_allowed(facts: LoginFacts) -> Verdict[Provision]:
     """The role name is valid and not reserved, and a new PostgreSQLLogin's options are valid."""
     name = facts.account.spec.role
     if name == facts.owner.role:
-        taken = f"spec.loginRole: {name!r} is the Tenant's own role: choose another name"
-        return Stuck(INVALID_SPEC, taken)
+        taken = f"spec.loginRole: {name!r} is the Tenant's own role"
+        return Stuck(INVALID_SPEC, sentences(taken, "choose another name for spec.loginRole"))
     default = "the Tenant's role and metadata.name"
     if problem := next(identifier_problems("spec.loginRole", name, default=default), None):
         return Stuck(INVALID_SPEC, problem)

@@ -79,7 +79,7 @@ def problems(spec: AccessModel) -> Iterator[str]:
     """Yield each problem as "path: problem and fix"."""
     if spec.access == "Custom" and spec.grants is None:
         yield (
-            "spec.grants: required with access Custom: list the schemas or tables, or a schema"
+            "spec.grants: required with access Custom. List the schemas or tables, or a schema"
             " with tables: []"
         )
     lists: dict[str, Sequence[_InSchema] | None] = {

@@ -14,6 +14,7 @@ from hooks.clients.postgres.errors import LimitReached, TriggerFailed, lockout_f
 from hooks.clients.postgres.privileges.owner import OwnerSession
 from hooks.core.errors import Denied, EffectError, OutOfTime, Unavailable
 from hooks.core.instance_options import InstanceOptions
+from hooks.core.messages import sentences
 
 
 def owner_credentials(tenant: Row, session: AccountSession) -> Credentials | None:
@@ -35,8 +36,8 @@ def as_owner(
     if credentials is None:
         raise Unavailable(
             "OpenBao",
-            f"the password of the Tenant's own role is not at {tenant.kv_path}: "
-            + (instead or f"see PostgreSQLTenant {tenant.name}"),
+            f"the password of the Tenant's own role is not at {tenant.kv_path}",
+            fix=instead or f"see PostgreSQLTenant {tenant.name}",
         )
     admin = session.admin()
     postgres = session.services.postgres
@@ -60,18 +61,21 @@ def _explained(
     error: EffectError, tenant: Row, name: str, role: Role | None, instead: str
 ) -> EffectError:
     """Add the role whose login failed, and the fix."""
-    cause = error.detail
+    owner = f"the database's owner {name!r}"
+    problem = sentences(f"connecting as {owner} failed", error.problem)
+    hint = error.fix
     fix = lockout_fix(error, tenant.database, tenant.role, name)
     # A superuser is locked out as well, unless only a privilege is missing.
     has_own_fix = isinstance(error, LimitReached | TriggerFailed)
     needs_fix = has_own_fix or (fix and not isinstance(error, Denied))
     if role is not None and not role.can_login:
-        cause = "it has NOLOGIN"
+        problem = f"{owner} has NOLOGIN"
+        hint = ""
         fix = f'run ALTER ROLE "{name}" LOGIN'
     elif role is not None and role.expired:
-        cause = "it has expired"
+        problem = f"{owner} has expired"
+        hint = ""
         fix = f"run ALTER ROLE \"{name}\" VALID UNTIL 'infinity'"
     if instead and not needs_fix:
         fix = instead
-    parts = (f"as role {name!r}, which owns the database", cause, fix)
-    return type(error)(error.system, ": ".join(filter(None, parts)), code=error.code)
+    return type(error)(error.system, problem, fix=sentences(hint, fix), code=error.code)

@@ -13,6 +13,7 @@ from hooks.account.server import intent
 from hooks.account.spec import Fix, Recovery
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.messages import sentences
 from hooks.login.facts import LoginFacts
 from hooks.login.spec import LOGIN, RECREATE
 from hooks.login.writes import RemoveEarlier
@@ -30,9 +31,13 @@ def predecessor_removed(facts: LoginFacts) -> Verdict[Provision]:
             return registration.deleted(account) or remove
         problem = f"role {row.role!r} is registered for a previous PostgreSQLLogin of this name"
         if row.kv_path != account.spec.kv_path:
-            fix = "choose another name, or see docs/operate/adoption.md#remove-a-leftover-login"
-            return Stuck(CONFLICT, f"{problem}, of another Tenant: {fix}", Remedy.DESCRIBE)
-        return with_adoption_advice(facts).spec.recovery.role_replaced.conflict(f"{problem}:")
+            message = sentences(
+                f"{problem}, of another Tenant",
+                "choose another metadata.name, or see"
+                " docs/operate/adoption.md#remove-a-leftover-login",
+            )
+            return Stuck(CONFLICT, message, Remedy.DESCRIBE)
+        return with_adoption_advice(facts).spec.recovery.role_replaced.conflict(problem)
     return Met()
 
 
@@ -45,7 +50,7 @@ def with_adoption_advice(facts: LoginFacts) -> AccountFacts:
     command = adoption.command_for(account, facts.spec.tenant)
     if "credential" in steps:
         # `--apply credential` would also replace a password of the Tenant that `refill` keeps.
-        text = f"to keep the password if possible, apply the steps listed by {command}"
+        text = f"to keep the password if possible, apply the steps listed by `{command}`"
         fix = Fix(text, Remedy.ADOPT)
     elif steps == ["lost"]:
         text = "to create a new role, without the previous one's settings, policies and revokes"
@@ -86,7 +91,7 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
     conflict = _report_conflicting_row(facts)
     before = registration.previous_instance(facts)
     if before is not None:
-        moved = f"the role is on PostgreSQLInstance {before}, and the Tenant is on another one now:"
+        moved = f"the role is on PostgreSQLInstance {before}, and the Tenant is on another one now"
         return RECREATE.conflict(moved)
     if server.row is not None:
         changes = registration.changed_names(facts, database_field="the database of spec.tenantRef")
@@ -99,9 +104,9 @@ def registered(facts: AccountFacts) -> Verdict[Provision]:
             return registration.insert(facts)
     unmanaged = Stuck(
         CONFLICT,
-        "a role of this name exists on the server and is not registered for this PostgreSQLLogin:"
-        " if it is this one's, see docs/operate/recover-server.md#the-registry-is-lost; otherwise"
-        " choose another name, or have the role removed",
+        "a role of this name exists on the server and is not registered for this PostgreSQLLogin."
+        " If it is this one's, see docs/operate/recover-server.md#the-registry-is-lost. Otherwise,"
+        " choose another name for spec.loginRole, or have the role removed",
     )
     return registration.register(
         facts, conflict=conflict, unmanaged=unmanaged if server.role else None

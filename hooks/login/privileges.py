@@ -13,6 +13,7 @@ from hooks.clients.postgres.errors import PreloadFailed, lockout_fix, with_fix
 from hooks.clients.postgres.privileges import plan
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Unavailable
+from hooks.core.messages import sentences
 from hooks.core.reads import Unread
 from hooks.login import drift
 from hooks.login.conditions import PRIVILEGES_MATCH, privilege_conditions, warnings
@@ -130,7 +131,7 @@ def privileges_granted(facts: LoginFacts) -> Verdict[Provision]:
     if facts.revision and facts.spec.options.reapply_privileges == facts.revision:
         message = f"reapplying the privileges of role {row.role!r}"
         return Act(ReapplyPrivileges(row, access, facts.owner), PROVISIONING_FAILED, message)
-    return Met("; ".join(warnings(facts)))
+    return Met(sentences(*warnings(facts)))
 
 
 def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
@@ -141,8 +142,8 @@ def owner_isolated(facts: LoginFacts) -> Verdict[Provision]:
         return Met()
     owner = facts.owner.role
     cause, fix = role.describe_memberships(facts.inherited, owner, facts.account.server.admin_role)
-    message = f"role {owner!r} {cause}, so the login's row security policies apply to it: {fix}"
-    return Stuck(PROVISIONING_FAILED, message)
+    problem = f"role {owner!r} {cause}, so the login's row security policies apply to it"
+    return Stuck(PROVISIONING_FAILED, sentences(problem, fix))
 
 
 def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
@@ -169,10 +170,8 @@ def privileges_usable(facts: LoginFacts) -> Verdict[Provision]:
             return Stuck(PROVISIONING_FAILED, problem)
         if drift.has_no_access(privileges):
             kinds = "table or function" if facts.access.functions else "table"
-            problem = (
-                f"the login cannot use any {kinds} in database {privileges.database!r}: {note}"
-            )
-            return Stuck(PROVISIONING_FAILED, problem)
+            problem = f"the login cannot use any {kinds} in database {privileges.database!r}"
+            return Stuck(PROVISIONING_FAILED, sentences(problem, note))
     return Met(note)
 
 

@@ -45,8 +45,9 @@ REAPPLY = "database.ddupan.top/reapply-privileges"
 """Annotation that requests the missing privileges; its value is the token from the status."""
 
 RECREATE = Fix(
-    "delete and recreate this PostgreSQLLogin, which keeps the data but loses the role's password,"
-    " settings and row security policies, and privileges that were granted or revoked manually",
+    "a recreated PostgreSQLLogin keeps the data, but loses the role's password, settings and row"
+    " security policies, and privileges that were granted or revoked manually. If you accept that,"
+    " delete and recreate this PostgreSQLLogin",
     Remedy.EDIT,
 )
 
@@ -137,6 +138,6 @@ def recovery(identity: Identity, tenant: str) -> Recovery:
         instance_replaced=step(["instance"]),
         role_replaced=step(["restored"]),
         data_lost=RECREATE,
-        credential_lost=Fix(f"list the adoption steps with {adopt}", Remedy.ADOPT),
+        credential_lost=Fix(f"to list the adoption steps, run {adopt}", Remedy.ADOPT),
         row_lost=RECREATE,
     )

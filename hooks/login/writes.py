@@ -154,7 +154,7 @@ class TakeRights:
         for role in (*slots_with_dependencies, self.role):
             drop = in_database(self.owner.database, f'DROP OWNED BY "{role}"')
             instead = (
-                f"to keep objects that {role!r} owns, follow {KEEP_OBJECTS}; otherwise, {drop}"
+                f"to keep objects that {role!r} owns, follow {KEEP_OBJECTS}. Otherwise, {drop}"
             )
             with as_owner(self.owner, role, session, instead=instead) as owner:
                 owner.revoke_all(session.admin_credentials().username)

@@ -13,6 +13,7 @@ from hooks.clients.postgres.databases import locales
 from hooks.core import events
 from hooks.core.decision import Act, Met, Stuck, Verdict
 from hooks.core.events import Event
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 from hooks.tenant.extensions import extensions_installed
 from hooks.tenant.facts import TenantFacts
@@ -40,7 +41,7 @@ def database_ready(facts: TenantFacts) -> Verdict[Provision]:
         is_open = database.allows_connections and "CONNECT" in database.public_privileges
         return account.spec.recovery.role_replaced.conflict(
             f"database {row.database!r} is not the one that was created for this Tenant, or has"
-            f" another owner{', and PUBLIC can connect to it' if is_open else ''}:"
+            f" another owner{', and PUBLIC can connect to it' if is_open else ''}"
         )
     return (
         _check_database_flags(database, row)
@@ -59,9 +60,9 @@ def _check_contents(facts: TenantFacts, database: Database) -> Verdict[Provision
         return verdict
     note = (
         f"database {facts.account.row.database!r} has {' and '.join(differences)}, which cannot be"
-        " changed: correct the annotations, or copy the data to a new Tenant"
+        " changed. Correct the annotations, or copy the data to a new Tenant"
     )
-    return Met("; ".join(filter(None, (note, verdict.note))))
+    return Met(sentences(note, verdict.note))
 
 
 def _create_or_report_missing_database(
@@ -75,7 +76,8 @@ def _create_or_report_missing_database(
     if renamed is not None:
         statement = f"ALTER DATABASE {quote(renamed)} RENAME TO {quote(name)}"
         return Stuck(CONFLICT, f"database {name!r} was renamed to {renamed!r}: run {statement}")
-    return facts.spec.recovery.data_lost.conflict(f"database {name!r} was dropped: restore it; or")
+    problem = f"database {name!r} was dropped"
+    return facts.spec.recovery.data_lost.conflict(problem, "if you can, restore it")
 
 
 def _check_database_flags(database: Database, row: Row) -> Verdict[Provision] | None:

@@ -15,6 +15,7 @@ from hooks.core import events
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, decide
 from hooks.core.errors import EffectError, StillRunning
 from hooks.core.events import Event
+from hooks.core.messages import sentences
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.tenant import status
@@ -33,8 +34,12 @@ def gather(parent: Manifest, config: Config, session: AccountSession) -> Deletio
 def deletion_state_observed(facts: DeletionFacts) -> Verdict[Removal]:
     """Everything that is left to delete could be read."""
     fix = facts.recovery.instance_replaced
-    text = "set spec.deletionPolicy to Retain to keep the database; or recreate the Instance and,"
-    return deletion.known(facts, instance_missing=replace(fix, text=f"{text} {fix.text}"))
+    text = sentences(
+        "to keep the database, set spec.deletionPolicy to Retain",
+        "to drop it, recreate the Instance",
+        f"then, {fix.text}",
+    )
+    return deletion.known(facts, instance_missing=replace(fix, text=text))
 
 
 def deletion_recorded(facts: DeletionFacts) -> Verdict[Removal]:
@@ -56,12 +61,12 @@ def database_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     if row.database_oid not in (None, database.oid):
         return deletion.oid_mismatch(facts, f"database {name!r}")
     if not is_owned:
-        return Stuck(
-            CONFLICT,
-            f"database {name!r} has another owner, and is not dropped: to keep it, run"
-            f' ALTER DATABASE "{name}" RENAME TO "{name}_kept"; if it is not needed, run'
-            f' DROP DATABASE "{name}"',
+        message = sentences(
+            f"database {name!r} has another owner, and is not dropped",
+            f'to keep it, run ALTER DATABASE "{name}" RENAME TO "{name}_kept"',
+            f'if it is not needed, run DROP DATABASE "{name}"',
         )
+        return Stuck(CONFLICT, message)
     return Act(DropDatabase(name, database.oid), PROVISIONING_FAILED, f"dropping database {name!r}")
 
 

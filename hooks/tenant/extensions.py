@@ -15,6 +15,7 @@ from hooks.clients.postgres.databases.requirements import with_required
 from hooks.clients.postgres.errors import LimitReached, lockout_fix, with_fix
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.core.reads import UNREAD
 from hooks.tenant.facts import TenantFacts
 
@@ -86,12 +87,14 @@ def _install_missing_extensions(facts: TenantFacts, present: frozenset[str]) -> 
     listed = missing[0]
     untrusted = next((each.name for each in with_required([listed], absent)), listed)
     subject = listed if untrusted == listed else f"{listed} requires {untrusted}, which"
-    return Stuck(
-        PROVISIONING_FAILED,
+    message = sentences(
         f"extension {subject} needs a superuser, and the controller does not act as one in a"
-        " database that its owner can log in to: remove it from spec.extensions, or"
-        f" {manual_install(untrusted, database)}, with another schema if public was dropped",
+        " database that its owner can log in to",
+        "if you do not need it, remove it from spec.extensions",
+        "otherwise, it must be installed manually, with another schema if public was dropped",
+        manual_install(untrusted, database),
     )
+    return Stuck(PROVISIONING_FAILED, message)
 
 
 def _installable_by_owner(ordered: list[Available], present: frozenset[str]) -> tuple[str, ...]:

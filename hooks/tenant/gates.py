@@ -40,7 +40,7 @@ def namespace_allowed(facts: TenantFacts) -> Verdict[Provision]:
     return Stuck(
         INVALID_SPEC,
         f"spec.instanceRef: PostgreSQLInstance {instance.name} does not accept new Tenants from"
-        f" namespace {namespace}: use another Instance, or ask its administrator to add the"
+        f" namespace {namespace}. Use another Instance, or ask its administrator to add the"
         f" namespace to its annotation {ALLOWED_NAMESPACES}",
     )
 
@@ -53,7 +53,7 @@ def names_allowed(facts: TenantFacts) -> Verdict[Provision]:
         return Stuck(
             INVALID_SPEC,
             f"spec.database: {database!r} is the administrative database of PostgreSQLInstance"
-            f" {instance.name}: choose another name",
+            f" {instance.name}. Choose another name for spec.database",
         )
     return first_provisioning.hold(facts) or role.name_allowed(facts.on_server)
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from hooks.account.credential import gates as credential
 from hooks.account.facts import AccountFacts, Provision
-from hooks.account.ownership import registration
+from hooks.account.ownership import names, registration
 from hooks.account.reasons import CONFLICT, IMMUTABLE_FIELD
 from hooks.account.spec import AccountSpec
 from hooks.clients import Row
 from hooks.core import other_clusters
 from hooks.core.decision import Stuck, Verdict
 from hooks.core.errors import Remedy
+from hooks.core.messages import sentences
 from hooks.tenant.facts import TenantFacts
 from hooks.tenant.steps import (
     former_row,
@@ -39,8 +40,8 @@ def registered(facts: TenantFacts) -> Verdict[Provision]:
     changes = registration.changed_names(account)
     if removed := ", ".join(sorted(facts.installed - facts.spec.extensions)):
         changes.append(
-            f"spec.extensions: {removed} is installed and cannot be removed; nothing was dropped:"
-            " list it again"
+            f"spec.extensions: {removed} is installed and cannot be removed. Nothing was dropped."
+            " List it again"
         )
     return registration.verify(account, conflict=conflict, changes=changes)
 
@@ -77,12 +78,12 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     fix = spec.recovery.row_lost
     is_contested = may_belong_to_other_cluster(facts)
     problem = f"is registered for {'another' if is_contested else 'a previous'} Tenant of this name"
-    instead = "choose another name"
+    instead = _advise_other_names(facts)
     if not spec.identity.has_name_of(row):
         who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
         problem = f"is registered for {who}"
         if row != retained_row(facts):
-            return Stuck(CONFLICT, f"{subject} {problem}: choose another name", Remedy.EDIT)
+            return Stuck(CONFLICT, sentences(f"{subject} {problem}", instead), Remedy.EDIT)
     elif row.state == "unmanaged":
         problem = "was retained by a previous Tenant of this name"
         if facts.server.database is None and row.database == spec.database:
@@ -90,11 +91,31 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     elif facts.previous.provisioned:
         problem = "is now registered for another Tenant of this name"
         if is_contested:
-            return fix.contested_conflict(f"{subject} {problem}", _DROPS_NOTHING)
+            return fix.with_caution().conflict(f"{subject} {problem}", _DROPS_NOTHING)
         instead = _DROPS_NOTHING
     if is_contested:
-        return fix.contested_conflict(f"{subject} {problem}")
-    return fix.conflict(f"{subject} {problem}: {instead}; or")
+        return fix.with_caution().conflict(f"{subject} {problem}")
+    return fix.conflict(f"{subject} {problem}", instead)
+
+
+def _advise_other_names(facts: AccountFacts) -> str:
+    """Name every field whose value is taken, so that one edit resolves the conflict."""
+    spec = facts.spec
+    server = facts.server
+    rows = server.conflicts
+    has_own_name = any(spec.identity.has_name_of(row) for row in rows)
+    secrets = {(row.namespace, row.secret_name) for row in rows if row.state != "unmanaged"}
+    # The default name of the Secret changes with that of the Tenant.
+    follows_name = has_own_name and spec.secret_name == spec.external_secret_name
+    is_taken = {
+        "metadata.name": has_own_name,
+        names.DATABASE: server.database or any(row.database == spec.database for row in rows),
+        names.ROLE: server.role or any(row.role == spec.role for row in rows),
+        names.SECRET: (spec.identity.namespace, spec.secret_name) in secrets and not follows_name,
+    }
+    fields = ", ".join(field for field, taken in is_taken.items() if taken)
+    listed = " and ".join(fields.rsplit(", ", 1))
+    return f"to get a new database, choose another name for {listed}"
 
 
 def _blocking_row(facts: AccountFacts) -> Row:
@@ -118,7 +139,7 @@ def _report_unmanaged_objects(facts: AccountFacts) -> Stuck | None:
     if facts.server.database is None and facts.server.role is None:
         return None
     what = "role" if facts.server.database is None else "database"
-    fix = "import it with kubectl hooks adopt, as described in docs/operate/import.md"
+    fix = "import it with `kubectl hooks adopt`, as described in docs/operate/import.md"
     if facts.server.database is None:
         fix = (
             "set spec.database to the database that it owns, and import that"
@@ -127,5 +148,6 @@ def _report_unmanaged_objects(facts: AccountFacts) -> Stuck | None:
     problem = f"a {what} of this name exists on the server and was not created for this Tenant"
     if may_belong_to_other_cluster(facts):
         caution = other_clusters.database_caution("it")
-        return Stuck(CONFLICT, f"{problem}: {caution}; in a recovery or a move, {fix}")
-    return Stuck(CONFLICT, f"{problem}: choose another name, or {fix}")
+        return Stuck(CONFLICT, sentences(problem, caution, f"in a recovery or a move, {fix}"))
+    keep = f"to use the existing {what}, {fix}"
+    return Stuck(CONFLICT, sentences(problem, _advise_other_names(facts), keep))

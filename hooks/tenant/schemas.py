@@ -52,10 +52,11 @@ def _warn_of_other_owner(facts: AccountFacts, names: list[str]) -> str:
         return ""
     role = quote(facts.row.role)
     statements = "; ".join(f"ALTER SCHEMA {quote(name)} OWNER TO {role}" for name in sorted(names))
-    transfer = advice.in_database(facts.row.database, statements, risk=advice.HAND_OVER_RISK)
-    return (
-        f"another role owns schema {messages.few(map(repr, names))}: remove it from annotation"
-        f" {SCHEMAS}, and use a schema with another name; or, {transfer}"
+    transfer = advice.in_database(facts.row.database, statements)
+    return messages.sentences(
+        f"another role owns schema {messages.few(map(repr, names))}",
+        f"remove it from annotation {SCHEMAS}, and use a schema with another name",
+        advice.despite(f"if you transfer it instead, {advice.HAND_OVER_RISK}", transfer),
     )
 
 

@@ -28,7 +28,7 @@ from hooks.account.spec import (
 from hooks.clients import TENANTS
 from hooks.core import messages
 from hooks.core.errors import Remedy
-from hooks.core.names import IDENTIFIER, IDENTIFIER_RULE
+from hooks.core.names import IDENTIFIER
 from hooks.shared.manifests import Manifest
 from hooks.tenant.options import TenantOptions
 
@@ -55,6 +55,14 @@ class TenantSpec:
     def extensions(self) -> frozenset[str]:
         """The listed extensions, without those that they require."""
         return frozenset(self.extensions_in_order)
+
+
+_FLAWS = {
+    "-": "has a hyphen",
+    r"\.": "has a dot",
+    "^[^a-z]": "does not start with a lowercase letter",
+    ".{64}": "has more than 63 characters",
+}
 
 
 class _Tenant(Model):
@@ -122,17 +130,23 @@ def _invalid_default(name: str, unset: list[str]) -> str:
     underscored = re.sub("[^a-z0-9]", "_", name)
     prefix = "db_" if re.match("[0-9]|pg_", underscored) else ""
     valid = f"{prefix}{underscored}"[:63]
-    problem = (
-        f"{', '.join(f'spec.{field}' for field in unset)}: the default {name!r}, from"
-        f" metadata.name, cannot be used: {IDENTIFIER_RULE}: set"
-        f" {' and '.join(f'{field}: {valid}' for field in unset)}"
-    )
+    nouns = " or ".join("database" if field == "database" else "role" for field in unset)
+    problem = f"{name!r} is not a valid name for a {nouns}, because it {_flaw(name)}"
+    fix = f"set {' and '.join(f'spec.{field}' for field in unset)} to {valid}"
     if "database" not in unset:
-        return problem
-    return (
-        f"{problem}. That creates a new, empty database. To import an existing {name!r} instead,"
-        f' stop its clients and first run ALTER DATABASE "{name}" RENAME TO "{valid}"'
+        return messages.sentences(problem, fix)
+    return messages.sentences(
+        problem,
+        f"{fix}, which creates an empty database",
+        "to import an existing one, first see"
+        " docs/operate/import.md#a-database-with-an-invalid-name",
     )
+
+
+def _flaw(name: str) -> str:
+    """Return why the name of an object is not an identifier."""
+    flaws = (flaw for pattern, flaw in _FLAWS.items() if re.search(pattern, name))
+    return next(flaws, "has other characters than lowercase letters, digits and underscores")
 
 
 def child_name(instance: str, tenant: str) -> str:
@@ -149,5 +163,5 @@ def recovery(identity: Identity) -> Recovery:
         role_replaced=step(["restored"]),
         data_lost=step(["lost"]),
         credential_lost=step(["credential"]),
-        row_lost=Fix(f"list the adoption steps with {command}", Remedy.ADOPT),
+        row_lost=Fix(f"to list the adoption steps, run {command}", Remedy.ADOPT),
     )

@@ -13,6 +13,7 @@ from hooks.account.server import intent
 from hooks.account.spec import Fix, Recovery
 from hooks.clients import Row
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.messages import sentences
 from hooks.tenant.facts import TenantFacts
 
 
@@ -57,8 +58,8 @@ def with_adoption_advice(tenant: TenantFacts) -> AccountFacts:
     command = adoption.command_for(facts, facts.spec.identity.name)
     fix = adoption.advice(steps, command, "Tenant", "database")
     if refused := refused_names(facts):
-        problems = "; ".join(each.text for each in refused)
-        fix = Fix(f"adopt the database, whose {problems}", refused[0].remedy)
+        problems = sentences(*(each.text for each in refused))
+        fix = Fix(f"the database cannot be adopted yet, because its {problems}", refused[0].remedy)
     elif former := row_of_another_base_path(facts):
         fix = Fix(f"to adopt the database, first {base_path_fix(former)}", Remedy.ADOPT)
     return adoption.with_advice(facts, **{case.name: fix for case in fields(Recovery)})
@@ -86,7 +87,7 @@ def _fix_for_changed_name(field: str, facts: AccountFacts, former: Row) -> Fix |
     obstacle = _obstacle_to_new_secret(facts, former)
     if isinstance(obstacle, EffectError):  # the name may be fine, so no edit is advised
         remedy = obstacle.remedy or Remedy.DESCRIBE
-        return Fix(f"the new name cannot be checked until this is resolved: {obstacle}", remedy)
+        return Fix(f"the new name cannot be checked until this is resolved. {obstacle}", remedy)
     return Fix(f"{set_back}, because {obstacle}", Remedy.EDIT) if obstacle else None
 
 

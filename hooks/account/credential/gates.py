@@ -18,6 +18,7 @@ from hooks.clients.openbao.responses import ForeignResponse
 from hooks.core import other_clusters
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import Denied, EffectError, Misconfigured, Refused, Taken
+from hooks.core.messages import sentences
 from hooks.core.reads import ABSENT
 
 PASSWORD_LENGTH = 32
@@ -58,7 +59,7 @@ def _check_unread_credential(facts: AccountFacts, error: EffectError) -> Verdict
 
 def unreadable(error: EffectError) -> str:
     """Describe a failed read of the credential."""
-    return f"the credential cannot be read: {error}"
+    return sentences("the credential cannot be read", str(error))
 
 
 def _check_stored_version(facts: AccountFacts, credential: StoredCredential) -> Verdict[Provision]:
@@ -77,26 +78,29 @@ def _check_stored_version(facts: AccountFacts, credential: StoredCredential) -> 
         return _report_lost_credential(facts, "was deleted or destroyed")
     return Stuck(
         CONFLICT,
-        f"the credential at {row.kv_path} was overwritten: it must hold username {row.role!r} and a"
-        " password; restore the previous version",
+        f"the credential at {row.kv_path} was overwritten. It must hold username {row.role!r} and a"
+        " password. Restore the previous version",
     )
 
 
 def _report_lost_credential(facts: AccountFacts, what: str) -> Stuck:
-    problem = f"the credential at {facts.row.kv_path} {what}: restore it in OpenBao; or"
-    return facts.spec.recovery.credential_lost.conflict(problem)
+    problem = f"the credential at {facts.row.kv_path} {what}"
+    return facts.spec.recovery.credential_lost.conflict(
+        problem, "if you can, restore it in OpenBao"
+    )
 
 
 def _report_restored_vault(facts: AccountFacts) -> Stuck:
     path = facts.spec.kv_path
-    problem = f"the credential at {path} is older than the last one, so OpenBao was restored:"
+    problem = f"the credential at {path} is older than the last one, so OpenBao was restored"
+    keep = ""
     # A locked role rejects the current password too.
     if facts.vault.refill is ABSENT and isinstance(facts.secrets.target, Secret):
-        problem += (
-            " to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
-            " not lock the role out; otherwise,"
+        keep = (
+            "to keep the Secret's password, check that NOLOGIN, VALID UNTIL or pg_hba.conf does"
+            " not lock the role out"
         )
-    return facts.spec.recovery.credential_lost.conflict(problem)
+    return facts.spec.recovery.credential_lost.conflict(problem, keep)
 
 
 def acceptance(facts: AccountFacts) -> Iterator[Act[Provision]]:
@@ -129,12 +133,14 @@ class RecordAcceptance:
 def foreign_credential(facts: AccountFacts) -> Stuck:
     """Report a credential that carries another UID, or none."""
     noun = facts.spec.identity.kind.noun
-    return Stuck(
-        CONFLICT,
+    message = sentences(
         f"OpenBao path {facts.spec.kv_path} has another owner (its custom metadata does not name"
-        f" this {noun}): {other_clusters.path_caution('it')}; otherwise choose another {noun} name,"
-        " or find out whose credential it is",
+        f" this {noun})",
+        other_clusters.path_caution("it"),
+        f"otherwise, choose another metadata.name for this {noun}, or find out whose credential"
+        " it is",
     )
+    return Stuck(CONFLICT, message)
 
 
 def is_unused(facts: AccountFacts, credential: StoredCredential) -> bool:

@@ -13,6 +13,7 @@ from hooks.clients import Secret, StoredCredential
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 
 _UNFINISHED_PHASES = ("Planned", "CredentialCreated", "RoleCreated")
 
@@ -33,7 +34,7 @@ def hold(facts: Observed) -> Stuck | Wait | None:
         return Wait(RECONCILING, "it is not known yet whether the account is new")
     subject = f"a new {account.spec.identity.kind.noun}"
     problem = f"{subject} is not provisioned while an annotation is invalid"
-    return Stuck(INVALID_SPEC, f"{problem}: {'; '.join((*options.problems, *refused))}")
+    return Stuck(INVALID_SPEC, sentences(problem, *options.problems, *refused))
 
 
 def is_new(facts: AccountFacts) -> bool:

@@ -72,8 +72,8 @@ class AccountOptions(Options):
         values = self.secret_keys.values if self.secret_keys else {}
         keys = messages.few(key for key, text in values.items() if has_foreign_placeholder(text))
         literal = (
-            f"annotation {PREFIX}secret-keys: in {keys}, ${{name}} and {{{{.Name}}}} stay text:"
-            " write placeholders as $(name), such as $(password:url); see docs/guides/secrets.md"
+            f"annotation {PREFIX}secret-keys: in {keys}, ${{name}} and {{{{.Name}}}} stay text."
+            " Write placeholders as $(name), such as $(password:url). See docs/guides/secrets.md"
         )
         common = super(AccountOptions, self).warnings
         return (*common, literal) if keys else common

@@ -95,7 +95,7 @@ def placeholders_in(text: str) -> list[str]:
         raise ValueError(f"specify how to escape the password, with one of {formats}")
     raise ValueError(
         f"use only the placeholders {', '.join(_PLACEHOLDERS)}, or {_BARE_PASSWORD} as the entire"
-        " value; write $$( for a literal $("
+        " value. Write $$( for a literal $("
     )
 
 

@@ -168,7 +168,7 @@ def _parameter(key: str, number: int, *, has_value: bool) -> str:
         raise ValueError(f"remove {shown}: only a superuser can set a parameter with a dot")
     if close := get_close_matches(key.lower(), spellings, n=1, cutoff=0.85):
         raise ValueError(f"rename {shown} to {spellings[close[0]]}")
-    raise ValueError(f"remove {shown}: the allowed parameters are {', '.join(ALLOWED)}")
+    raise ValueError(f"remove {shown}. The allowed parameters are {', '.join(ALLOWED)}")
 
 
 def _value(name: str, node: yaml.Node) -> SettingValue:

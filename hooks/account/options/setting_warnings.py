@@ -52,12 +52,12 @@ def setting_warnings(settings: Settings) -> Iterator[str]:
             names = (f"{_ZONES[each]} for {each:+03}" for each in (hours, -hours) if each in _ZONES)
             yield (
                 f"TimeZone {zone} gives sessions the offset {-hours:+03}, because PostgreSQL counts"
-                " hours west of Greenwich: use the name of a time zone, such as"
+                " hours west of Greenwich. Use the name of a time zone, such as"
                 f" {' or '.join(names) or 'Europe/Berlin'}"
             )
     for style in settings.get("DateStyle", ()):
         if _OTHER_FORMATS.intersection(style.split(", ")):
             yield (
-                f"DateStyle {style} breaks psycopg and other drivers: use the format ISO, and"
+                f"DateStyle {style} breaks psycopg and other drivers. Use the format ISO, and"
                 " format dates with to_char"
             )

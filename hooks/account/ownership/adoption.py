@@ -37,25 +37,23 @@ _CONDITIONS: Mapping[StepName, str] = {
     "credential": "to generate a new password if a dry run finds none to keep",
     "lost": "to start over with an empty database",
 }
-_SENTENCES: Mapping[StepName, str] = {
-    "retained": "this {noun} must be meant to take over the {asset}",
-    "moved": "this Tenant must be meant to replace that Tenant",
-    "restored": "the {asset} must have been restored from a dump",
-    "instance": "the server must be the same",
-    "refill": "the adoption stores the Secret's password in OpenBao",
-    "revert": "the adoption sets the restored password on the role",
-    "credential": "the adoption generates a new password if a dry run finds none to keep",
-    "lost": "the adoption starts over with an empty database",
+_EFFECTS: Mapping[StepName, str] = {
+    "refill": "an adoption stores the Secret's password in OpenBao",
+    "revert": "an adoption sets the restored password on the role",
+    "credential": "an adoption generates a new password if a dry run finds none to keep",
+    "lost": "an adoption starts over with an empty database",
 }
 
 
 def advice(steps: Collection[StepName], command: str, noun: str, asset: str) -> Fix:
     """Advise the command that applies these steps, and state what each of them assumes."""
     ordered = [step for step in STEP_NAMES if step in steps]
-    conditions = " and ".join(_CONDITIONS[step] for step in ordered).format(noun=noun, asset=asset)
-    sentences = [_SENTENCES[step].format(noun=noun, asset=asset) for step in ordered]
-    run = f"run {command} --apply {','.join(ordered)}"
-    return Fix(f"{conditions}, {run}", Remedy.ADOPT, (*sentences, f"to adopt it, {run}"))
+    # Beside a step that has a precondition, what the others change is a caution.
+    leading = [step for step in ordered if step not in _EFFECTS] or ordered
+    cautions = [_EFFECTS[step] for step in ordered if step not in leading]
+    conditions = " and ".join(_CONDITIONS[step] for step in leading).format(noun=noun, asset=asset)
+    run = f"{conditions}, run {command} --apply {','.join(ordered)}"
+    return Fix(messages.sentences(*cautions, run), Remedy.ADOPT)
 
 
 def command_for(facts: AccountFacts, tenant: str) -> str:

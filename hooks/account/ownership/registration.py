@@ -26,6 +26,7 @@ from hooks.clients import Row
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Act, Evidence, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.core.reads import Found
 
 
@@ -60,10 +61,11 @@ def register(
                 evidence=Evidence.OBSTACLE,
                 remedy=conflict.remedy,
             )
-        message = (
+        message = sentences(
             f"status shows a provisioned {identity.kind.asset}, but the registry of"
-            f" PostgreSQLInstance {facts.instance.name} has no row for this {identity.kind.noun}:"
-            f" point spec.endpoint of the Instance back to its old server; or {lost.text}"
+            f" PostgreSQLInstance {facts.instance.name} has no row for this {identity.kind.noun}",
+            "if the server has changed, point spec.endpoint of the Instance back to its old server",
+            lost.text,
         )
         return Wait(CONFLICT, message, evidence=Evidence.OBSTACLE, remedy=lost.remedy)
     for row in facts.server.conflicts:
@@ -79,7 +81,8 @@ def insert(facts: AccountFacts) -> Verdict[Provision]:
         kind = facts.spec.identity.kind
         return spec.recovery.data_lost.conflict(
             f"Secret {spec.secret_name} is from a previous {kind.noun} of this name, whose"
-            f" {kind.asset} is not on the server: restore the server from a backup; or"
+            f" {kind.asset} is not on the server",
+            "if you can, restore the server from a backup",
         )
     action = InsertRow(intent(facts.spec, facts.instance))
     obstacle = name_conflict(facts) or deleted(facts)
@@ -97,7 +100,7 @@ def _check_vault_path_is_free(facts: AccountFacts) -> Stuck | Wait | None:
         return foreign_credential(facts)
     return spec.recovery.row_lost.conflict(
         f"OpenBao holds a credential of this {spec.identity.kind.noun} at {spec.kv_path}, but the"
-        " registry has no row for it: the server was restored or lost;"
+        " registry has no row for it. The server was restored or lost"
     )
 
 
@@ -114,7 +117,7 @@ def verify(
             fix = fix.with_caution()
         return fix.conflict(
             f"the {kind.asset} belongs to a previous PostgreSQLInstance {row.instance_name}"
-            " (another UID):"
+            " (another UID)"
         )
     if row.state == "deleting":
         return Wait(RECONCILING, f"this {kind.noun} is being deleted", evidence=Evidence.NONE)
@@ -153,7 +156,7 @@ def _record_or_refuse_new_names(
         return obstacle or Act(action, PROVISIONING_FAILED, "recording the changed names")
     if isinstance(facts.credential, EffectError) and facts.row.role_oid is None:
         return Wait.on(facts.credential, reason=DEPENDENCY_UNAVAILABLE)
-    return Stuck(IMMUTABLE_FIELD, "; ".join(changes))
+    return Stuck(IMMUTABLE_FIELD, sentences(*changes))
 
 
 def deleted(facts: AccountFacts) -> Wait | None:

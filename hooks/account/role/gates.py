@@ -33,7 +33,7 @@ def name_allowed(facts: ServerFacts) -> Verdict[Provision]:
     if facts.server.is_slot_name and not facts.previous.provisioned:
         problem = f"role {facts.spec.role!r} is reserved for the rotation of another credential"
         return Stuck(CONFLICT, f"{problem}: choose another spec.loginRole", Remedy.EDIT)
-    return Met("; ".join(external_secret.warnings(facts.spec)))
+    return Met(messages.sentences(*external_secret.warnings(facts.spec)))
 
 
 def role_ready(facts: AccountFacts) -> Verdict[Provision]:
@@ -45,12 +45,12 @@ def role_ready(facts: AccountFacts) -> Verdict[Provision]:
         return _create_or_report_missing_role(facts)
     if role.oid != row.role_oid:
         return spec.recovery.role_replaced.conflict(
-            f"role {row.role!r} is not the one that was created for this {spec.identity.kind.noun}:"
+            f"role {row.role!r} is not the one that was created for this {spec.identity.kind.noun}"
         )
     roles = {row.role: role} | {name: slot.role for name, slot in facts.members.slots.items()}
     if facts.username not in roles:
         return spec.recovery.role_replaced.conflict(
-            f"role {facts.username!r} is not the one that was created for rotation:"
+            f"role {facts.username!r} is not the one that was created for rotation"
         )
     faults = (_check_role_attributes(facts, name, each) for name, each in roles.items())
     fault = next(filter(None, faults), None)
@@ -65,7 +65,8 @@ def _create_or_report_missing_role(facts: AccountFacts) -> Verdict[Provision]:
     if renamed is not None:
         statement = f"ALTER ROLE {quote(renamed)} RENAME TO {quote(name)}"
         return Stuck(CONFLICT, f"role {name!r} was renamed to {renamed!r}: run {statement}")
-    return facts.spec.recovery.data_lost.conflict(f"role {name!r} was dropped: restore it; or")
+    problem = f"role {name!r} was dropped"
+    return facts.spec.recovery.data_lost.conflict(problem, "if you can, restore it")
 
 
 def _check_role_attributes(facts: AccountFacts, name: str, role: Role) -> Stuck | None:
@@ -89,7 +90,7 @@ def _check_role_attributes(facts: AccountFacts, name: str, role: Role) -> Stuck 
         fix = _advise_statement(_unlock_statements(facts))
     else:
         return None
-    return Stuck(PROVISIONING_FAILED, f"role {name!r} {cause}: {fix}")
+    return Stuck(PROVISIONING_FAILED, messages.sentences(f"role {name!r} {cause}", fix))
 
 
 def _allowed_attributes(facts: AccountFacts) -> frozenset[str]:
@@ -159,7 +160,8 @@ def password_changed(done: Iterable[object], after: Observed) -> Event | None:
 
 def _check_password(facts: AccountFacts, role: Role, row: Row) -> Verdict[Provision]:
     if not role.administered:
-        return Act(AdministerRole(row.role), PROVISIONING_FAILED, not_administered(row.role))
+        problem = not_administered(row.role)
+        return Act(AdministerRole(row.role), PROVISIONING_FAILED, problem, states_problem=True)
     if not isinstance(facts.probes.direct, Refused):
         return Met(_warn_of_ineffective_lock(facts))
     if not is_password_rejected(facts):  # a password does not help against pg_hba.conf
@@ -175,15 +177,16 @@ def _warn_of_ineffective_lock(facts: AccountFacts) -> str:
     if facts.username == name or not facts.members.original.is_locked:
         return ""
     lock = "; ".join(f'ALTER ROLE "{slot}" NOLOGIN' for slot in facts.members.slots)
-    return (
-        f"role {name!r} is set to NOLOGIN, but applications still log in as {facts.username!r}:"
-        f' to lock them out, run {lock}; otherwise, run ALTER ROLE "{name}" LOGIN'
+    return messages.sentences(
+        f"role {name!r} is set to NOLOGIN, but applications still log in as {facts.username!r}",
+        f"to lock them out, run {lock}",
+        f'otherwise, run ALTER ROLE "{name}" LOGIN',
     )
 
 
 def _set_password(role: str) -> Act[Provision]:
     message = f"role {role!r} cannot log in with the stored password"
-    return Act(SetPassword(role), PROVISIONING_FAILED, message)
+    return Act(SetPassword(role), PROVISIONING_FAILED, message, states_problem=True)
 
 
 def not_administered(role: str) -> str:

@@ -19,6 +19,7 @@ from hooks.clients.postgres.roles.settings import FoundSettings
 from hooks.clients.postgres.values import Settings, SettingValue
 from hooks.core.decision import Act, Met, Verdict, Wait
 from hooks.core.errors import EffectError, read_or_error
+from hooks.core.messages import sentences
 from hooks.core.options import PREFIX
 
 _ANNOTATION = f"annotation {PREFIX}role-settings"
@@ -49,7 +50,7 @@ def refusals(facts: ServerFacts, on_server: FoundSettings) -> list[str]:
     """Return a message for each declared setting that the server does not accept."""
     declared = facts.spec.options.role_settings or {}
     fixes = (on_server.refused[pair] for pair in declared.items() if pair in on_server.refused)
-    return [f"{_ANNOTATION} is invalid: {fix}" for fix in fixes]
+    return [sentences(f"{_ANNOTATION} is invalid", fix) for fix in fixes]
 
 
 def settings_applied(facts: Observed) -> Verdict[Provision]:
@@ -69,7 +70,7 @@ def settings_applied(facts: Observed) -> Verdict[Provision]:
         message = f"applying the settings of role {account.row.role!r}"
         return Act(ApplySettings(changes, record), PROVISIONING_FAILED, message)
     problems += (f"{_ANNOTATION}: {each}" for each in setting_warnings(wanted))
-    return Met("; ".join(problems if on_server.can_record else [*problems, _NOT_RECORDED]))
+    return Met(sentences(*problems, "" if on_server.can_record else _NOT_RECORDED))
 
 
 def _plan_setting_changes(

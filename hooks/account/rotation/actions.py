@@ -151,10 +151,10 @@ class PublishCredential:
             if error.code != NOT_AUTHORIZED:
                 raise
             fix = f"allow +{row.role} to connect to database {row.database} in pg_hba.conf"
-            raise Refused(error.system, f"cannot log in: {fix}", code=error.code) from error
+            raise Refused(error.system, "cannot log in", fix=fix, code=error.code) from error
         if row.role not in (role, self.role):
             problem = f"sessions lose role {row.role!r} after DISCARD ALL"
-            raise Misconfigured("PostgreSQL", f"{problem}: upgrade to the latest minor version")
+            raise Misconfigured("PostgreSQL", problem, fix="upgrade to the latest minor version")
         _try_client_endpoint(facts, session, credentials)
 
 

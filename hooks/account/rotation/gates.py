@@ -136,15 +136,15 @@ def slots_usable(facts: AccountFacts) -> Verdict[Provision]:
     for name, member in sorted(facts.members.items()):
         problem = f"role {name!r} exists and was not created for rotation"
         if member.is_restored_slot:
-            return facts.spec.recovery.role_replaced.conflict(f"{problem}:")
+            return facts.spec.recovery.role_replaced.conflict(problem)
         if not member.is_recorded:
-            fix = "ask the Instance's administrator; while the name is taken, use rotate-now"
-            return Stuck(BLOCKED, f"{problem}, and may be another team's: {fix}")
+            fix = "ask the Instance's administrator. While the name is taken, use rotate-now"
+            return Stuck(BLOCKED, messages.sentences(f"{problem}, and may be another team's", fix))
     if (other := facts.members.original.starts_as) is not None:
         return Stuck(
             BLOCKED,
             f"sessions of role {facts.row.role!r} start as role {other!r}, but those of a slot"
-            ' would not: reset the setting "role" of the role or its database, or use rotate-now',
+            ' would not. Reset the setting "role" of the role or its database, or use rotate-now',
         )
     return Met()
 
@@ -193,7 +193,7 @@ def slots_empty(facts: AccountFacts) -> Verdict[Provision]:
         if slot.owns_objects:
             transfer = f'SET ROLE NONE; REASSIGN OWNED BY "{name}" TO "{role}"'
             fix = advice.in_database(database, transfer, runner="that role or a superuser")
-            return Stuck(BLOCKED, f"role {name!r} owns objects: {fix}")
+            return Stuck(BLOCKED, messages.sentences(f"role {name!r} owns objects", fix))
         if slot.has_grants:
             return Stuck(
                 BLOCKED,
@@ -279,7 +279,7 @@ def slots_dropped(facts: AccountFacts) -> Verdict[Provision]:
     return Stuck(
         BLOCKED,
         f"rotation is off, but {messages.few(map(repr, slots))} cannot be dropped and stays"
-        " disabled: ask the Instance's administrator to remove its privileges in other databases,"
+        " disabled. Ask the Instance's administrator to remove its privileges in other databases,"
         f" as in {advice.KEEP_OBJECTS}",
     )
 

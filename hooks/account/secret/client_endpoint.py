@@ -20,6 +20,7 @@ from hooks.clients.postgres.errors import LimitReached, Postponed
 from hooks.core.conditions import RECONCILING, Condition
 from hooks.core.decision import Evidence, Met, Verdict, Wait
 from hooks.core.errors import EffectError, Misconfigured, OutOfTime, Refused
+from hooks.core.messages import sentences
 from hooks.core.options import PREFIX
 
 POSTPONED_RECHECK = 30.0
@@ -67,20 +68,24 @@ def check(facts: AccountFacts) -> Verdict[Provision]:
             facts, f"{subject}: {probe.detail}", is_direct=endpoint == instance.endpoint
         )
     reason = DEPENDENCY_UNAVAILABLE
+    fix = ""
     if instance.client_endpoint is None:
-        problem = f"{subject} is invalid: see its status"
+        problem = f"{subject} is invalid"
+        fix = "see the status of the Instance"
     elif isinstance(probe, EffectError) and not isinstance(probe, OutOfTime):
-        problem = f"{subject}: {probe.detail}"
+        problem = f"{subject}: {probe.problem}"
+        fix = probe.fix
     else:
         reason = RECONCILING
         problem = f"{subject} has not been tested yet"
     if not is_in_use:
         problem += "; the Secret keeps its previous address"
+    message = sentences(problem, fix)
     if endpoint == instance.endpoint:
-        return Met(problem)
+        return Met(message)
     is_rejected = isinstance(probe, Refused | Misconfigured)
     evidence = Evidence.OBSTACLE if is_rejected else Evidence.NONE
-    return Wait(reason, problem, evidence=evidence)
+    return Wait(reason, message, evidence=evidence)
 
 
 def _report_postponed_login(
@@ -93,7 +98,7 @@ def _report_postponed_login(
         evidence = Evidence.NONE if has_failed else Evidence.STATE
         return Wait(RECONCILING, message, evidence=evidence, recheck=POSTPONED_RECHECK)
     fix = "raise max_connections, or reduce the pool sizes"
-    return Met(f"{message}: {fix}" if _is_overdue(facts) else "")
+    return Met(sentences(message, fix) if _is_overdue(facts) else "")
 
 
 def _is_overdue(facts: AccountFacts) -> bool:

@@ -111,11 +111,11 @@ def _ca_problem(ca: str, keys: Entries) -> str:
     """Return why the `$(ca.crt)` in these keys cannot be filled in, if they have any."""
     copies = sum(placeholders_in(text).count("$(ca.crt)") for text in keys.values.values())
     if copies and not ca:
-        return "the controller has no CA: remove it, or have an administrator set POSTGRES_CA_FILE"
+        return "the controller has no CA. Remove it, or have an administrator set POSTGRES_CA_FILE"
     # An ExternalSecret that is too large cannot be written, which would also block new passwords.
     if copies and (1 + copies) * len(ca) > MAX_CA_KIB * 1024:
         return (
-            f"the Secret would have more than {MAX_CA_KIB} KiB of certificates: use the key ca.crt,"
+            f"the Secret would have more than {MAX_CA_KIB} KiB of certificates. Use the key ca.crt,"
             " or have an administrator reduce POSTGRES_CA_FILE to the CAs in use"
         )
     return ""

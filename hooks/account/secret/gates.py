@@ -27,6 +27,7 @@ from hooks.clients.postgres.errors import LimitReached
 from hooks.core.conditions import RECONCILING
 from hooks.core.decision import Gate, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.messages import sentences
 from hooks.core.reads import UNREAD, Found
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
@@ -86,7 +87,9 @@ def name_conflict(facts: AccountFacts) -> Stuck | Wait | None:
                 f"to replace it and keep its Secret, run kubectl -n {spec.identity.namespace}"
                 f" delete externalsecret {name} --cascade=orphan"
             )
-        message = f"ExternalSecret {name} exists and is not controlled by this {noun}: {fix}"
+        message = sentences(
+            f"ExternalSecret {name} exists and is not controlled by this {noun}", fix
+        )
     # The garbage collector removes what a deleted object controlled.
     verdict = Wait if controller else Stuck
     return verdict(CONFLICT, message, remedy=Remedy.INSPECT_CHILD)

@@ -19,7 +19,7 @@ from hooks.clients.openbao.responses import SYSTEM, body
 from hooks.clients.openbao.transport import OpenBaoRequest, Transport
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Refused, Unavailable
-from hooks.core.messages import VAULT_LOGIN_CAUSES
+from hooks.core.messages import VAULT_LOGIN_CAUSES, sentences
 
 _TTL_FRACTION = 2 / 3
 _OK = 200
@@ -132,7 +132,8 @@ class Tokens:
         token = issued.get("client_token")
         seconds = issued.get("lease_duration")
         if not isinstance(token, str) or not token or not isinstance(seconds, int):
-            raise Refused(SYSTEM, "login returned no token: check OPENBAO_AUTH_MOUNT and the role")
+            fix = "check OPENBAO_AUTH_MOUNT and the role"
+            raise Refused(SYSTEM, "login returned no token", fix=fix)
         lifetime = seconds * _TTL_FRACTION if seconds else math.inf
         return _Token(token, now + lifetime)
 
@@ -150,23 +151,23 @@ def _retry_time(auth: AppRole | KubernetesAuth, status: int, now: float) -> floa
 
 def _refused(auth: AppRole | KubernetesAuth, status: int) -> Refused:
     if isinstance(auth, KubernetesAuth):
-        detail = (
-            "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
-            " kubectl hooks onboard again"
-        )
+        problem = "Kubernetes login rejected"
+        fix = "check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run `kubectl hooks onboard` again"
         if status == _FORBIDDEN:
-            detail += f"; {VAULT_LOGIN_CAUSES}"
+            fix = sentences(fix, VAULT_LOGIN_CAUSES)
     elif status == _BAD_REQUEST:
-        detail = (
-            "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"
-            " replace it; unchanged credentials are retried only every half hour to avoid a lockout"
+        problem = "AppRole login rejected"
+        fix = (
+            "the secret ID has expired, or it or the role ID is invalid: replace it. Unchanged"
+            " credentials are retried only every half hour to avoid a lockout"
         )
     else:
-        detail = (
-            "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
-            " wait until it ends or unlock the role: see docs/operate/openbao.md#approle-lockout"
+        problem = "AppRole login denied"
+        fix = (
+            "check OPENBAO_AUTH_MOUNT. If failed logins caused a lockout, wait until it ends or"
+            " unlock the role: see docs/operate/openbao.md#approle-lockout"
         )
-    return Refused(SYSTEM, detail, code=str(status))
+    return Refused(SYSTEM, problem, fix=fix, code=str(status))
 
 
 def _credentials(auth: AppRole | KubernetesAuth) -> dict[str, str]:

@@ -13,10 +13,8 @@ SYSTEM = "OpenBao"
 
 _WITHOUT_JSON = frozenset({HTTPStatus.NO_CONTENT, HTTPStatus.TEMPORARY_REDIRECT})
 
-_NOT_FROM_API = (
-    "the response is not from its API: check OPENBAO_ADDRESS, which must not end in /v1, and any"
-    " ingress or proxy in between"
-)
+_NOT_FROM_API = "the response is not from its API"
+_FIX = "check OPENBAO_ADDRESS, which must not end in /v1, and any ingress or proxy in between"
 
 
 class ForeignResponse(Unavailable):
@@ -26,9 +24,11 @@ class ForeignResponse(Unavailable):
 def foreign(response: HttpResponse | None = None) -> ForeignResponse:
     """Return the error for a foreign response; None stands for one that is not even HTTP."""
     if response is None:
-        return ForeignResponse(SYSTEM, _NOT_FROM_API)
+        return ForeignResponse(SYSTEM, _NOT_FROM_API, fix=_FIX)
     code = str(response.status)
-    return ForeignResponse(SYSTEM, _NOT_FROM_API, code=code, retry_after=response.retry_after)
+    return ForeignResponse(
+        SYSTEM, _NOT_FROM_API, fix=_FIX, code=code, retry_after=response.retry_after
+    )
 
 
 def is_outage(response: HttpResponse) -> bool:

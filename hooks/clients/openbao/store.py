@@ -344,16 +344,16 @@ class CredentialStore:
     def _denied(self) -> Denied:
         return Denied(
             SYSTEM,
-            f"permission denied on {self._mount}: check that the controller's token has not"
-            " expired, and check its policy",
+            f"permission denied on {self._mount}",
+            fix="check that the controller's token has not expired, and check its policy",
             code=str(_FORBIDDEN),
         )
 
     def _not_kv2(self) -> Misconfigured:
         return Misconfigured(
             SYSTEM,
-            f"{self._mount} is not an accessible KV v2 mount: "
-            "check OPENBAO_MOUNT and the controller's policy",
+            f"{self._mount} is not an accessible KV v2 mount",
+            fix="check OPENBAO_MOUNT and the controller's policy",
         )
 
 

@@ -25,6 +25,7 @@ from hooks.core.errors import EffectError, Misconfigured, Unavailable
 
 _CALLER_STATUSES = frozenset({200, 204, 400, 403, 404})
 _REFUSALS = frozenset({400, 403, 404})
+_USE_ACTIVE_NODE = "point OPENBAO_ADDRESS at the active node"
 _NODE_PROBLEMS = {
     412: "the node is behind the active node",
     472: "the node is a disaster recovery secondary, which serves no requests",
@@ -133,7 +134,7 @@ class Transport:
                 raise self.stale_read_error("a standby responded")
         if self._namespace and not health.has_namespaces:
             raise Misconfigured(
-                SYSTEM, "this edition of Vault has no namespaces: unset OPENBAO_NAMESPACE"
+                SYSTEM, "this edition of Vault has no namespaces", fix="unset OPENBAO_NAMESPACE"
             )
         return health.is_vault
 
@@ -165,7 +166,7 @@ class Transport:
     def stale_read_error(self, what: str = "stale read from a standby") -> Unavailable:
         """Return the error for a stale read, and reconnect, which may reach another node."""
         self._server.renew()
-        return Unavailable(SYSTEM, f"{what}: point OPENBAO_ADDRESS at the active node")
+        return Unavailable(SYSTEM, what, fix=_USE_ACTIVE_NODE)
 
 
 def _is_refusal(response: HttpResponse) -> bool:
@@ -188,21 +189,20 @@ def _status_error(response: HttpResponse) -> EffectError:
     status = response.status
     code = str(response.status)
     if status in _NODE_PROBLEMS or is_outage(response):
-        return Unavailable(
-            SYSTEM, _unavailable_detail(response), code=code, retry_after=response.retry_after
-        )
+        problem, fix = _describe_outage(response)
+        return Unavailable(SYSTEM, problem, fix=fix, code=code, retry_after=response.retry_after)
     if status == HTTPStatus.TEMPORARY_REDIRECT:
-        detail = "a standby responded: point OPENBAO_ADDRESS at the active node"
-        return Unavailable(SYSTEM, detail, code=code)
+        return Unavailable(SYSTEM, "a standby responded", fix=_USE_ACTIVE_NODE, code=code)
     return foreign(response)
 
 
-def _unavailable_detail(response: HttpResponse) -> str:
+def _describe_outage(response: HttpResponse) -> tuple[str, str]:
+    """Return the problem and its fix."""
     texts: Mapping[int, str] = {
         **_NODE_PROBLEMS,
         429: "too many requests",
         501: "the server is not initialized",
     }
     if response.status == 503 and b"sealed" in response.content:  # noqa: PLR2004  as above
-        return "the server is sealed: unseal it"
-    return texts.get(response.status, "the server is unavailable")
+        return "the server is sealed", "unseal it"
+    return texts.get(response.status, "the server is unavailable"), ""

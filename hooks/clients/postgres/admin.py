@@ -37,7 +37,7 @@ from hooks.core.errors import Unavailable
 R_co = TypeVar("R_co", bound=Rows, covariant=True)
 
 _NOT_MIGRATED: Mapping[str, Meaning] = {
-    "42P01": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet")
+    "42P01": Meaning(Unavailable, "its PostgreSQLInstance has not migrated the registry yet")
 }
 
 _NAMES = ("database", "role", "namespace", "name", "secret_name")
@@ -221,7 +221,7 @@ class Admin:
             fix = f'run ALTER {reached.of.upper()} "{name}" CONNECTION LIMIT {more}'
             if of_role and advice:
                 fix = advice
-            raise LimitReached(SYSTEM, f"{reached.detail}: {fix}", code=reached.code) from reached
+            raise LimitReached(SYSTEM, reached.problem, fix=fix, code=reached.code) from reached
 
     @translating("cannot read the server state")
     def server(self) -> ServerInfo:

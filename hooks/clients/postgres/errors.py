@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import psycopg
 
@@ -22,9 +22,11 @@ from hooks.core.errors import (
     EffectError,
     Misconfigured,
     Refused,
+    Remedy,
     Taken,
     Unavailable,
 )
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 
 SYSTEM = "PostgreSQL"
@@ -34,25 +36,37 @@ NOT_AUTHORIZED = "28000"
 
 UNKNOWN_SETTING = "42704"
 
-Meaning = tuple[type[EffectError], str]
 
-LOST = "the connection was lost; the outcome is unknown"
+class Meaning(NamedTuple):
+    """What a failure means: the class of its error, the problem, and the fix if one is known."""
+
+    kind: type[EffectError]
+    problem: str
+    fix: str = ""
+
+    def error(
+        self, doing: str = "", *, code: str | None = None, remedy: Remedy | None = None
+    ) -> EffectError:
+        """Return the error; `doing` is a prefix such as "cannot log in"."""
+        problem = f"{doing}: {self.problem}" if doing else self.problem
+        return self.kind(SYSTEM, problem, fix=self.fix, code=code, remedy=remedy)
+
+
+LOST = "the connection was lost, so the outcome is unknown"
 INVALID_CHARACTER = "cannot log in: the username or password contains an invalid character"
-NO_SCRAM = (
-    "cannot log in: the server does not ask for a SCRAM password: set scram-sha-256 in pg_hba.conf"
+POOLER = Meaning(
+    Misconfigured,
+    "a connection pooler seems to be in between",
+    "the controller needs a direct connection",
 )
-NO_CHANNEL_BINDING = (
-    "cannot log in: SCRAM does not work with the signature of the server's certificate, such as"
-    " Ed25519: have it signed by a CA with an RSA or ECDSA key"
-)
-UNCHECKED = "cannot log in: the server uses external authentication for this role: see pg_hba.conf"
-POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
 
 _SEE_LOG = "see the server's log for the cause"
 _LOCK_ADVICE = "if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it"
-_MISSING_OBJECT = f"an object that it needs does not exist: {_SEE_LOG}"
-_SERVER_IS_FULL = (
-    "the server has no free connection: see docs/operate/troubleshooting.md#the-server-is-full"
+_MISSING_OBJECT = Meaning(Blocked, "an object that it needs does not exist", _SEE_LOG)
+_SERVER_IS_FULL = Meaning(
+    Unavailable,
+    "the server has no free connection",
+    "see docs/operate/troubleshooting.md#the-server-is-full",
 )
 TRIGGER_PAGE = "docs/operate/troubleshooting-databases.md#a-trigger-fails"
 _TRIGGER_ADVICE = f"have an administrator find it in the server's log, and see {TRIGGER_PAGE}"
@@ -66,94 +80,107 @@ _INTERRUPTIONS = ("40", "53100", "55P03", "57")
 """Prefixes of the SQLSTATEs that can end any statement, also while it runs a correct trigger."""
 
 _CLASSES: Mapping[str, Meaning] = {
-    "08": (Unavailable, "the connection failed"),
-    "57P": (Unavailable, "the server is starting up, shutting down or ended the session"),
+    "08": Meaning(Unavailable, "the connection failed"),
+    "57P": Meaning(Unavailable, "the server is starting up, shutting down or ended the session"),
 }
 
 _STATEMENTS: Mapping[str, Meaning] = {
-    "22P02": (Misconfigured, "a value is not of the expected form"),
-    "23505": (Taken, "the name is already in use"),
-    "25006": (Unavailable, "the server is read-only; it may be a standby"),
-    "2BP01": (Blocked, "other objects, maybe in another database, still depend on it"),
-    "3D000": (Blocked, "the database does not exist"),
-    "3F000": (Blocked, f"the schema does not exist: {_SEE_LOG}"),
-    "40001": (Blocked, "it collided with another transaction"),
-    "40P01": (Blocked, "it collided with another transaction"),
-    "42501": (Denied, f"permission denied: {_SEE_LOG}"),
-    "42703": (Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
-    "42704": (Blocked, _MISSING_OBJECT),
-    "42710": (Taken, "the name is already in use"),
-    "42939": (Blocked, "the name is reserved"),
-    "42P01": (Blocked, "the ownership registry does not exist"),
-    "42P04": (Taken, "the name is already in use"),
-    "53100": (Blocked, "the server's disk is full"),
-    "53300": (Unavailable, _SERVER_IS_FULL),
-    "55006": (Blocked, "it is in use"),
-    "55P03": (Blocked, f"another session holds a lock: {_LOCK_ADVICE}"),
-    "57014": (Blocked, "the statement timed out"),
-    "XX000": (Blocked, "it collided with another change, or the server has an internal problem"),
+    "22P02": Meaning(Misconfigured, "a value is not of the expected form"),
+    "23505": Meaning(Taken, "the name is already in use"),
+    "25006": Meaning(Unavailable, "the server is read-only; it may be a standby"),
+    "2BP01": Meaning(Blocked, "other objects, maybe in another database, still depend on it"),
+    "3D000": Meaning(Blocked, "the database does not exist"),
+    "3F000": Meaning(Blocked, "the schema does not exist", _SEE_LOG),
+    "40001": Meaning(Blocked, "it collided with another transaction"),
+    "40P01": Meaning(Blocked, "it collided with another transaction"),
+    "42501": Meaning(Denied, "permission denied", _SEE_LOG),
+    "42703": Meaning(Unavailable, "its PostgreSQLInstance has not migrated the registry yet"),
+    "42704": _MISSING_OBJECT,
+    "42710": Meaning(Taken, "the name is already in use"),
+    "42939": Meaning(Blocked, "the name is reserved"),
+    "42P01": Meaning(Blocked, "the ownership registry does not exist"),
+    "42P04": Meaning(Taken, "the name is already in use"),
+    "53100": Meaning(Blocked, "the server's disk is full"),
+    "53300": _SERVER_IS_FULL,
+    "55006": Meaning(Blocked, "it is in use"),
+    "55P03": Meaning(Blocked, "another session holds a lock", _LOCK_ADVICE),
+    "57014": Meaning(Blocked, "the statement timed out"),
+    "XX000": Meaning(
+        Blocked, "it collided with another change, or the server has an internal problem"
+    ),
 }
 
 WITHOUT_REGISTRY: Mapping[str, Meaning] = {
-    "42703": (Blocked, _MISSING_OBJECT),
-    "42P01": (Blocked, _MISSING_OBJECT),
+    "42703": _MISSING_OBJECT,
+    "42P01": _MISSING_OBJECT,
 }
 """For statements in a Tenant's database, where a missing table is not one of the registry."""
 
 NAME_CLASHES = frozenset({"42710", "42723", "42P07", "55000"})
 """The SQLSTATEs of an install script that finds a name in use; the last is for OR REPLACE."""
 
-_SCRIPT_FAILED = (
-    "its install script failed: it may belong in another database: see the server's log, or remove"
-    " it from spec.extensions"
+_SCRIPT_FAILED = Meaning(
+    Misconfigured,
+    "its install script failed",
+    "it may belong in another database. See the server's log, or remove it from spec.extensions",
 )
 
 EXTENSIONS: Mapping[str, Meaning] = {
-    **dict.fromkeys(NAME_CLASHES, (Blocked, "one of its objects already exists in the database")),
-    "0A000": (Blocked, "it is not available on the server"),
-    "3F000": (Blocked, "schema public does not exist in the database"),
-    "42501": (Denied, "it is not a trusted extension, or requires one that is not"),
-    "58P01": (Blocked, "it is not available on the server"),
-    "P0001": (Misconfigured, _SCRIPT_FAILED),
+    **dict.fromkeys(
+        NAME_CLASHES, Meaning(Blocked, "one of its objects already exists in the database")
+    ),
+    "0A000": Meaning(Blocked, "it is not available on the server"),
+    "3F000": Meaning(Blocked, "schema public does not exist in the database"),
+    "42501": Meaning(Denied, "it is not a trusted extension, or requires one that is not"),
+    "58P01": Meaning(Blocked, "it is not available on the server"),
+    "P0001": _SCRIPT_FAILED,
 }
 
-_AT_COMMIT = (
-    "the provider rejected the commit, as Neon does for hashed passwords: use another server"
+_AT_COMMIT = Meaning(
+    Misconfigured,
+    "the provider rejected the commit, as Neon does for hashed passwords",
+    "use another server",
 )
 
-PRELOAD = (
-    "its library must be loaded when the server starts: have an administrator add it to"
-    " shared_preload_libraries and restart the server"
+_PRELOAD = Meaning(
+    Misconfigured,
+    "its library must be loaded when the server starts",
+    "have an administrator add it to shared_preload_libraries and restart the server",
 )
 
-_FORBIDDEN = (
-    "the server's credential policy rejects it: credcheck accepts hashed passwords"
-    " only with credcheck.encrypted_password_allowed = on"
+_FORBIDDEN = Meaning(
+    Misconfigured,
+    "the server's credential policy rejects it",
+    "if it uses credcheck, allow hashed passwords with credcheck.encrypted_password_allowed = on",
 )
 
 PASSWORDS: Mapping[str, Meaning] = {
-    "22023": (Misconfigured, _FORBIDDEN),
-    "28000": (Misconfigured, _FORBIDDEN),
+    "22023": _FORBIDDEN,
+    "28000": _FORBIDDEN,
 }
 
 DROPS: Mapping[str, Meaning] = {
-    "42501": (Denied, "the admin role lacks the privileges of its owner"),
-    "42809": (Blocked, "it is marked as a template"),
+    "42501": Meaning(Denied, "the admin role lacks the privileges of its owner"),
+    "42809": Meaning(Blocked, "it is marked as a template"),
 }
 
 _LOGINS: Mapping[str, Meaning] = {
-    "08P01": (Misconfigured, POOLER),
-    "28000": (Refused, "the server rejects this role: see pg_hba.conf, or it has NOLOGIN"),
-    "28P01": (Refused, "the username or password is wrong, or the password has expired"),
-    "3D000": (Misconfigured, "the database does not exist"),
-    "42501": (Denied, f"permission denied: {_SEE_LOG}"),
-    UNKNOWN_SETTING: (
+    "08P01": POOLER,
+    "28000": Meaning(
+        Refused,
+        "the server rejects this role",
+        "check pg_hba.conf, and whether the role has NOLOGIN",
+    ),
+    "28P01": Meaning(Refused, "the username or password is wrong, or the password has expired"),
+    "3D000": Meaning(Misconfigured, "the database does not exist"),
+    "42501": Meaning(Denied, "permission denied", _SEE_LOG),
+    UNKNOWN_SETTING: Meaning(
         Misconfigured,
         "the server does not know a setting that every PostgreSQL 13 has",
     ),
-    "53300": (Unavailable, _SERVER_IS_FULL),
-    "55000": (Blocked, "the database accepts no connections"),
-    "57P03": (Unavailable, "the server is starting up or shutting down"),
+    "53300": _SERVER_IS_FULL,
+    "55000": Meaning(Blocked, "the database accepts no connections"),
+    "57P03": Meaning(Unavailable, "the server is starting up or shutting down"),
 }
 
 
@@ -188,7 +215,7 @@ class ConnectDenied(Denied):
 class TriggerFailed(Blocked):
     """A trigger raised an error.
 
-    The SQLSTATE is part of `detail`, so that no caller takes it for that of its own statement.
+    The SQLSTATE is part of `problem`, so that no caller takes it for that of its own statement.
     """
 
 
@@ -205,9 +232,26 @@ class LimitReached(Unavailable):
 AFTER_AUTHENTICATION = (LimitReached, Denied, PreloadFailed, TriggerFailed)
 """The errors of a login that PostgreSQL raises only after it has accepted the password."""
 
-COLLATION = (
-    "the collation version of template0 is not the one of the operating system; "
-    "the database administrator must refresh it"
+NO_SCRAM = Meaning(
+    NotByPassword,
+    "cannot log in: the server does not ask for a SCRAM password",
+    "set scram-sha-256 in pg_hba.conf",
+)
+NO_CHANNEL_BINDING = Meaning(
+    Refused,
+    "cannot log in: SCRAM does not work with the signature of the server's certificate, such as"
+    " Ed25519",
+    "have it signed by a CA with an RSA or ECDSA key",
+)
+_EXTERNAL = Meaning(
+    NotByPassword,
+    "cannot log in: the server uses external authentication for this role",
+    "see pg_hba.conf",
+)
+_COLLATION = Meaning(
+    Blocked,
+    "the collation version of template0 is not the one of the operating system",
+    "the database administrator must refresh it",
 )
 
 
@@ -230,8 +274,8 @@ def translating(
         yield
     except psycopg.Error as error:
         if is_from_trigger(error) and (triggers is None or _names_any(error, triggers)):
-            detail = f"{doing}: a trigger failed: {_TRIGGER_ADVICE} ({error.sqlstate})"
-            raise TriggerFailed(SYSTEM, detail) from error
+            problem = f"{doing}: a trigger failed ({error.sqlstate})"
+            raise TriggerFailed(SYSTEM, problem, fix=_TRIGGER_ADVICE) from error
         raise _of_statement(error, doing, {**_STATEMENTS, **(special or {})}) from error
 
 
@@ -261,8 +305,8 @@ def has_stored_function(context: str) -> bool:
 def of_login(code: str, raised_by: str = "", *, is_in_trigger: bool = False) -> EffectError:
     """Translate a rejected connection, given its SQLSTATE and the function that raised it."""
     if is_in_trigger:
-        detail = f"cannot log in: a login trigger failed: {_TRIGGER_ADVICE} ({code})"
-        return TriggerFailed(SYSTEM, detail)
+        problem = f"cannot log in: a login trigger failed ({code})"
+        return TriggerFailed(SYSTEM, problem, fix=_TRIGGER_ADVICE)
     if code == "42501" and raised_by == "CheckMyDatabase":
         text = "cannot log in: the role may not connect to the database"
         return ConnectDenied(SYSTEM, text, code=code)
@@ -272,7 +316,7 @@ def of_login(code: str, raised_by: str = "", *, is_in_trigger: bool = False) -> 
         reached.of = _LIMITS[raised_by]
         return reached
     if code == NOT_AUTHORIZED and raised_by == "auth_failed":  # so it was asked for one
-        return NotByPassword(SYSTEM, UNCHECKED, code=code)
+        return _EXTERNAL.error(code=code)
     if raised_by in _PRELOADERS:
         text = "cannot log in: a library that every session preloads cannot be loaded"
         return PreloadFailed(SYSTEM, text, code=code)
@@ -305,7 +349,7 @@ def with_fix(error: EffectError, fix: str) -> EffectError:
     """Return the error with its fix appended, if there is one."""
     if not fix:
         return error
-    return type(error)(error.system, f"{error.detail}: {fix}", code=error.code)
+    return type(error)(error.system, error.problem, fix=sentences(error.fix, fix), code=error.code)
 
 
 def _of_statement(error: psycopg.Error, doing: str, table: Mapping[str, Meaning]) -> EffectError:
@@ -313,11 +357,11 @@ def _of_statement(error: psycopg.Error, doing: str, table: Mapping[str, Meaning]
     if code is None:
         return _of_client(error, doing)
     if code == "XX000" and error.diag.source_function == "createdb":
-        return Blocked(SYSTEM, f"{doing}: {COLLATION}", code=code)
+        return _COLLATION.error(doing, code=code)
     if isinstance(error, RefusedAtCommit):
-        return Misconfigured(SYSTEM, f"{doing}: {_AT_COMMIT}", code=code)
+        return _AT_COMMIT.error(doing, code=code)
     if _lacks_preload(error):
-        return Misconfigured(SYSTEM, f"{doing}: {PRELOAD}", code=code)
+        return _PRELOAD.error(doing, code=code)
     return _known(code, doing, table)
 
 
@@ -340,5 +384,5 @@ def _of_client(error: psycopg.Error, doing: str) -> EffectError:
 
 def _known(code: str, doing: str, table: Mapping[str, Meaning]) -> EffectError:
     by_class = _CLASSES.get(code[:2]) or _CLASSES.get(code[:3])
-    kind, text = table.get(code) or by_class or (Blocked, f"the server refused: {_SEE_LOG}")
-    return kind(SYSTEM, f"{doing}: {text}", code=code)
+    meaning = table.get(code) or by_class or Meaning(Blocked, "the server refused", _SEE_LOG)
+    return meaning.error(doing, code=code)

@@ -73,8 +73,8 @@ def take(connection: PostgresConnection, key: str, blockers: Blockers) -> bool:
             holder = f"a session of role {role!r}" if role else "a prepared transaction"
             raise Blocked(
                 SYSTEM,
-                f"{holder} holds the lock of this object: end it, and let only administrators"
-                " connect to the Instance's database",
+                f"{holder} holds the lock of this object",
+                fix="end it, and let only administrators connect to the Instance's database",
             )
     return connection.rows(query, [key]) == [(True,)]
 

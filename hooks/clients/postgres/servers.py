@@ -295,6 +295,7 @@ def _grant_public_schema(connection: PostgresConnection, owner: str) -> bool:
             raise Denied(
                 SYSTEM,
                 f"schema public belongs to {holder}, so the owner of the database could create no"
-                f' tables there: have an administrator run GRANT "{holder}" TO <admin role>',
+                " tables there",
+                fix=f'have an administrator run GRANT "{holder}" TO <admin role>',
             )
     return bool(connection.rows(_GRANTED, values))

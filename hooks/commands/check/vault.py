@@ -12,7 +12,7 @@ from hooks.clients.openbao.transport import UnreadableCa
 from hooks.commands.check import results
 from hooks.commands.check.results import Result, failed, not_checked, passed
 from hooks.core.errors import EffectError, Refused, Unavailable
-from hooks.core.messages import PLUGIN, VAULT_LOGIN_CAUSES
+from hooks.core.messages import PLUGIN, VAULT_LOGIN_CAUSES, failure
 from hooks.settings import Settings
 
 _OLDEST = {"OpenBao": (2, 4), "Vault": (1, 14)}
@@ -81,7 +81,7 @@ def _checks(settings: Settings, server: Diagnostics) -> Iterator[Result]:
 
 
 def _with_code(error: EffectError) -> str:
-    return f"{error.detail} ({error.code})" if error.code else error.detail
+    return failure(error.problem, code=error.code, fix=error.fix)
 
 
 def _untrusted(settings: Settings) -> Result:
@@ -119,9 +119,11 @@ def _server(settings: Settings, health: Health) -> Result:
 def _access(settings: Settings, server: Diagnostics, program: str) -> Iterator[Result]:
     try:
         token = server.own_token()
-    except Unavailable:  # it says nothing about the login
-        raise
     except EffectError as error:
+        # Kubernetes auth that is enabled, but not configured, responds with 500.
+        may_be_unconfigured = settings.openbao_auth == "kubernetes" and error.code == "500"
+        if isinstance(error, Unavailable) and not may_be_unconfigured:
+            raise  # it says nothing about the login
         yield _rejected(settings, error)
         return
     paths = {probe_path(settings, kind, settings.controller_namespace): kind for kind in _NEEDED}
@@ -163,8 +165,7 @@ def _missing_capabilities(
 def _rejected(settings: Settings, error: EffectError) -> Result:
     name = results.VAULT_LOGIN
     if settings.openbao_auth != "kubernetes":
-        problem, _, fix = error.detail.partition(": ")
-        return failed(name, problem, fix or "check the mounted credentials")
+        return failed(name, error.problem, error.fix or "check the mounted credentials")
     role = f"auth/{settings.openbao_auth_mount}/role/{settings.openbao_role}"
     cause = "was rejected" if isinstance(error, Refused) else f"failed: {error.detail}"
     others = [VAULT_LOGIN_CAUSES] if error.code == "403" else []

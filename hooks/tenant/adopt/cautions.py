@@ -24,4 +24,4 @@ def other_cluster(facts: AccountFacts, instances: frozenset[str], findings: Find
     subject = f"database {steps.database_to_adopt(facts)!r}"
     if findings.connections is not None:
         subject += f" (connections now: {findings.connections})"
-    return other_clusters.database_caution_in_sentences(subject)
+    return other_clusters.database_caution(subject)

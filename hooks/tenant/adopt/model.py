@@ -233,7 +233,7 @@ class Plan(Approvable):
 def another_owner(path: str, noun: str) -> str:
     """Return the problem of a credential whose metadata names another object."""
     return (
-        f"OpenBao path {path} has another owner: {other_clusters.path_caution('it')}; if the"
+        f"OpenBao path {path} has another owner: {other_clusters.path_caution('it')}. If the"
         f" credential is this {noun}'s, restore its metadata, as in"
         " docs/operate/credentials.md#ownership-metadata; if no cluster uses it, run"
         " bao kv metadata delete, which destroys all versions"

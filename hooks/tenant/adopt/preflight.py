@@ -14,6 +14,7 @@ from hooks.clients.postgres.connecting.scram import ITERATIONS
 from hooks.clients.postgres.databases.extensions import manual_install
 from hooks.core.decision import Stuck, Wait
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 from hooks.tenant import steps
 from hooks.tenant.adopt import access, layout
@@ -177,4 +178,5 @@ def _check_extensions(tenant: TenantFacts, findings: Findings) -> Iterator[str]:
         for each in tenant.available:
             if not each.by_owner and each.name not in findings.probe.extensions:
                 fix = manual_install(each.name, findings.probe.database)
-                yield f"extension {each.name} is untrusted: remove it from the spec, or {fix}"
+                choice = "remove it from the spec, or have it installed"
+                yield sentences(f"extension {each.name} is untrusted: {choice}", fix)

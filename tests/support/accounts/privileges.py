@@ -11,6 +11,7 @@ from hooks.shared import manifests
 from tests.support.accounts.controller import LOGINS, NAMESPACE
 from tests.support.accounts.environment import CLOSE_PUBLIC_SCHEMA, try_sql
 from tests.support.builders import merged
+from tests.support.docs.advice import COMMAND
 from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 IN_SYNC = "AsSpecified"
@@ -103,8 +104,7 @@ def follow(env, message, database=""):
         "the admin role": server.admin,
         f"role '{env.name}'": env.owner_credentials(),
     }
-    end = r"(?: there| in '|, with another schema| \(\w{5}\)|\)(?:[;.]|$)|\. [A-Z]|$)"
-    advice = re.findall(rf"(?:have|as) ({'|'.join(roles)}),? run (.*?){end}", message)
+    advice = re.findall(rf"(?:[Hh]ave|[Aa]s) ({'|'.join(roles)}),? run {COMMAND}", message)
     assert advice, message
     for who, statements in advice:
         filled = statements.replace("<admin role>", server.admin.name)

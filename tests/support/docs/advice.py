@@ -7,10 +7,10 @@ from hooks.core.advice import CONNECT
 from tests.support.docs.pages import commands
 
 POINTER = f"(connect as in {CONNECT})"
+COMMAND = r"`?((?<=`)[^`]*|.*$)"
+"""What a user copies after "run": the text between backticks, or else the rest of the line."""
 _ADVICE = re.compile(
-    rf"in database '([^']+)' {re.escape(POINTER)}, have .*? run (.*?)"
-    r"(?:, with another schema .*| \(\w{5}\)$|\. [A-Z]|$)",
-    re.M,
+    rf"[Ii]n database '([^']+)' {re.escape(POINTER)}, have .*? run {COMMAND}", re.M
 )
 
 
@@ -37,8 +37,13 @@ def psql(server, script, database="postgres", login=None):
     return [tuple(line.split("|")) for line in done.stdout.splitlines()]
 
 
+def commands_in(message):
+    """Return each command of a message, exactly as a user would copy it."""
+    return re.findall(rf"\b[Rr]un (?=`|[A-Z]{{2}}|kubectl ){COMMAND}", message, re.M)
+
+
 def advised(message):
-    """Return the database and the statements of each piece of advice that ends a line."""
+    """Return the database and the statements of each piece of advice."""
     return _ADVICE.findall(message)
 
 

@@ -73,7 +73,8 @@ def resolve(endpoint: Endpoint) -> list[Endpoint]:
     except (OSError, UnicodeError) as error:
         raise Unavailable(
             SYSTEM,
-            "spec.endpoint.host has no address: correct it, or see whether the cluster's DNS works",
+            "spec.endpoint.host has no address",
+            fix="correct it, or see whether the cluster's DNS works",
         ) from error
     addresses = dict.fromkeys(str(address[0]) for *_, address in records)
     return [replace(endpoint, hostaddr=address) for address in addresses]

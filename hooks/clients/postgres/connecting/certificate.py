@@ -17,7 +17,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import cast
 
-from hooks.clients.postgres.errors import SYSTEM
+from hooks.clients.postgres.errors import SYSTEM, Meaning
 from hooks.clients.postgres.values import CertificateNames, Endpoint
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
@@ -25,15 +25,20 @@ from hooks.core.errors import EffectError, Misconfigured, Refused, Unavailable
 _SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 _SHUTDOWN_SECONDS = 0.5
 
-_UNTRUSTED = "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE"
-_NO_ROOT = (
-    "POSTGRES_CA_FILE has an intermediate CA of the server's certificate, but not its root CA: add"
-    " the root and any other intermediates to that file"
+_UNTRUSTED = Meaning(
+    Refused, "the server's certificate is not signed by the configured CA", "check POSTGRES_CA_FILE"
+)
+_NO_ROOT = Meaning(
+    Refused,
+    "POSTGRES_CA_FILE has an intermediate CA of the server's certificate, but not its root CA",
+    "add the root and any other intermediates to that file",
 )
 
-NO_CONNECTION = (
-    "no connection: check hostaddr and port in spec.endpoint, and whether a firewall or"
-    " NetworkPolicy is in between"
+NO_CONNECTION = Meaning(
+    Unavailable,
+    "no connection",
+    "check hostaddr and port in spec.endpoint, and whether a firewall or NetworkPolicy is in"
+    " between",
 )
 
 # OpenSSL's verification results X509_V_ERR_CERT_NOT_YET_VALID and _HAS_EXPIRED.
@@ -43,14 +48,19 @@ _HAS_EXPIRED = 10
 # X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT: the chain ends at a trusted CA that is not self-signed.
 _NO_ISSUER_OF_CA = 2
 
-_TOO_EARLY = "the server's certificate or its CA is not valid yet: check the clocks"
-_SERVER_EXPIRED = (
-    "the server's certificate, or an intermediate that it sends, has expired: renew it"
+_TOO_EARLY = Meaning(
+    Refused, "the server's certificate or its CA is not valid yet", "check the clocks"
 )
-_CA_EXPIRED = "the CA in POSTGRES_CA_FILE has expired: replace it with the server's current CA"
-_EITHER_EXPIRED = (
-    "the server's certificate or its CA in POSTGRES_CA_FILE has expired: replace the expired"
-    " certificates in that file, and if this persists, renew the server's"
+_SERVER_EXPIRED = Meaning(
+    Refused, "the server's certificate, or an intermediate that it sends, has expired", "renew it"
+)
+_CA_EXPIRED = Meaning(
+    Refused, "the CA in POSTGRES_CA_FILE has expired", "replace it with the server's current CA"
+)
+_EITHER_EXPIRED = Meaning(
+    Refused,
+    "the server's certificate or its CA in POSTGRES_CA_FILE has expired",
+    "replace the expired certificates in that file. If this persists, renew the server's",
 )
 
 
@@ -118,7 +128,7 @@ def _ask_for_tls(plain: socket.socket, seconds: float) -> None:
     plain.sendall(_SSL_REQUEST)
     reply = plain.recv(1)
     if reply == b"N":
-        raise Refused(SYSTEM, "the server does not offer TLS: turn ssl on there")
+        raise Refused(SYSTEM, "the server does not offer TLS", fix="turn ssl on there")
     if reply != b"S":
         raise Unavailable(SYSTEM, "no PostgreSQL server that is ready answers there")
 
@@ -126,7 +136,7 @@ def _ask_for_tls(plain: socket.socket, seconds: float) -> None:
 def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectError:
     match error:
         case ssl.SSLCertVerificationError():
-            return Refused(SYSTEM, _not_verified(error.verify_code, context))
+            return _not_verified(error.verify_code, context).error()
         case TimeoutError():
             return Unavailable(SYSTEM, "no answer in time while connecting")
         case ssl.SSLEOFError() | ssl.SSLZeroReturnError():
@@ -134,12 +144,12 @@ def _explain(error: OSError | ValueError, context: ssl.SSLContext) -> EffectErro
         case ssl.SSLError():
             return Refused(SYSTEM, "the TLS handshake failed")
         case OSError():
-            return Unavailable(SYSTEM, NO_CONNECTION)
+            return NO_CONNECTION.error()
         case _:
             return Misconfigured(SYSTEM, "the host is not a name that TLS can ask for")
 
 
-def _not_verified(code: int, context: ssl.SSLContext) -> str:
+def _not_verified(code: int, context: ssl.SSLContext) -> Meaning:
     if code != _HAS_EXPIRED:
         return {_NOT_YET_VALID: _TOO_EARLY, _NO_ISSUER_OF_CA: _NO_ROOT}.get(code, _UNTRUSTED)
     ends = [ssl.cert_time_to_seconds(str(each["notAfter"])) for each in context.get_ca_certs()]

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Literal
 
 from hooks.clients.postgres.connecting import certificate
-from hooks.clients.postgres.errors import NO_SCRAM, SYSTEM, NotByPassword, of_login
+from hooks.clients.postgres.errors import NO_SCRAM, SYSTEM, of_login
 from hooks.clients.postgres.values import Endpoint
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Unavailable
@@ -75,7 +75,7 @@ def exchange(
     if request.startswith(_MD5):
         return Challenge("md5")
     if not request.startswith(_SASL) or b"SCRAM-SHA-256\0" not in request:
-        raise NotByPassword(SYSTEM, NO_SCRAM)
+        raise NO_SCRAM.error()
     first = f"n,,n=,r={secrets.token_hex(16)}".encode()
     send(b"p" + _framed(b"SCRAM-SHA-256\0" + struct.pack("!i", len(first)) + first))
     server_first = _SERVER_FIRST.match(_authentication_request(receive))

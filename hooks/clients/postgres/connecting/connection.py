@@ -32,7 +32,6 @@ from hooks.clients.postgres.errors import (
     NO_SCRAM,
     POOLER,
     SYSTEM,
-    NotByPassword,
     RefusedAtCommit,
     of_login,
     translating,
@@ -41,7 +40,6 @@ from hooks.clients.postgres.values import Available, Credentials, Endpoint, Sess
 from hooks.core.deadline import CALL_SECONDS, Deadline
 from hooks.core.errors import (
     EffectError,
-    Misconfigured,
     Refused,
     Remedy,
     StillRunning,
@@ -269,7 +267,7 @@ class PostgresConnection(psycopg.Connection[TupleRow]):
             search_path.encode() == SEARCH_PATH if is_pinned else plan_cache_mode == PLAN_CACHE_MODE
         )
         if backend != self.pgconn.backend_pid or not has_options:
-            raise Misconfigured(SYSTEM, POOLER)
+            raise POOLER.error()
         return SessionInfo(role, database, frozenset(extensions)), standby
 
 
@@ -282,9 +280,9 @@ def explain(
     if failure.timed_out:
         return Unavailable(SYSTEM, "timed out while logging in")
     if failure.no_channel_binding:
-        return Refused(SYSTEM, NO_CHANNEL_BINDING, remedy=Remedy.INSPECT_CERTIFICATE)
+        return NO_CHANNEL_BINDING.error(remedy=Remedy.INSPECT_CERTIFICATE)
     if failure.method_refused:
-        return NotByPassword(SYSTEM, NO_SCRAM)
+        return NO_SCRAM.error()
     return _explain_lost_connection(failure, endpoint, deadline, ca_file)
 
 
@@ -303,5 +301,7 @@ def _explain_lost_connection(
                 "the server's certificate is not for this host",
                 remedy=Remedy.INSPECT_CERTIFICATE,
             )
-    closed = "the server closed the connection during the login: see the server's log"
-    return Unavailable(SYSTEM, closed if failure.encrypted else certificate.NO_CONNECTION)
+    if not failure.encrypted:
+        return certificate.NO_CONNECTION.error()
+    problem = "the server closed the connection during the login"
+    return Unavailable(SYSTEM, problem, fix="see the server's log")

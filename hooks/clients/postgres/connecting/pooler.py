@@ -17,7 +17,7 @@ from hooks.clients.postgres.connecting.connection import (
     explain,
 )
 from hooks.clients.postgres.connecting.libpq import HandshakeFailed, conninfo, handshake
-from hooks.clients.postgres.errors import SYSTEM, LimitReached
+from hooks.clients.postgres.errors import SYSTEM, LimitReached, Meaning
 from hooks.clients.postgres.values import Credentials, Endpoint, SessionInfo
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Misconfigured, Refused, Unavailable
@@ -32,12 +32,24 @@ _TIMEOUTS = frozenset({"57014", "57P05", "25P04"})
 _TIMED_OUT = "the test query exceeded a timeout of the role"
 
 # PgBouncer reports every failure with the same SQLSTATE.
-_REJECTED = "the pooler rejected the login: see its log, and docs/guides/pooler.md"
-_NO_SCRAM = "the pooler does not request a SCRAM password: set auth_type = scram-sha-256"
-_NO_ADDRESS = "the host name does not resolve: correct it"
-_UNREACHABLE = "the pooler does not respond: check its address, its log and network policies"
-_BUSY = "the pooler has no free server connection: see its log, and its pool size"
-_MISROUTED = "the pooler leads to another role, another database or a standby: correct its routing"
+_REJECTED = Meaning(
+    Refused, "the pooler rejected the login", "see its log, and docs/guides/pooler.md"
+)
+_NO_SCRAM = Meaning(
+    Refused, "the pooler does not request a SCRAM password", "set auth_type = scram-sha-256"
+)
+_NO_ADDRESS = Meaning(Unavailable, "the host name does not resolve", "correct it")
+_UNREACHABLE = Meaning(
+    Unavailable, "the pooler does not respond", "check its address, its log and network policies"
+)
+_BUSY = Meaning(
+    LimitReached, "the pooler has no free server connection", "see its log, and its pool size"
+)
+_MISROUTED = Meaning(
+    Misconfigured,
+    "the pooler leads to another role, another database or a standby",
+    "correct its routing",
+)
 
 
 def log_in(
@@ -54,13 +66,13 @@ def log_in(
         try:
             ((role, *session),) = connection.execute(_SESSION).fetchall()
         except Unavailable:
-            raise LimitReached(SYSTEM, _BUSY) from None
+            raise _BUSY.error() from None
         except psycopg.Error as error:
             if error.sqlstate in _TIMEOUTS:
                 raise LimitReached(SYSTEM, _TIMED_OUT) from None
-            raise Refused(SYSTEM, _REJECTED) from None
+            raise _REJECTED.error() from None
     if session != [credentials.username, endpoint.database, False]:
-        raise Misconfigured(SYSTEM, _MISROUTED)
+        raise _MISROUTED.error()
     return SessionInfo(role, endpoint.database, frozenset())
 
 
@@ -71,7 +83,7 @@ def _connect(
     try:
         resolved = addresses.resolve(endpoint)
     except Unavailable:
-        raise Unavailable(SYSTEM, _NO_ADDRESS) from None
+        raise _NO_ADDRESS.error() from None
     deadline.timeout(SYSTEM, floor=CONNECT_FLOOR_SECONDS)
     spare = deadline.left() - CONNECT_FLOOR_SECONDS
     for address in resolved:
@@ -84,7 +96,8 @@ def _connect(
             )
         except HandshakeFailed as failure:
             if failure.code or failure.method_refused:
-                raise Refused(SYSTEM, _REJECTED if failure.code else _NO_SCRAM) from None
+                meaning = _REJECTED if failure.code else _NO_SCRAM
+                raise meaning.error() from None
             with suppress(Unavailable):
                 raise explain(failure, address, deadline, ca_file) from None
-    raise Unavailable(SYSTEM, _UNREACHABLE)
+    raise _UNREACHABLE.error()

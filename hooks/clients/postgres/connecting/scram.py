@@ -44,8 +44,8 @@ def _keys(credentials: Credentials) -> tuple[bytes, bytes]:
     if not (credentials.password.isascii() and credentials.password.isprintable()):
         raise Refused(
             SYSTEM,
-            "a Tenant's password must be of printable ASCII characters: store one without others,"
-            " such as a trailing newline",
+            "a Tenant's password must be of printable ASCII characters",
+            fix="store one without others, such as a trailing newline",
         )
     salted = hashlib.pbkdf2_hmac(_HASH, credentials.password.encode(), credentials.salt, ITERATIONS)
     return hmac.digest(salted, b"Client Key", _HASH), hmac.digest(salted, b"Server Key", _HASH)

@@ -21,6 +21,7 @@ from hooks.clients.postgres.errors import (
 )
 from hooks.core import advice
 from hooks.core.errors import Denied, EffectError, Misconfigured
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 
 _ATTEMPTS = 3
@@ -86,8 +87,7 @@ def create(connection: PostgresConnection, extension: str) -> None:
         explained = error if has_fix else _explained(error, connection, extension)
         # A trigger in C is not part of the context, but a stored function that it calls is.
         if triggers and isinstance(cause, psycopg.Error) and is_from_trigger(cause):
-            detail = f"{explained.detail}; {_OR_TRIGGER}"
-            explained = type(explained)(SYSTEM, detail, code=explained.code)
+            explained = with_fix(explained, _OR_TRIGGER)
         raise explained from cause
 
 
@@ -98,24 +98,27 @@ def _explained(error: EffectError, connection: PostgresConnection, extension: st
     ((role, can_create),) = connection.rows(_OWNER)
 
     def run(statements: str) -> str:
-        return f"as role {role!r}, run {statements} in {database!r}"
+        return f"in database {database!r}, as role {role!r}, run {statements}"
 
     if not can_create:
-        detail = (
-            f"cannot install extension {extension}: role {role!r} lacks CREATE on the database:"
-            f" {run(f'GRANT CREATE ON DATABASE {quote(database)} TO {quote(role)}')}"
+        problem = (
+            f"cannot install extension {extension}: role {role!r} lacks CREATE on the database"
         )
-        return Denied(SYSTEM, detail, code=error.code)
+        fix = run(f"GRANT CREATE ON DATABASE {quote(database)} TO {quote(role)}")
+        return Denied(SYSTEM, problem, fix=fix, code=error.code)
     if error.code in _PROVIDER_SQLSTATES and (steps := _steps(connection)):
         fix = ", and ".join(steps)
     elif isinstance(error, Denied):
         fix = manual_install(extension, database)
     elif error.code == "3F000":
-        fix = f"create the extension in another schema, or, {run('CREATE SCHEMA public')}"
+        fix = sentences(
+            "if that is intended, create the extension in another schema",
+            f"otherwise, {run('CREATE SCHEMA public')}",
+        )
     elif error.code in NAME_CLASHES:
         create = f"CREATE EXTENSION {quote(extension)} SCHEMA extensions CASCADE"
         fix = (
-            "rename or drop the object that the server's log names; or, to use another schema,"
+            "rename or drop the object that the server's log names. To use another schema instead,"
             f" {run(f'CREATE SCHEMA IF NOT EXISTS extensions; {create}')}"
         )
     else:
@@ -131,5 +134,5 @@ def _steps(connection: PostgresConnection) -> list[str]:
         if role in needs_grant:
             grant = f"run GRANT {role} TO <admin role>" if needs_grant[role] else ""
             listed = f"add it to the parameter {setting}" if setting else ""
-            return [step for step in (grant, listed) if step]
+            return [step for step in (listed, grant) if step]
     return []

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping
 from contextlib import suppress
-from itertools import compress
 
 import psycopg
 from psycopg import sql
@@ -199,28 +198,26 @@ class Databases:
 
     def _in_use(self, name: str, oid: int) -> Blocked:
         """Return an error that names what is using the database, and the fix."""
-        rollback = "ROLLBACK PREPARED for each of its gids in pg_catalog.pg_prepared_xacts"
-        applies = next(iter(self._connection.rows(_IN_USE, [oid])), (False, None, False))
-        _, slot, _ = applies
-        causes = (
-            f"a transaction is prepared in it: {in_database(name, rollback)}",
-            (
-                f"its replication slot {slot!r} is being read: stop the reader, such as a connector"
-                " for change data capture or a subscription"
-            ),
-            f"it has a subscription: {in_database(name, 'DROP SUBSCRIPTION')}",
-        )
-        cause = next(compress(causes, applies), None)
+        rows = self._connection.rows(_IN_USE, [oid])
+        is_prepared, slot, has_subscription = next(iter(rows), (False, None, False))
         who = messages.few({who for _pid, who in self._connection.rows(_SESSIONS, [oid])})
-        if who and not cause:
+        cause = "it was in use"
+        fix = ""
+        if is_prepared:
+            cause = "a transaction is prepared in it"
+            rollback = "`ROLLBACK PREPARED` for each of its gids in pg_catalog.pg_prepared_xacts"
+            fix = in_database(name, rollback)
+        elif slot:
+            cause = f"its replication slot {slot!r} is being read"
+            fix = "stop the reader, such as a connector for change data capture or a subscription"
+        elif has_subscription:
+            cause = "it has a subscription"
+            fix = in_database(name, "DROP SUBSCRIPTION")
+        elif who:
+            cause = f"{who} has a session there that the admin role may not end"
             drop = sql.SQL("DROP DATABASE {} WITH (FORCE)").format(sql.Identifier(name))
-            cause = (
-                f"{who} has a session there that the admin role may not end: have a superuser run"
-                f" {drop.as_string(self._connection)}"
-            )
-        return Blocked(
-            SYSTEM, f"cannot drop the database: {cause or 'it was in use'}", code="55006"
-        )
+            fix = f"have a superuser run {drop.as_string(self._connection)}"
+        return Blocked(SYSTEM, f"cannot drop the database: {cause}", fix=fix, code="55006")
 
     def _is_template(self, name: str, oid: int) -> bool | None:
         """Verify the OID and return whether it is a template; None if it does not exist."""

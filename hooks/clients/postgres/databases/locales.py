@@ -15,10 +15,13 @@ _LOCALE_PROVIDERS = 150000
 _FIX = "correct the Tenant's annotations"
 
 ERRORS: Mapping[str, Meaning] = {
-    "42809": (Misconfigured, f"the server does not have the locale: {_FIX}, or have it installed"),
-    "22023": (
+    "42809": Meaning(
+        Misconfigured, "the server does not have the locale", f"{_FIX}, or have it installed"
+    ),
+    "22023": Meaning(
         Misconfigured,
-        f"the locale is invalid or does not fit the encoding: {_FIX}; locale C fits any encoding",
+        "the locale is invalid or does not fit the encoding",
+        f"{_FIX}. Locale C fits any encoding",
     ),
 }
 
@@ -54,9 +57,9 @@ def clauses(locale: Locale, table: Table) -> sql.Composed:
     """Return the end of CREATE DATABASE; raise Misconfigured for an unusable ICU locale."""
     options = locale.options
     if not table.since(_LOCALE_PROVIDERS) and options.pop("locale_provider", "") == "icu":
-        raise Misconfigured(SYSTEM, f"an ICU locale requires PostgreSQL 15 or later: {_FIX}")
+        raise Misconfigured(SYSTEM, "an ICU locale requires PostgreSQL 15 or later", fix=_FIX)
     language = (locale.icu_locale or "").lower().partition("-")[0]
     if language and not table.connection.rows(_ICU_LOCALE, [f"{language}-x-icu"]):
         problem = f"the server does not have the ICU locale {locale.icu_locale!r}"
-        raise Misconfigured(SYSTEM, f"{problem}: {_FIX}; pg_collation lists the available ones")
+        raise Misconfigured(SYSTEM, problem, fix=f"{_FIX}. pg_collation lists the available ones")
     return sql.Composed([sql.SQL(f" {name} {{}}").format(value) for name, value in options.items()])

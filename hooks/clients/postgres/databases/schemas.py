@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from psycopg import sql
 
 from hooks.clients.postgres.connecting.connection import PostgresConnection
-from hooks.clients.postgres.errors import WITHOUT_REGISTRY, translating
+from hooks.clients.postgres.errors import WITHOUT_REGISTRY, Meaning, translating
 from hooks.core.errors import Denied
 from hooks.core.text import quote
 
@@ -29,9 +29,10 @@ def create(connection: PostgresConnection, names: Sequence[str]) -> None:
     statement = sql.SQL("CREATE SCHEMA IF NOT EXISTS {}")
     session = connection.session_info
     statements = sql.SQL("; ").join(statement.format(sql.Identifier(name)) for name in names)
-    denied = (  # an owner can revoke its own privileges
-        f"permission denied: as role {session.role!r}, run"
+    fix = (  # an owner can revoke its own privileges
+        f"as role {session.role!r}, run"
         f" GRANT CREATE ON DATABASE {quote(session.database)} TO {quote(session.role)}"
     )
-    with translating("cannot create the schema", {**WITHOUT_REGISTRY, "42501": (Denied, denied)}):
+    denied = Meaning(Denied, "permission denied", fix)
+    with translating("cannot create the schema", {**WITHOUT_REGISTRY, "42501": denied}):
         connection.rows(statements)

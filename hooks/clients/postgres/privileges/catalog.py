@@ -83,8 +83,8 @@ def _read(
         raise Blocked(
             SYSTEM,
             f"database {database!r} has more than {MAX_GROUPS} distinct access control lists, which"
-            " is the most that the controller evaluates: make the grants on its objects more"
-            " uniform, for example with group roles",
+            " is the most that the controller evaluates",
+            fix="make the grants on its objects more uniform, for example with group roles",
         )
     groups = [_group(each) for each in result.groups]
     groups.sort(key=lambda g: (g.scope != "object", g.names, g.kind, g.column, g.owner))

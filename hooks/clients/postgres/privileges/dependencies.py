@@ -55,14 +55,13 @@ def require_none(connection: PostgresConnection, role: str, admin_role: str) -> 
         revokes = _delegated_revokes(privileges.for_messages(admin_role))[:_MAX_STATEMENTS]
         where = f"in database {privileges.database!r}, such as {example}"
         if dependency == "o":
-            cause = f"the login owns objects {where}."
+            cause = f"the login owns objects {where}"
         elif dependency == "r":
-            cause = f"policies that the owner cannot change name the login {where}."
+            cause = f"policies that the owner cannot change name the login {where}"
         else:
-            cause = f"another role granted the login privileges on objects {where}."
-        raise Blocked(
-            SYSTEM, f"{cause} {removal_advice(connection, role, privileges.database, revokes)}"
-        )
+            cause = f"another role granted the login privileges on objects {where}"
+        fix = removal_advice(connection, role, privileges.database, revokes)
+        raise Blocked(SYSTEM, cause, fix=fix)
 
 
 def _delegated_revokes(privileges: Privileges) -> list[str]:

@@ -59,7 +59,7 @@ class ObjectGroup:
         included: what the login's access allows on them; None for a kind that no level covers.
         scope: whether the ACL is that of existing objects, or a default for future ones.
         column: the quoted and comma-separated names, if the ACL is that of columns.
-        is_lockable: LOCK TABLE locks these relations and no others.
+        relation: what existing objects of the kind TABLE are, such as "table" or "view".
         is_expected: `included` is also required. Not so on unlisted columns, on another role's
             extension objects, and in default privileges that the controller does not set.
         is_definer: they are SECURITY DEFINER routines that can be called.
@@ -77,13 +77,18 @@ class ObjectGroup:
     grants: tuple[Grant, ...] = ()
     scope: Literal["object", "default", "schema default"] = "object"
     column: str = ""
-    is_lockable: bool = False
+    relation: str = ""
     is_expected: bool = True
     is_definer: bool = False
     is_visible: bool = True
     is_managed: bool = True
     is_owned: bool = False
     closed_schema: str | None = None
+
+    @property
+    def is_lockable(self) -> bool:
+        """Whether LOCK TABLE locks these relations and no others."""
+        return self.relation == "table"
 
     def grant(self, privileges: Iterable[str], name: str, role: str) -> str:
         """Return the GRANT statement for the named objects of this group."""

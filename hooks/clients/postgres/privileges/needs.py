@@ -179,7 +179,8 @@ def read(
         raise Blocked(
             SYSTEM,
             f"the login's views involve more than {MAX_DEPENDENCIES} privileges, which is the most"
-            " that the controller evaluates: list fewer views",
+            " that the controller evaluates",
+            fix="list fewer views",
         )
     return needs
 

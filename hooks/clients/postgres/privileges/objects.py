@@ -7,7 +7,7 @@ of the SELECTs below, so each of them has these columns in this order:
     schema                   the OID of the schema that contains the object, if any
     name, column_names       as GRANT needs them
     owner, acl               from the catalog
-    is_lockable, is_expected as in `ObjectGroup`
+    relation, is_expected as in `ObjectGroup`
     level                    selects the privileges that the login may have, from `access.INCLUDED`
     is_used_by_writes        adds USAGE on a sequence to those
     is_definer               as in `ObjectGroup`
@@ -26,7 +26,7 @@ _DATABASE = """
     SELECT 'DATABASE' AS kind, 'object' AS scope, NULL::oid AS schema,
         quote_ident(datname) AS name, '' AS column_names,
         datdba AS owner, coalesce(datacl, acldefault('d', datdba)) AS acl,
-        false AS is_lockable, true AS is_expected,
+        '' AS relation, true AS is_expected,
         %(highest)s::int AS level,
         false AS is_used_by_writes, false AS is_definer
     FROM db
@@ -37,7 +37,7 @@ _SCHEMAS = f"""
     SELECT 'SCHEMA' AS kind, 'object' AS scope, NULL AS schema,
         quote_ident(nspname) AS name, '' AS column_names,
         nspowner AS owner, nspacl AS acl,
-        false AS is_lockable,
+        '' AS relation,
         key IS NOT NULL OR pg_has_role((SELECT datdba FROM db), nspowner, 'USAGE')
             OR oid IN (SELECT relnamespace FROM relations WHERE is_expected) AS is_expected,
         greatest(%(everywhere)s::int,
@@ -48,13 +48,16 @@ _SCHEMAS = f"""
         AND NOT starts_with(nspname::text, 'pg_t')  -- temporary and TOAST
 """
 
+_RELATION = """CASE relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v' THEN 'view'
+    WHEN 'm' THEN 'materialized view' WHEN 'f' THEN 'foreign table' ELSE '' END"""
+
 # The sequences of a listed table can be read with it.
 _RELATIONS = f"""
     SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END AS kind, 'object' AS scope,
         relnamespace AS schema,
         relnamespace::regnamespace::text || '.' || quote_ident(relname) AS name, '' AS column_names,
         relowner AS owner, relacl AS acl,
-        relkind = ANY('{{r,p}}') AS is_lockable, is_expected,
+        {_RELATION} AS relation, is_expected,
         CASE WHEN relkind = 'S' AND level = {NONE} AND oid IN (SELECT oid FROM owned_sequences)
             THEN {READ_ONLY} ELSE level END AS level,
         relkind = 'S' AND level < {READ_WRITE} AND oid IN (TABLE used_by_writes)
@@ -69,7 +72,7 @@ _COLUMNS = f"""
         attrelid::regclass::text AS name,
         array_to_string(ARRAY(SELECT unnest(names) AS name ORDER BY name), ', ') AS column_names,
         relowner AS owner, attacl AS acl,
-        relkind = ANY('{{r,p}}') AS is_lockable, is_listed AND table_level = {NONE} AS is_expected,
+        {_RELATION} AS relation, is_listed AND table_level = {NONE} AS is_expected,
         greatest(table_level, CASE WHEN is_listed THEN {READ_ONLY} ELSE {NONE} END) AS level,
         false AS is_used_by_writes, false AS is_definer
     FROM columns, LATERAL (
@@ -91,7 +94,7 @@ _DEFAULT_PRIVILEGES = f"""
         NULL AS schema,
         defaclnamespace::regnamespace::text AS name, '' AS column_names,
         defaclrole AS owner, defaclacl AS acl,
-        false AS is_lockable,
+        '' AS relation,
         (defaclnamespace = 0::oid OR (level > {NONE}) IS TRUE)
             AND defaclrole = (SELECT datdba FROM db) AS is_expected,
         greatest(%(everywhere)s::int, level) AS level,
@@ -104,7 +107,7 @@ USER_ROUTINES = f"""
     SELECT 'ROUTINE' AS kind, 'object' AS scope, pronamespace AS schema,
         oid::regprocedure::text AS name, '' AS column_names,
         proowner AS owner, acl,
-        false AS is_lockable, is_listed AS is_expected,
+        '' AS relation, is_listed AS is_expected,
         CASE WHEN is_listed THEN {READ_ONLY} ELSE {NONE} END AS level,
         false AS is_used_by_writes, is_definer
     FROM routines
@@ -113,7 +116,7 @@ USER_ROUTINES = f"""
 # Before a login is dropped, it loses its privileges on these too.
 ALL_OTHER_KINDS = f"""
     SELECT kind, 'object' AS scope, schema, name, '' AS column_names, owner, acl,
-        false AS is_lockable, false AS is_expected,
+        '' AS relation, false AS is_expected,
         {NONE} AS level,
         false AS is_used_by_writes, false AS is_definer
     FROM (
@@ -132,7 +135,7 @@ ALL_OTHER_KINDS = f"""
 # A row is an `ObjectGroup`: the objects that differ only in their qualified names.
 _GROUPED = """
     grouped AS (
-        SELECT kind, scope, column_names, owner, acl, is_lockable, is_expected, level,
+        SELECT kind, scope, column_names, owner, acl, relation, is_expected, level,
             is_used_by_writes, is_definer, array_agg(name) AS names,
             has_schema_privilege(login, schema, 'USAGE') IS NOT FALSE AS is_visible,
             has_schema_privilege(datdba, schema, 'USAGE') IS NOT FALSE AS is_visible_to_owner,
@@ -140,7 +143,7 @@ _GROUPED = """
                 AND has_schema_privilege(datdba, schema, 'USAGE WITH GRANT OPTION')
                 AND pg_has_role(datdba, owner, 'USAGE') THEN schema END AS closed_schema
         FROM objects, db
-        GROUP BY kind, scope, column_names, owner, acl, is_lockable, is_expected, level,
+        GROUP BY kind, scope, column_names, owner, acl, relation, is_expected, level,
             is_used_by_writes, is_definer, is_visible, is_visible_to_owner, closed_schema
         LIMIT %(groups)s)
 """
@@ -205,7 +208,7 @@ _SUMMARY = f"""
 _GROUPS_AS_JSON = f"""
     SELECT json_agg(g) FROM (
         SELECT kind, scope, column_names AS "column", pg_get_userbyid(owner) AS owner, level,
-            is_used_by_writes, is_lockable, is_expected, is_visible, is_definer,
+            is_used_by_writes, relation, is_expected, is_visible, is_definer,
             is_visible_to_owner AND pg_has_role(datdba, owner, 'USAGE') AS is_managed,
             pg_has_role(login, owner, 'MEMBER') AS is_owned,
             closed_schema::regnamespace::text,

@@ -190,15 +190,15 @@ class OwnerSession:
             if group.closed_schema and privileges.direct(group):
                 raise Blocked(
                     SYSTEM,
-                    f"the owner lacks USAGE on schema {group.closed_schema}: as role"
-                    f" {privileges.owner!r}, run {privileges.reopen(group)}"
-                    f" in {privileges.database!r}",
+                    f"the owner lacks USAGE on schema {group.closed_schema}",
+                    fix=f"in database {privileges.database!r}, as role {privileges.owner!r}, run"
+                    f" {privileges.reopen(group)}",
                 )
         self._raise_trigger_error(previous[0])
         raise Blocked(
             SYSTEM,
-            "a statement of the owner had no effect: if this persists,"
-            f" {in_database(privileges.database, previous[0].statement)}",
+            "a statement of the owner had no effect",
+            fix=f"if this persists, {in_database(privileges.database, previous[0].statement)}",
         )
 
     def _raise_trigger_error(self, step: plan.Step) -> None:
@@ -223,5 +223,6 @@ class OwnerSession:
         raise Blocked(
             SYSTEM,
             "a transaction that creates tables is open in database"
-            f" {self._connection.session_info.database!r}: commit it or roll it back",
+            f" {self._connection.session_info.database!r}",
+            fix="commit it or roll it back",
         )

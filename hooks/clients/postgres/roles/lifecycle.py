@@ -280,16 +280,16 @@ class Roles:
         """Return an error that names the databases that depend on the role."""
         connection = self._connection
         if owned := [database for (database,) in connection.rows(_OWNED, [oid])]:
-            why = owned_objects.databases_advice(connection, name, owned)
+            noun = "databases" if len(owned) > 1 else "database"
+            why = f"it owns {noun} {messages.few(map(repr, owned))}"
+            fix = owned_objects.databases_advice(connection, name, owned)
         else:
             databases = [database for (database,) in connection.rows(_DEPENDENT_NAMES, [oid])]
             first = databases[0] if databases else connection.session_info.database
             where = messages.few(map(repr, databases)) or "the server"
-            why = (
-                f"it has objects or privileges in {where}."
-                f" {owned_objects.removal_advice(connection, name, first)}"
-            )
-        return Blocked(SYSTEM, f"cannot drop the role: {why}", code="2BP01")
+            why = f"it has objects or privileges in {where}"
+            fix = owned_objects.removal_advice(connection, name, first)
+        return Blocked(SYSTEM, f"cannot drop the role: {why}", fix=fix, code="2BP01")
 
     def change(self, name: str, change: Callable[[], None]) -> None:
         """Change an existing role; if that is denied, name the cause and the fix."""
@@ -303,18 +303,17 @@ class Roles:
                 attributes = sorted(protected & role.attributes)
                 listed = " and ".join(attributes)
                 negated = " ".join(f"NO{each}" for each in attributes)
-                advice = (
-                    f"only a superuser can alter a role with {listed} on this server:"
-                    f" have a superuser run ALTER ROLE {quote(name)} {negated}"
-                )
+                problem = f"only a superuser can alter a role with {listed} on this server"
+                fix = f"have a superuser run ALTER ROLE {quote(name)} {negated}"
             elif role and since16 and not self._connection.rows(_HAS_ADMIN_OPTION, [name]):
-                advice = (
-                    "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or"
+                problem = "the admin role lacks ADMIN OPTION on the role"
+                fix = (
+                    "see its PostgreSQLInstance, or"
                     f" have a superuser run GRANT {quote(name)} TO <admin role> WITH ADMIN OPTION"
                 )
             else:
                 raise
-            raise Denied(SYSTEM, advice, code=error.sqlstate) from error
+            raise Denied(SYSTEM, problem, fix=fix, code=error.sqlstate) from error
 
     def change_despite_locks(
         self, oid: int, name: str, change: Callable[[], None], *, before: Callable[[int], object]

@@ -103,8 +103,8 @@ class Limits:
         try:
             self._table.retry(role, partial(self._connection.rows, statements))
         except psycopg.errors.InsufficientPrivilege as error:
-            advice = f"the admin role cannot alter this role: have a superuser run {statements}"
-            raise Denied(SYSTEM, advice) from error
+            fix = f"have a superuser run {statements}"
+            raise Denied(SYSTEM, "the admin role cannot alter this role", fix=fix) from error
 
     @translating("cannot read the server's sessions")
     def usage(self) -> list[tuple[str | None, str, int]]:

@@ -42,13 +42,12 @@ def databases_advice(connection: PostgresConnection, role: str, databases: Seque
     shown = [quote(each) for each in sorted(databases, key=repr)[:_SHOWN_STATEMENTS]]
     owner, create = _new_owner(connection, role)
     keep = "; ".join([*create, *(f"ALTER DATABASE {each} OWNER TO {owner}" for each in shown)])
-    drop = ", then ".join(f"DROP DATABASE {each}" for each in shown)
-    is_plural = len(databases) > 1
-    noun = "databases" if is_plural else "database"
-    stay = "they are" if is_plural else "that is"
-    return (
-        f"it owns {noun} {messages.few(map(repr, databases))}: if {stay} to stay, have a superuser"
-        f" run {keep}; if not, run {drop}"
+    first_drop, *other_drops = (f"run DROP DATABASE {each}" for each in shown)
+    stay = "they are" if len(databases) > 1 else "that is"
+    return messages.sentences(
+        f"if {stay} to stay, have a superuser run {keep}",
+        f"if not, {first_drop}",
+        *(f"then {each}" for each in other_drops),
     )
 
 

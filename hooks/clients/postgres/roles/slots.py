@@ -234,7 +234,8 @@ class Slots:
                     refused.append(statement + (f"<its value for {row.role}>" if value else ""))
         if refused:
             statements = "; ".join(refused[:_SHOWN_STATEMENTS])
-            raise Denied(SYSTEM, f"reset the setting, or have a superuser run {statements}")
+            fix = f"reset the setting, or have a superuser run {statements}"
+            raise Denied(SYSTEM, "the admin role cannot copy a setting", fix=fix)
 
     @translating("cannot enable the role", PASSWORDS)
     def enable(self, row: Row, credentials: Credentials) -> None:
