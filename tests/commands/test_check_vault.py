@@ -408,3 +408,18 @@ def test_each_namespace_with_a_tenant_needs_a_secret_store(controller):
     assert failure.fix == ("run kubectl hooks onboard team-a | sh",)
     for name in ("database-hooks", "openbao"):
         assert states(controller.check_store(tenant(), secret_store(name))) == ["passed"]
+
+
+def test_unconfigured_kubernetes_auth_gets_the_advice_for_a_login(openbao, reviewer, tmp_path):
+    controller = configured(openbao, reviewer, tmp_path)
+    root = openbao.client(openbao.root_token)
+    root.sys.disable_auth_method(controller.name)
+    root.sys.enable_auth_method("kubernetes", path=controller.name)
+    role = {"bound_service_account_names": "*", "bound_service_account_namespaces": NAMESPACE}
+    root.adapter.post(f"/v1/auth/{controller.name}/role/{controller.name}", json=role)
+    failure = only_failure(controller.check())
+    assert failure.name == results.VAULT_LOGIN
+    assert failure.fix == (
+        "run kubectl hooks onboard --all-namespaces | sh",
+        "if the server is outside the cluster, see docs/start/openbao.md#external-server",
+    )

@@ -307,6 +307,32 @@ def test_tables_get_only_the_sequences_that_they_need(env):
     ]
 
 
+@pytest.mark.usefixtures("role")
+@pytest.mark.variants("exhaustive")
+@pytest.mark.parametrize(
+    ("kind", "definition", "is_transferable"),
+    [
+        ("view", "AS SELECT 1", False),
+        ("materialized view", "AS SELECT 1", False),
+        ("foreign table", "() SERVER remote", False),
+        ("table", "(i int) PARTITION BY LIST (i)", True),
+    ],
+)
+def test_only_tables_are_advised_to_change_their_owner(env, kind, definition, is_transferable):
+    env.as_superuser(
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER remote FOREIGN DATA WRAPPER w",
+        f"CREATE {kind} reporting.theirs {definition}",
+        database=env.name,
+    )
+    env.settle_login()
+    message = env.status_of("reader").message
+    assert f"on {kind} reporting.theirs. Role 'postgres' owns {kind} reporting.theirs." in message
+    assert ("#give-a-table-to-the-owner" in message) == is_transferable
+    follow(env, message)
+    env.settle_login()
+    assert_ready_with(env, IN_SYNC)
+
+
 @pytest.mark.exhaustive
 def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, role):
     env.as_superuser(

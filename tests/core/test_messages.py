@@ -1,0 +1,72 @@
+"""The parts of a message are joined as sentences, and nothing sticks to a command."""
+
+import random
+
+import pytest
+
+from hooks.core.decision import Act, Wait, failed
+from hooks.core.errors import OutOfTime, Refused
+from hooks.core.messages import sentences, split_command
+from hooks.core.text import quote
+from tests.support.docs.advice import commands_in
+
+LOCKED = Refused("PostgreSQL", "it has NOLOGIN", fix='run ALTER ROLE "a" LOGIN', code="28000")
+EXPLAINED = 'PostgreSQL: it has NOLOGIN (28000). Run ALTER ROLE "a" LOGIN'
+LATE = OutOfTime("PostgreSQL", "not contacted")
+
+
+@pytest.mark.parametrize(
+    ("clauses", "joined"),
+    [
+        ((), ""),
+        (("", "it is full", "", "otherwise, wait"), "it is full. Otherwise, wait"),
+        (("it is full", "it is slow", "it is full"), "it is full. It is slow"),
+        (("it is full.", "see why"), "it is full. See why"),
+        (("it failed", "spec.loginRole is taken"), "it failed. spec.loginRole is taken"),
+        (("it failed", "pg_hba.conf lacks it"), "it failed. pg_hba.conf lacks it"),
+        (("it failed", "rotate-now waits"), "it failed. rotate-now waits"),
+        (("it failed", "sslMode is off"), "it failed. sslMode is off"),
+        (("it failed", "spec: required"), "it failed. spec: required"),
+        (("run DROP ROLE a", "run kubectl get x"), "run `DROP ROLE a`. Run kubectl get x"),
+        (("run `DROP ROLE a` twice", "see why"), "run `DROP ROLE a` twice. See why"),
+        (("it can run code", "see why"), "it can run code. See why"),
+        (("'run DROP x' exists", "see why"), "'run DROP x' exists. See why"),
+    ],
+)
+def test_clauses_become_sentences(clauses, joined):
+    assert sentences(*clauses) == joined
+
+
+def test_commands_survive_repeated_joining():
+    rng = random.Random(1)  # noqa: S311
+    for _ in range(300):
+        names = {"".join(rng.choices(["a", ". B", '"', "'", "; ", ")"], k=4)) for _ in range(3)}
+        commands = [f"DROP TABLE {quote(name)}" for name in sorted(names)]
+        message = ""
+        for name, command in zip(sorted(names), commands, strict=True):
+            problem = f"the owner's table {quote(name)} exists"
+            message = sentences(message, sentences(problem, f"run {command}"))
+        assert commands_in(message) == commands
+        assert split_command(message)[1] == commands[-1]
+
+
+@pytest.mark.parametrize(
+    ("verdict", "message"),
+    [
+        (failed(LOCKED, Act(None, "", "granting")), f"granting failed. {EXPLAINED}"),
+        (
+            failed(LOCKED, Act(None, "", "it is out", states_problem=True)),
+            f"it is out. {EXPLAINED}",
+        ),
+        (failed(LATE, Act(None, "", "granting")), "granting: PostgreSQL: not contacted"),
+        (Wait.on(LOCKED), EXPLAINED),
+        (Wait.on(LOCKED, subject="the role"), f"checking the role failed. {EXPLAINED}"),
+        (Wait.on(LATE, subject="the role"), "the role: PostgreSQL: not contacted"),
+    ],
+)
+def test_failure_ends_with_its_fix_and_progress_has_not_failed(verdict, message):
+    assert verdict.message == message
+
+
+def test_detail_includes_the_fix():
+    assert LOCKED.detail == 'it has NOLOGIN. Run ALTER ROLE "a" LOGIN'
