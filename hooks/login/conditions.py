@@ -181,7 +181,7 @@ def warnings(facts: LoginFacts) -> Iterator[str]:
         yield (
             f"spec.grants covers no table of {_schemas(schemas)} because of a null, here or in"
             " kubectl's last-applied-configuration. Some clients drop a null, which would grant the"
-            " whole schema: set tables: [], or allTables: true if that is intended"
+            " whole schema. Set tables: [], or allTables: true if that is intended"
         )
     access = facts.spec.access
     tables = dict.fromkeys(

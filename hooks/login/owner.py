@@ -62,7 +62,7 @@ def _explained(
 ) -> EffectError:
     """Add the role whose login failed, and the fix."""
     owner = f"the database's owner {name!r}"
-    problem = sentences(f"connecting as {owner} failed", error.problem)
+    problem = f"{owner} cannot log in: {error.problem.removeprefix('cannot log in: ')}"
     hint = error.fix
     fix = lockout_fix(error, tenant.database, tenant.role, name)
     # A superuser is locked out as well, unless only a privilege is missing.

@@ -78,12 +78,13 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     fix = spec.recovery.row_lost
     is_contested = may_belong_to_other_cluster(facts)
     problem = f"is registered for {'another' if is_contested else 'a previous'} Tenant of this name"
-    instead = _advise_other_names(facts)
+    rename = _advise_other_names(_claimed_fields(spec, row))
+    instead = f"to get a new database, {rename}"
     if not spec.identity.has_name_of(row):
         who = f"Tenant {row.name}" if row.namespace == spec.identity.namespace else "another Tenant"
         problem = f"is registered for {who}"
         if row != retained_row(facts):
-            return Stuck(CONFLICT, sentences(f"{subject} {problem}", instead), Remedy.EDIT)
+            return Stuck(CONFLICT, sentences(f"{subject} {problem}", rename), Remedy.EDIT)
     elif row.state == "unmanaged":
         problem = "was retained by a previous Tenant of this name"
         if facts.server.database is None and row.database == spec.database:
@@ -98,24 +99,24 @@ def _report_conflicting_row(facts: AccountFacts) -> Stuck | None:
     return fix.conflict(f"{subject} {problem}", instead)
 
 
-def _advise_other_names(facts: AccountFacts) -> str:
-    """Name every field whose value is taken, so that one edit resolves the conflict."""
-    spec = facts.spec
-    server = facts.server
-    rows = server.conflicts
-    has_own_name = any(spec.identity.has_name_of(row) for row in rows)
-    secrets = {(row.namespace, row.secret_name) for row in rows if row.state != "unmanaged"}
+def _claimed_fields(spec: AccountSpec, row: Row) -> dict[str, bool]:
+    """Return for each field whether a row claims its value, so that one edit can resolve all."""
+    has_own_name = spec.identity.has_name_of(row)
+    has_secret = (row.namespace, row.secret_name) == (spec.identity.namespace, spec.secret_name)
     # The default name of the Secret changes with that of the Tenant.
     follows_name = has_own_name and spec.secret_name == spec.external_secret_name
-    is_taken = {
+    return {
         "metadata.name": has_own_name,
-        names.DATABASE: server.database or any(row.database == spec.database for row in rows),
-        names.ROLE: server.role or any(row.role == spec.role for row in rows),
-        names.SECRET: (spec.identity.namespace, spec.secret_name) in secrets and not follows_name,
+        names.DATABASE: row.database == spec.database,
+        names.ROLE: row.role == spec.role,
+        names.SECRET: has_secret and row.state != "unmanaged" and not follows_name,
     }
+
+
+def _advise_other_names(is_taken: dict[str, bool]) -> str:
     fields = ", ".join(field for field, taken in is_taken.items() if taken)
     listed = " and ".join(fields.rsplit(", ", 1))
-    return f"to get a new database, choose another name for {listed}"
+    return f"choose another name for {listed}"
 
 
 def _blocking_row(facts: AccountFacts) -> Row:
@@ -149,5 +150,9 @@ def _report_unmanaged_objects(facts: AccountFacts) -> Stuck | None:
     if may_belong_to_other_cluster(facts):
         caution = other_clusters.database_caution("it")
         return Stuck(CONFLICT, sentences(problem, caution, f"in a recovery or a move, {fix}"))
-    keep = f"to use the existing {what}, {fix}"
-    return Stuck(CONFLICT, sentences(problem, _advise_other_names(facts), keep))
+    is_taken = {
+        names.DATABASE: facts.server.database is not None,
+        names.ROLE: facts.server.role is not None,
+    }
+    rename = f"to get a new database, {_advise_other_names(is_taken)}"
+    return Stuck(CONFLICT, sentences(problem, rename, f"to use the existing {what}, {fix}"))

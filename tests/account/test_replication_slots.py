@@ -77,7 +77,7 @@ def test_warning_is_bounded_and_only_on_the_instance_of_a_retained_database(env)
     env.sync_instance()
     message = warning(env)
     assert re.findall(rf"_slot\('{env.name}_(\d)'\)", message) == ["0", "1", "2"]
-    assert message.endswith("further replication slots retain as much: see kubectl hooks list")
+    assert message.endswith("Further replication slots retain as much: see kubectl hooks list")
     other = env.make_instance(name=env.name)
     env.sync_instance(env.name)
     assert warning(env, env.name) == ""
@@ -125,9 +125,9 @@ def test_instance_warns_above_one_gibibyte_until_the_slot_is_invalidated(
         switch_segments(3)
         env.sync_instance()
         assert warning(env).replace(env.name, "NAME") == (
-            "replication slot 'NAME' in database 'NAME' is inactive and retains over 1 GiB of WAL:"
-            " start its consumer; or, if it is no longer needed, have a superuser run"
-            " SELECT pg_catalog.pg_drop_replication_slot('NAME')"
+            "replication slot 'NAME' in database 'NAME' is inactive and retains over 1 GiB of"
+            " WAL. If it is needed, start its consumer. If it is no longer needed, have a"
+            " superuser run SELECT pg_catalog.pg_drop_replication_slot('NAME')"
         )
         before = env.sync_instance()
         switch_segments(1)

@@ -26,8 +26,10 @@ SYSTEM = "the server"
 CLOSED = Unavailable(SYSTEM, "the server closed the connection")
 LATE = Unavailable(SYSTEM, "the request timed out")
 NO_CONNECTION = Unavailable(SYSTEM, "no connection")
-NOT_HTTP = Misconfigured(SYSTEM, "the response is not HTTP: check the server's address and port")
-UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection: check the CA")
+NOT_HTTP = Misconfigured(
+    SYSTEM, "the response is not HTTP", fix="check the server's address and port"
+)
+UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection", fix="check the CA")
 HEAD = b"HTTP/1.1 200 OK\r\n"
 REDIRECT = b"HTTP/1.1 307 Moved\r\nLocation: /elsewhere\r\n"
 BIG = b"x" * 16_000_000

@@ -54,7 +54,7 @@ def test_postgresql_asks_for_the_root(postgres, endpoint, ca_file, root):
     client = PostgresServers(ca_file=ca_file).bind(Deadline())
     of_handshake = error_of(lambda: client.certificate(endpoint))
     of_login = error_of(lambda: client.log_in(endpoint, login))
-    assert "add the root" in of_handshake.detail
+    assert "Add the root" in of_handshake.detail
     assert of_login == of_handshake
 
     root.cert_pem.write_to_path(ca_file, append=True)

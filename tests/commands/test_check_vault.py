@@ -251,7 +251,7 @@ def test_address_that_ends_in_v1_is_not_called_sealed(controller):
     controller.variables["OPENBAO_ADDRESS"] += "/v1"
     failure = only_failure(controller.check())
     assert failure.name == "VaultServer"
-    assert "check OPENBAO_ADDRESS, which must not end in /v1" in failure.message
+    assert "Check OPENBAO_ADDRESS, which must not end in /v1" in failure.message
 
 
 @pytest.mark.parametrize("path", ["/sys/health", "/login", "/capabilities-self", "/mounts/"])
@@ -260,7 +260,10 @@ def test_rejection_by_an_ingress_is_not_blamed_on_the_vault(controller, path):
         proxy.faults.append(Fault(path=path, status=403, body="<html>Forbidden</html>"))
         controller.variables["OPENBAO_ADDRESS"] = proxy.url
         failure = only_failure(controller.check())
-    assert failure.message.endswith("any ingress or proxy in between (403)")
+    assert failure.message.endswith(
+        "(403). Check OPENBAO_ADDRESS, which must not end in /v1, and any ingress or proxy in"
+        " between"
+    )
     assert "OPENBAO_ADDRESS" in failure.fix[0]
 
 

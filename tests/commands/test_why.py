@@ -143,7 +143,7 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
         (
             taken,
             "Registered",
-            "database 'NAME' is registered for Tenant NAME: choose another name",
+            "database 'NAME' is registered for Tenant NAME. Choose another name for spec.database",
             "kubectl -n team-a edit pgtenant NAMEb",
         ),
         (
@@ -161,13 +161,16 @@ def instance_deleted_first(env: TenantEnvironment) -> str:
         (
             wrong_password,
             "LoggedIn",
-            "spec.adminCredentialRef: PostgreSQL: cannot log in: the username or password",
+            (
+                "the server rejected the credentials of spec.adminCredentialRef. PostgreSQL: cannot"
+                " log in: the username or password"
+            ),
             "kubectl -n database-hooks create secret generic shared-admin",
         ),
         (
             wrong_ca,
             "ServerAuthenticated",
-            "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE",
+            "the server's certificate is not signed by the configured CA. Check POSTGRES_CA_FILE",
             "openssl s_client -starttls postgres -connect",
         ),
         (
@@ -196,7 +199,7 @@ def test_hyphenated_name_suggests_database_and_login_role(env: TenantEnvironment
     env.make_tenant("monthly-reports")
     env.settle("monthly-reports")
     shown = explained(env, env.tenant("monthly-reports"))
-    assert "set database: monthly_reports and loginRole: monthly_reports" in shown
+    assert "Set spec.database and spec.loginRole to monthly_reports" in shown
     assert "Next: kubectl -n team-a edit pgtenant monthly-reports" in shown
 
 

@@ -36,7 +36,7 @@ def test_annotations_of_other_tools_are_ignored():
     ("text", "fix"), [("many", "use a number"), ("1" * 9, "shorten it to 8 characters")]
 )
 def test_invalid_value_is_reported_with_fix(text, fix):
-    problem = f"annotation {PREFIX}max-items is invalid: {fix}"
+    problem = f"annotation {PREFIX}max-items is invalid. {fix.capitalize()}"
     assert parsed({f"{PREFIX}max-items": text}) == Example((problem,), frozenset({"max_items"}))
 
 
@@ -44,7 +44,7 @@ def test_invalid_value_is_reported_with_fix(text, fix):
     "key", [f"{PREFIX}max-item", f"{PREFIX}maxItems", "databases.ddupan.top/max-items"]
 )
 def test_misspelled_name_does_not_unset_option(key):
-    problem = f"annotation {key} is unknown: rename it to {PREFIX}max-items"
+    problem = f"annotation {key} is unknown. Rename it to {PREFIX}max-items"
     assert parsed({key: "3"}) == Example((problem,), frozenset({"max_items"}))
 
 

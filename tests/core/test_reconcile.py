@@ -107,7 +107,7 @@ def test_failed_write_ends_loop_with_its_reason() -> None:
     assert outcome.decision == Decision(
         "Row",
         "role",
-        Wait("DependencyUnavailable", "making role: PostgreSQL: timed out"),
+        Wait("DependencyUnavailable", "making role failed. PostgreSQL: timed out"),
     )
     assert system.effects == [("row", "ok"), ("role", "Unavailable")]
 
@@ -118,7 +118,7 @@ def test_rejected_write_keeps_gate_reason() -> None:
     )
     outcome = system.run()
     assert outcome.decision.verdict == Wait(
-        "ProvisioningFailed", "making role: PostgreSQL: it is in use (55006)"
+        "ProvisioningFailed", "making role failed. PostgreSQL: it is in use (55006)"
     )
 
 
@@ -159,7 +159,9 @@ def test_exceeded_deadline_leaves_action_pending() -> None:
 def test_misconfiguration_ends_as_stuck() -> None:
     system = FakeSystem(faults={"row": fail(Misconfigured("OpenBao", "no such mount"))})
     decision = system.run().decision
-    assert decision.verdict == Stuck("ProvisioningFailed", "making row: OpenBao: no such mount")
+    assert decision.verdict == Stuck(
+        "ProvisioningFailed", "making row failed. OpenBao: no such mount"
+    )
     assert decision.cap == 300
 
 
@@ -179,7 +181,7 @@ def test_lock_error_is_reported_as_dependency_unavailable() -> None:
         )
     )
     assert outcome.decision.verdict == Wait(
-        "DependencyUnavailable", "making row: PostgreSQL: the connection is gone"
+        "DependencyUnavailable", "making row failed. PostgreSQL: the connection is gone"
     )
 
 

@@ -186,7 +186,10 @@ def test_retained_database_of_another_cluster_has_no_caution(production, add_clu
     staging.make_tenant()
     staging.settle()
     dry_run = run_cli(staging, "adopt", "pginstance/shared").output
-    assert "was retained by a previous Tenant of this name: choose" in staging.status().message
+    assert (
+        "was retained by a previous Tenant of this name. To get a new database, choose"
+        in staging.status().message
+    )
     assert "cluster" not in staging.status().message + dry_run
 
 
@@ -252,7 +255,7 @@ def test_old_instance_names_another_cluster_after_a_move(production, add_cluster
     _, approval, _ = commands(MOVE)
     Manual(green, green.directory).follow(approval)
     blue.sync_instance()
-    assert CAUTION in instance_message(blue)
+    assert CAUTION.capitalize() in instance_message(blue)
 
 
 @pytest.mark.exhaustive

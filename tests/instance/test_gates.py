@@ -75,7 +75,7 @@ def test_healthy_server_is_ready() -> None:
     ("password", "expected"),
     [
         ("x", ""),
-        ("x\n", ": in the Secret a newline follows the password; remove it"),
+        ("x\n", ". In the Secret, a newline follows the password: remove it"),
     ],
 )
 def test_trailing_newline_in_rejected_admin_password_is_reported(
@@ -85,7 +85,8 @@ def test_trailing_newline_in_rejected_admin_password_is_reported(
     verdict = evaluate(facts(credentials=Credentials("admin", password), server=refused)).verdict
     assert verdict == Wait(
         "AuthenticationFailed",
-        f"spec.adminCredentialRef: {refused}{expected}; see {REJECTED_ADMIN}",
+        f"the server rejected the credentials of spec.adminCredentialRef. {refused}{expected}."
+        f" See {REJECTED_ADMIN}",
         evidence=Evidence.OBSTACLE,
         remedy=Remedy.REPLACE_CREDENTIALS,
     )
@@ -201,7 +202,7 @@ def test_missing_privileges_are_reported_with_fix(changes: dict[str, Any], comma
     decision = evaluate(facts(server=replace(SERVER, **changes)))
     assert decision.verdict == Stuck(
         "InsufficientPrivileges",
-        f"the admin role lacks privileges: run {command} as a superuser",
+        f"the admin role lacks privileges. As a superuser, run {command}",
     )
 
 

@@ -15,17 +15,17 @@ from tests.support.providers.servers import AZURE, RDS
 from tests.support.tables import rows
 
 IAM = (
-    "; on Amazon RDS this happens when a Tenant's role has rds_iam, because the admin role is a"
-    " member of it: run REVOKE rds_iam FROM <Tenant's role>"
+    ". On Amazon RDS, this happens when a Tenant's role has rds_iam, because the admin role is a"
+    " member of it. In that case, run REVOKE rds_iam FROM <Tenant's role>"
 )
 SHUT_OUT = {
     "verify-ca": (
-        "PostgreSQL: cannot log in: the server does not ask for a SCRAM password: set scram-sha-256"
-        " in pg_hba.conf, or sslMode to verify-full"
+        "PostgreSQL: cannot log in: the server does not ask for a SCRAM password. Set"
+        " scram-sha-256 in pg_hba.conf. To keep the server's method, set sslMode to verify-full"
     ),
     "verify-full": (
-        "PostgreSQL: cannot log in: the server uses external authentication for this"
-        " role: see pg_hba.conf (28000)"
+        "PostgreSQL: cannot log in: the server uses external authentication for this role"
+        " (28000). See pg_hba.conf"
     ),
 }
 
@@ -71,9 +71,9 @@ def test_admin_without_public_schema_ownership_reports_required_grant(
         azure.settle()
         assert azure.status().reason == "ProvisioningFailed"
         assert azure.status().message == (
-            "preparing database 'NAME' for its owner: PostgreSQL: schema public belongs to"
-            " azure_pg_admin, so the owner of the database could create no tables there: have"
-            ' an administrator run GRANT "azure_pg_admin" TO <admin role>'
+            "preparing database 'NAME' for its owner failed. PostgreSQL: schema public belongs to"
+            " azure_pg_admin, so the owner of the database could create no tables there. Have an"
+            ' administrator run GRANT "azure_pg_admin" TO <admin role>'
         )
         assert_documented(azure, "azure_pg_admin owns the schema public", azure.ready())
     finally:
@@ -97,9 +97,9 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
     env.reset()
     env.make_tenant(extensions=["pg_stat_statements"])
     message = (
-        "preparing database 'NAME' for its owner: PostgreSQL: cannot install extension"
-        " pg_stat_statements: it is not a trusted extension, or requires one that is not:"
-        f" %sadd it to the parameter {listed} (42501)"
+        "preparing database 'NAME' for its owner failed. PostgreSQL: cannot install extension"
+        " pg_stat_statements: it is not a trusted extension, or requires one that is not (42501)."
+        f" Add it to the parameter {listed}%s"
     )
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
@@ -107,7 +107,7 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
     env.as_superuser(f"ALTER ROLE {role} RENAME TO aside")
     env.as_superuser(f"CREATE ROLE {role}")
     try:
-        grant = f"run GRANT {role} TO <admin role>, and "
+        grant = f", and run GRANT {role} TO <admin role>"
         env.settle()
         assert env.status().reason == "ProvisioningFailed"
         assert env.status().message == message % grant
@@ -133,7 +133,8 @@ def test_rds_iam_membership_is_reported_with_revoke_statement(
     rds.settle()
     assert rds.status().reason == "ProvisioningFailed"
     assert rds.status().message == (
-        'role \'NAME\' is a member of "rds_iam": have a superuser run REVOKE "rds_iam" FROM "NAME"'
+        "role 'NAME' is a member of \"rds_iam\". Have a superuser run REVOKE \"rds_iam\" FROM"
+        ' "NAME"'
     )
     for ssl_mode, expected in SHUT_OUT.items():
         rds.cluster.replace(

@@ -104,7 +104,7 @@ def test_suggested_statements_grant_missing_privileges(
     env.make()
     env.call()
     reason, message = env.status()
-    statements = message.partition(" run ")[2].removesuffix(" as a superuser")
+    statements = message.partition(" run ")[2]
     for statement in statements.split("; "):
         env.superuser(statement.replace("<admin role>", "{}"), name)
     assert reason == "InsufficientPrivileges"
@@ -178,9 +178,9 @@ def test_suggested_statement_transfers_tenant_roles_to_new_admin(
     env.shared_env.settle(names[0])
     assert reason == "Ready"
     assert env.shared_env.ready(names[0])["message"] == (
-        f"the admin role may not act as role '{names[0]}': PostgreSQL: the admin role lacks"
-        " ADMIN OPTION on the role: see its PostgreSQLInstance, or have a superuser run"
-        f' GRANT "{names[0]}" TO <admin role> WITH ADMIN OPTION (42501)'
+        f"the admin role may not act as role '{names[0]}'. PostgreSQL: the admin role lacks ADMIN"
+        " OPTION on the role (42501). See its PostgreSQLInstance, or have a superuser run GRANT"
+        f' "{names[0]}" TO <admin role> WITH ADMIN OPTION'
     )
     run_advice(env, message, new, None if superuser else former)
     env.call()
@@ -375,9 +375,9 @@ def test_legacy_registry_is_migrated_once_tables_are_unlocked(
         env.call()
         assert env.status().reason == "Ready"
         assert env.status().message == (
-            f"{READY.message}; migrating the registry: PostgreSQL: cannot change its"
-            " tables: another session holds a lock: if this persists, find its transaction in"
-            " pg_locks or pg_prepared_xacts, and end it (55P03)"
+            f"{READY.message}; migrating the registry failed. PostgreSQL: cannot change its"
+            " tables: another session holds a lock (55P03). If this persists, find its"
+            " transaction in pg_locks or pg_prepared_xacts, and end it"
         )
     env.effects.clear()
     env.call()
@@ -488,10 +488,10 @@ def test_recreated_instance_reports_adopt_command(
     make_tenant(ready, "orders")
     add_row(ready, "orders", instance_uid=str(uuid.uuid4()))
     hint = (
-        "databases of team-a belong to another PostgreSQLInstance of this name: another cluster may"
-        " be using them, and a separate environment needs its own namespace or Tenant name,"
-        " database and role (see docs/operate/clusters.md); if this Instance replaces that one,"
-        f" list the adoption steps with {ADOPT}"
+        "databases of team-a belong to another PostgreSQLInstance of this name. Another cluster"
+        " may be using them. A separate environment needs its own namespace or Tenant name,"
+        " database and role: see docs/operate/clusters.md. If this Instance replaces that one,"
+        f" list the adoption steps: run {ADOPT}"
     )
     ready.call()
     assert ready.status().reason == "Ready"

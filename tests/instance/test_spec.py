@@ -64,7 +64,7 @@ def test_hostaddr_accepts_ipv4_and_ipv6(hostaddr: str) -> None:
         "database": (
             {"database": "Postgres"},
             (
-                "spec.endpoint.database: 'Postgres' cannot be used: use at most 63 lowercase"
+                "spec.endpoint.database: 'Postgres' cannot be used. Use at most 63 lowercase"
                 " letters, digits and underscores, starting with a letter"
             ),
         ),

@@ -44,7 +44,7 @@ def test_warning_is_set_only_while_misconfigured_and_ready(env):
     assert warning_of(env, created) == ""
     env.annotate(secret_keys="password: mine")
     env.settle()
-    assert "rename password, which is a standard key" in warning_of(env, env.tenant())
+    assert "Rename password, which is a standard key" in warning_of(env, env.tenant())
     first = env.sync()
     second = env.sync()
     assert first == second

@@ -182,4 +182,4 @@ def test_full_server_names_the_standby_instead_of_a_role(env):
     with ExitStack() as sessions:
         exhaust_connections(env, env.owner_credentials(), sessions)
         status = sync_instance(env)
-        assert status.message.endswith(f"#the-server-is-full (53300); {NO_STANDBY}")
+        assert status.message.endswith(f"#the-server-is-full. {NO_STANDBY.capitalize()}")

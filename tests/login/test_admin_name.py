@@ -5,6 +5,7 @@ import pytest
 from hooks.core.text import hide_admin, quote
 from hooks.shared import manifests
 from tests.support.accounts.privileges import IN_SYNC, assert_ready_with, match_of
+from tests.support.docs.advice import commands_in
 from tests.support.tables import rows
 
 pytestmark = pytest.mark.matrix
@@ -19,8 +20,7 @@ def admin(env):
 
 def run_advice(env, message, *setup):
     """Run the last statements of a message, with the admin role's name filled in."""
-    _, _, rest = message.rpartition(" run ")
-    statements, _, _ = rest.partition(")")
+    statements = commands_in(message)[-1]
     filled_in = statements.replace(PLACEHOLDER, env.postgres.admin.name)
     env.as_superuser(*setup, filled_in, database=env.name)
 

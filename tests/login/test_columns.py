@@ -139,7 +139,7 @@ def test_views_partitioned_tables_absent_objects_and_extension_types(env):
     set_access(env, NO_TABLE, columnGrants=listed)
     assert_ready_with(env, MISSING)
     assert 'schema "x"; table "public"."x"; column "public"."s"."last_value"' in match_of(env)
-    assert '(add the entry {schema: "ext", tables: []})' in match_of(env)
+    assert 'For schema "ext", add the entry {schema: "ext", tables: []}' in match_of(env)
 
 
 @pytest.mark.exhaustive

@@ -26,10 +26,10 @@ def parse(part, text):
 @pytest.mark.parametrize(
     ("part", "text", "fix"),
     [
-        ("keys", "password: x", "rename password"),
-        ("keys", "ca.crt: x", "rename ca.crt"),
-        ("keys", "'{{ .password }}': x", "name entry 1"),
-        ("keys", "..data: x", "name entry 1"),
+        ("keys", "password: x", "Rename password"),
+        ("keys", "ca.crt: x", "Rename ca.crt"),
+        ("keys", "'{{ .password }}': x", "Name entry 1"),
+        ("keys", "..data: x", "Name entry 1"),
         ("keys", "a: $(next-password)", "use only the placeholders"),
         ("keys", "a: $(pasword)", "or $(password) as the entire value"),
         ("keys", "a: $(host", "use only the placeholders"),
@@ -43,11 +43,11 @@ def parse(part, text):
         ("keys", "a: " + "[" * 4000, "quote values"),
         ("keys", r'a: "\UFFFFFFFF"', "quote values"),
         ("keys", r'a: "\ud800"', "unprintable"),
-        ("labels", "a: '{{ .password }}'", "give a a value"),
+        ("labels", "a: '{{ .password }}'", "Give a a value"),
         ("labels", "app.kubernetes.io/managed-by: x", "reserved"),
         ("labels", f"{PREFIX}tenant: x", "reserved"),
         ("annotations", "reconcile.external-secrets.io/data-hash: x", "reserved"),
-        ("annotations", "'{{ .password }}/a': x", "name entry 1"),
+        ("annotations", "'{{ .password }}/a': x", "Name entry 1"),
     ],
     ids=lambda value: value[:24],
 )

@@ -217,14 +217,14 @@ def test_indirect_privileges_are_reported(env, role):
     )
     env.settle_login()
     _, _, details = env.status_of("reader").message.partition("ReadOnly: ")
-    excess, _, _ = details.partition(". A revoke")
+    excess, _, advice = details.partition(". A revoke")
+    assert advice.endswith(
+        f"To revoke the excess, in database {env.name!r} {POINTER}, have role 'postgres' run"
+        " REVOKE EXECUTE ON ROUTINE public.f() FROM PUBLIC CASCADE"
+    )
     assert excess.split("; ") == [
         "membership in pg_read_all_stats",
-        (
-            "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC (in database"
-            f" {env.name!r} {POINTER}, have role 'postgres' run"
-            " REVOKE EXECUTE ON ROUTINE public.f() FROM PUBLIC CASCADE)"
-        ),
+        "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC",
         "ownership of table public.pay",
         f'DELETE on table public.t through "aside_{env.name}"',
         "INSERT on table public.t through PUBLIC",

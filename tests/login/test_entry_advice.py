@@ -6,10 +6,10 @@ from hooks.clients.postgres.privileges.access import Access, ColumnEntry
 from hooks.clients.postgres.privileges.model import Need, ObjectGroup, Privileges
 from hooks.login import advice
 
-WHOLE = ' (add the entry {schema: "s", tables: ["t"], access: %s})'
-COLUMN_B = ' (add to spec.columnGrants: {schema: "s", table: "t", columns: ["b"]})'
-UNNAMED = " (list the columns that it reads in spec.columnGrants)"
-EXPOSES = " (only a ReadWrite entry gives that, which would expose the table's unlisted columns)"
+WHOLE = 'add the entry {schema: "s", tables: ["t"], access: %s}'
+COLUMN_B = 'add to spec.columnGrants: {schema: "s", table: "t", columns: ["b"]}'
+UNNAMED = "list the columns that it reads in spec.columnGrants"
+EXPOSES = "only a ReadWrite entry suffices, which would expose the table's unlisted columns"
 
 
 @pytest.mark.parametrize(
@@ -20,7 +20,7 @@ EXPOSES = " (only a ReadWrite entry gives that, which would expose the table's u
         ("SELECT", ("b",), (), COLUMN_B),
         ("SELECT", ("a", "b"), ("a",), COLUMN_B),
         ("SELECT", ("a",), ("a",), ""),
-        ("SELECT", (), (), " (list any one of its columns in spec.columnGrants)"),
+        ("SELECT", (), (), "list any one of its columns in spec.columnGrants"),
         ("SELECT", tuple(f"c{n}" for n in range(101)), (), UNNAMED),
         ("SELECT", tuple(f"{n:063}" for n in range(40)), (), UNNAMED),
         ("UPDATE", (), (), WHOLE % "ReadWrite"),
@@ -45,7 +45,8 @@ def test_entry(privilege, lacking, listed, expected):
 
     (difference,) = advice.missing_for(found, "views")
 
-    assert difference.description == f"{privilege} on table s.t for view v{expected}"
+    assert difference.description == f"{privilege} on table s.t for view v"
+    assert difference.edit == (f"for {privilege} on s.t, {expected}" if expected else "")
 
 
 @pytest.mark.parametrize(("owner", "shown"), [("dba", "<admin role>"), ("other", "'other'")])

@@ -345,16 +345,14 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
     assert_ready_with(env, EXCESS)
     assert message_of(env) == (
         "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"  # noqa: S608
-        " SELECT on table public.theirs (in database 'NAME'"
-        f" {POINTER}, have role 'postgres' run"
-        " REVOKE SELECT ON TABLE"
-        ' public.theirs FROM "NAME_reader" CASCADE). It lacks SELECT on table reporting.theirs.'
-        " Role 'postgres' owns table reporting.theirs. The controller grants privileges only on the"
-        " tables of the Tenant's role. To transfer a table to that role, see"
+        " SELECT on table public.theirs. It lacks SELECT on table reporting.theirs. To revoke the"
+        f" excess, in database 'NAME' {POINTER}, have role 'postgres' run `REVOKE SELECT ON TABLE"
+        " public.theirs FROM \"NAME_reader\" CASCADE`. Role 'postgres' owns table"
+        " reporting.theirs. The controller grants privileges only on the objects of the Tenant's"
+        " role. To transfer a table to that role, see"
         " docs/operate/administration.md#give-a-table-to-the-owner. To grant what is missing, in"
-        " database 'NAME'"
-        f" {POINTER}, have role 'postgres' run"
-        ' GRANT SELECT ON TABLE reporting.theirs TO "NAME_reader"'
+        f" database 'NAME' {POINTER}, have role 'postgres' run GRANT SELECT ON TABLE"
+        ' reporting.theirs TO "NAME_reader"'
     )
     env.settle_login()
     follow(env, env.status_of("reader").message)

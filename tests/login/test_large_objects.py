@@ -36,7 +36,7 @@ class Fixes(NamedTuple):
 
 def fixes(env):
     """Return the fixes that PrivilegesMatch advises."""
-    pattern = r"have a superuser run (.*)\); or delete them \(as role '(\w+)', run (.*)\)$"
+    pattern = r"have a superuser run `(.*)`\. To delete them instead, as role '(\w+)', run (.*)$"
     return Fixes(*re.search(pattern, match_of(env)).groups())
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 
@@ -10,7 +9,7 @@ import psycopg
 import pytest
 
 from tests.support.accounts.environment import TenantEnvironment, try_sql
-from tests.support.docs.advice import advised, follow, psql
+from tests.support.docs.advice import advised, commands_in, follow, psql
 from tests.support.postgres.sqlstates import SUCCEEDED
 
 SHUT = {
@@ -37,7 +36,7 @@ def run_advice(env: TenantEnvironment, message: str) -> None:
     if advised(message):
         follow(env.postgres, message)
     else:
-        psql(env.postgres, re.search(r"run (ALTER .*?)(?: \(\w{5}\))?$", message)[1])
+        psql(env.postgres, *commands_in(message))
 
 
 @pytest.mark.exhaustive
@@ -62,7 +61,7 @@ def test_new_login_reports_fix_when_owner_cannot_log_in(env: TenantEnvironment, 
     env.settle_login()
     reason, message = env.status_of("reader")
     assert reason != "Ready"
-    assert f"as role '{env.name}', which owns the database" in message
+    assert f"the database's owner '{env.name}'" in message
     run_advice(env, message)
     env.wait(60)
     env.settle_login()
@@ -79,7 +78,7 @@ def test_deleting_login_reports_fix_when_owner_cannot_log_in(
     env.request_deletion()
     env.settle_login()
     message = env.status_of("reader").message
-    assert f"as role '{env.name}', which owns the database" in message
+    assert f"the database's owner '{env.name}'" in message
     run_advice(env, message)
     env.wait(60)
     env.settle_login()

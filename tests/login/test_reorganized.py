@@ -11,14 +11,14 @@ from hooks.shared import manifests
 from metalocal.cluster.kinds import ApiKind
 from tests.support.accounts.controller import LOGINS, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment, try_sql
-from tests.support.docs.advice import follow
+from tests.support.docs.advice import COMMAND, follow
 from tests.support.postgres.sqlstates import DENIED, LOCK_NOT_AVAILABLE, SUCCEEDED
 from tests.support.results import Status
 from tests.support.tables import rows
 
 _ADVICE = re.compile(
-    r"(?:as|have) (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser),? run (?P<sql>.*?)"
-    r"(?: in '\w+')?(?: \(\w{5}\)$|\)|\. [A-Z]|$)"
+    r"(?:[Aa]s|[Hh]ave) (?:role '(?P<role>\w+)'|(?P<admin>the admin role)|a superuser),?"
+    rf" run {COMMAND}"
 )
 
 # The privileges in the database of all roles other than the Tenant's and its logins'.
@@ -203,7 +203,8 @@ def test_table_lock_of_prepared_transaction_is_reported(env: TenantEnvironment) 
     message = manifests.condition(env.get(LOGINS, "reader", NAMESPACE), "Ready")["message"]
     env.as_owner("ROLLBACK PREPARED 'migration'")
     assert message.endswith(
-        f"find its transaction in pg_locks or pg_prepared_xacts, and end it ({LOCK_NOT_AVAILABLE})"
+        f"({LOCK_NOT_AVAILABLE}). If this persists, find its transaction in pg_locks or"
+        " pg_prepared_xacts, and end it"
     )
     env.settle_login()
     assert env.status_of("reader").reason == "Ready"

@@ -21,8 +21,8 @@ def assert_fixed_by_advice(env, cause, database="postgres"):
 def test_disallowed_attribute_is_reported_with_fix(env):
     for attribute in ("CREATEDB", "CREATEROLE", "REPLICATION", "BYPASSRLS", "SUPERUSER"):
         env.as_superuser(f"ALTER ROLE {{me}} {attribute}")
-        who = "as the admin role" if attribute.startswith("CREATE") else "have a superuser"
-        assert_fixed_by_advice(env, f"has the disallowed attribute {attribute}: {who}")
+        who = "As the admin role" if attribute.startswith("CREATE") else "Have a superuser"
+        assert_fixed_by_advice(env, f"has the disallowed attribute {attribute}. {who}")
 
 
 def test_predefined_roles_with_cross_tenant_access_are_disallowed(env):
@@ -54,7 +54,7 @@ def test_membership_in_another_tenants_login_is_disallowed(env):
     env.reset()
     env.create_ready_tenant()
     env.postgres.sql(f"GRANT {other} TO {env.name}", login=env.postgres.admin)
-    assert_fixed_by_advice(env, f'is a member of "{other}": as the admin role')
+    assert_fixed_by_advice(env, f'is a member of "{other}". As the admin role')
 
 
 @pytest.mark.parametrize("when", ["at creation", "later"])

@@ -137,11 +137,11 @@ NOT_UPDATABLE = NOT_IN_PREREQUISITE_STATE
 
 
 def advised_entries(message):
-    return [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})\)", message)]
+    return [yaml.safe_load(each) for each in re.findall(r"entry (\{.*?})(?:\. |$)", message)]
 
 
 def advised_columns(message):
-    entries = re.findall(r"spec\.columnGrants: (\{.*?})\)", message)
+    entries = re.findall(r"spec\.columnGrants: (\{.*?})(?:\. |$)", message)
     chosen = [columns("hidden", "t", "b")] if "any one of its columns" in message else []
     return [*map(yaml.safe_load, entries), *chosen]
 
@@ -210,8 +210,8 @@ def test_base_table_is_reported_and_not_granted(env):
     assert attempt(env, "TABLE app.v") == DENIED
     assert sync_failure(env).replace(env.name, "NAME") == (
         "MissingPrivileges: role 'NAME_reader' cannot fully use its views without SELECT on table"
-        ' public."É 1" for view app.v (add the entry {schema: "public", tables: ["É 1"],'
-        " access: ReadOnly})"
+        ' public."É 1" for view app.v. For SELECT on public."É 1", add the entry {schema:'
+        ' "public", tables: ["É 1"], access: ReadOnly}'
     )
     env.effects.clear()
     first = env.sync_login()
@@ -276,7 +276,7 @@ def test_views_that_cannot_be_followed_are_not_verified_and_delay_no_revocation(
     monkeypatch.setattr("hooks.clients.postgres.privileges.needs.MAX_DEPENDENCIES", 5)
     set_access(env, grants)
     assert_ready_with(env, "NotVerified")
-    assert sync_failure(env).endswith("the most that the controller evaluates: list fewer views")
+    assert sync_failure(env).endswith("the most that the controller evaluates. List fewer views")
     assert attempt(env, "TABLE pay") == DENIED
 
 

@@ -148,7 +148,10 @@ def test_conflict_does_not_name_tenant_in_another_namespace(shared_env: DemoEnvi
     assert found["reason"] == "Conflict"
     assert (
         found["message"]
-        == "database 'wanted' is registered for another Tenant: choose another name"
+        == (
+"database 'wanted' is registered for another Tenant. Choose another name for"
+        " spec.database"
+)
     )
 
 

@@ -29,7 +29,7 @@ from tests.support.accounts.adoption import (
 from tests.support.accounts.controller import BASE, INSTANCES, NAMESPACE, TENANTS
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.builders import merged
-from tests.support.docs.advice import advised, follow, psql
+from tests.support.docs.advice import advised, commands_in, follow, psql
 from tests.support.docs.examples import metadata_commands
 from tests.support.docs.manual import Manual
 from tests.support.docs.pages import (
@@ -50,8 +50,7 @@ from tests.support.postgres.sqlstates import (
 from tests.support.server.process import until
 
 _STATEMENT = re.compile(
-    r"(?:run|by) ((?:ALTER|CREATE|DROP|GRANT|REVOKE) .*?)(?: in '(\w+)')?"
-    r"(?: if unwanted| \(\w{5}\))?$"
+    r"(?:[Ii]n database '(\w+)', as role '\w+', )?[Rr]un ((?:ALTER|CREATE|DROP|GRANT|REVOKE) .*)"
 )
 
 
@@ -76,8 +75,8 @@ class Administrator(Manual):
             follow(self.env.postgres, message)
         elif found := _STATEMENT.search(message):
             named = re.search(r"(?:role|database) '(\w+)'", message)
-            inside = found[2]
-            statement = found[1].replace("...", f'"{named[1]}"' if named else "")
+            inside = found[1]
+            statement = found[2].replace("...", f'"{named[1]}"' if named else "")
             self.env.postgres.sql(statement.encode(), database=inside or "postgres")
 
     def approve_adoption(self) -> None:
@@ -329,7 +328,7 @@ PROVISIONING_CASES = [
         edits(instanceRef="shared"),
     ),
     Case(
-        "is reserved by PostgreSQL: choose another name",
+        "is reserved by PostgreSQL. Choose another name",
         creates(database="postgres"),
         edits(database="{}"),
     ),
@@ -339,7 +338,7 @@ PROVISIONING_CASES = [
         edits(loginRole="{}"),
     ),
     Case(
-        "from metadata.name, cannot be used",
+        "is not a valid name for a database or role",
         creates("a-{}"),
         edits(database="{}", loginRole="{}"),
     ),
@@ -623,9 +622,8 @@ def chooses(*wishes: str) -> Callable[[Administrator], None]:
     def choose(admin: Administrator) -> None:
         for wish in wishes:
             message = admin.env.ready()["message"]
-            statements = re.search(rf"run ({wish}.*?)(; if |, | \(|$)", message)
-            assert statements is not None, message
-            psql(admin.env.postgres, statements[1], *(name for name, _ in advised(message)))
+            (statements,) = (each for each in commands_in(message) if re.match(wish, each))
+            psql(admin.env.postgres, statements, *(name for name, _ in advised(message)))
             admin.env.settle()
 
     return choose
@@ -659,7 +657,7 @@ DELETION_CASES = [
         subscribe,
         lambda admin: admin.run_in_database(sql_blocks("What keeps a database")[1]),
     ),
-    Case("is being read: stop the reader", read_a_slot, stop_reading),
+    Case("is being read (55006). Stop the reader", read_a_slot, stop_reading),
     Case(
         DEPENDENT_OBJECTS_STILL_EXIST,
         lambda env: env.as_superuser("CREATE TABLE theirs ()", "ALTER TABLE theirs OWNER TO {me}"),

@@ -51,11 +51,11 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "dropping role 'NAME': PostgreSQL: cannot drop the role: it owns databases"
-        """ 'NAME_"; --', 'NAME_test': if they are to stay, have a superuser run CREATE"""
+        "dropping role 'NAME' failed. PostgreSQL: cannot drop the role: it owns databases"
+        """ 'NAME_"; --', 'NAME_test' (2BP01). If they are to stay, have a superuser run `CREATE"""
         f' ROLE {kept} NOLOGIN; ALTER DATABASE "NAME_""; --" OWNER TO {kept}; ALTER DATABASE'
-        f' "NAME_test" OWNER TO {kept}; if not, run DROP DATABASE "NAME_""; --", then'
-        ' DROP DATABASE "NAME_test" (2BP01)'
+        f' "NAME_test" OWNER TO {kept}`. If not, run `DROP DATABASE "NAME_""; --"`. Then run'
+        ' DROP DATABASE "NAME_test"'
     )
     assert databases(env) == dict.fromkeys(names, env.name)
     run_advised_drops(env, env.ready()["message"])
@@ -91,7 +91,7 @@ def test_recreated_database_is_a_conflict_that_says_whether_public_can_connect(e
     assert reason == "Conflict"
     assert has_access(env, other)
     assert env.secret() == secret
-    assert "another owner, and PUBLIC can connect to it: if it was restored" in message
+    assert "another owner, and PUBLIC can connect to it. If it was restored" in message
 
     run(env, f"REVOKE ALL ON DATABASE {env.name} FROM PUBLIC")
     env.settle()

@@ -220,9 +220,9 @@ def test_deletion_reports_prepared_transaction_and_resumes_after_rollback(
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "dropping database 'NAME': PostgreSQL: cannot drop the database: a transaction is"
-        f" prepared in it: in database 'NAME' {POINTER}, have a superuser run ROLLBACK"
-        " PREPARED for each of its gids in pg_catalog.pg_prepared_xacts (55006)"
+        "dropping database 'NAME' failed. PostgreSQL: cannot drop the database: a transaction is"
+        f" prepared in it (55006). In database 'NAME' {POINTER}, have a superuser run `ROLLBACK"
+        " PREPARED` for each of its gids in pg_catalog.pg_prepared_xacts"
     )
     assert_status_shown("What keeps a database", env.status())
     assert env.resources() >= {"role", "credential", "row deleting"}

@@ -84,7 +84,7 @@ def test_extension_blocked_by_connection_limit_reports_fix(env: TenantEnvironmen
         env.edit(extensions=["pg_trgm"])
         command = f'ALTER {of.upper()} "NAME" CONNECTION LIMIT 3'
         env.settle()
-        assert env.status().message.endswith(f"in use: run {command} (53300)")
+        assert env.status().message.endswith(f"in use (53300). Run {command}")
         env.as_superuser(command.replace("NAME", env.name))
         env.wait(60)
         env.settle()

@@ -79,10 +79,28 @@ def test_each_script_extends_the_path_of_the_previous_one(env):
 @pytest.mark.parametrize(
     ("extension", "expected"),
     [
-        ("like_pgaudit", "add it to shared_preload_libraries and restart the server (55000)"),
-        ("like_pg_cron", "add it to shared_preload_libraries and restart the server (42704)"),
-        ("in_function", "see the server's log, or remove it from spec.extensions (P0001)"),
-        ("without_table", "it needs does not exist: see the server's log for the cause (42P01)"),
+        (
+            "like_pgaudit",
+            (
+                "(55000). Have an administrator add it to shared_preload_libraries and restart the"
+                " server"
+            ),
+        ),
+        (
+            "like_pg_cron",
+            (
+                "(42704). Have an administrator add it to shared_preload_libraries and restart the"
+                " server"
+            ),
+        ),
+        (
+            "in_function",
+            (
+                "(P0001). It may belong in another database. See the server's log, or remove it from"
+                " spec.extensions"
+            ),
+        ),
+        ("without_table", "it needs does not exist (42P01). See the server's log for the cause"),
     ],
 )
 def test_failure_of_a_script_is_explained(env, extension, expected):
@@ -107,7 +125,7 @@ def test_failure_of_a_script_keeps_its_advice_beside_an_event_trigger(env, exten
     )
     env.edit(extensions=[extension])
     env.sync()
-    assert f"{advice}; if the server's log names an event trigger" in env.status().message
+    assert f"{advice}. If the server's log names an event trigger" in env.status().message
 
 
 def test_path_of_the_admin_role_does_not_become_the_default(env):

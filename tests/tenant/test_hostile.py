@@ -70,10 +70,10 @@ def test_setting_that_locks_out_owner_is_reported(env: TenantEnvironment) -> Non
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "database 'NAME': PostgreSQL: cannot log in: a library that every session preloads"
-        ' cannot be loaded: as the admin role, run ALTER DATABASE "NAME" RESET'
+        "checking database 'NAME' failed. PostgreSQL: cannot log in: a library that every session"
+        ' preloads cannot be loaded (58P01). As the admin role, run ALTER DATABASE "NAME" RESET'
         ' local_preload_libraries; ALTER ROLE "NAME" RESET local_preload_libraries; ALTER ROLE'
-        ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries (58P01)'
+        ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries'
     )
     env.as_superuser("ALTER DATABASE {me} RESET ALL")
     env.settle()
@@ -148,11 +148,11 @@ def test_object_conflicting_with_extension_is_reported(env: TenantEnvironment) -
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "installing extension pg_trgm: PostgreSQL: cannot install extension pg_trgm: one of"
-        " its objects already exists in the database: rename or drop the object that the"
-        " server's log names; or, to use another schema, as role 'NAME', run CREATE SCHEMA IF"
-        ' NOT EXISTS extensions; CREATE EXTENSION "pg_trgm" SCHEMA extensions CASCADE in'
-        " 'NAME' (42710)"
+        "installing extension pg_trgm failed. PostgreSQL: cannot install extension pg_trgm: one"
+        " of its objects already exists in the database (42710). Rename or drop the object that"
+        " the server's log names. To use another schema instead, in database 'NAME', as role"
+        " 'NAME', run CREATE SCHEMA IF NOT EXISTS extensions; CREATE EXTENSION \"pg_trgm\" SCHEMA"
+        " extensions CASCADE"
     )
     env.as_owner("DROP TYPE public.gtrgm")
     env.settle()
@@ -165,11 +165,11 @@ def test_untrusted_extension_waits_for_superuser_install(env: TenantEnvironment)
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "extension dblink needs a superuser, and the controller does not act as one in a"
-        " database that its owner can log in to: remove it from spec.extensions, or if you"
-        f" accept that {EXTENSION_RISK}, then in database 'NAME' {POINTER}, have a superuser"
-        ' run CREATE EXTENSION "dblink" SCHEMA public CASCADE, with another schema if public'
-        " was dropped"
+        "extension dblink needs a superuser, and the controller does not act as one in a database"
+        " that its owner can log in to. If you do not need it, remove it from spec.extensions."
+        " Otherwise, it must be installed manually, with another schema if public was dropped."
+        f" {EXTENSION_RISK.capitalize()}. If you accept that, then in database 'NAME' {POINTER},"
+        ' have a superuser run CREATE EXTENSION "dblink" SCHEMA public CASCADE'
     )
     env.as_superuser("CREATE EXTENSION dblink", database=env.name)
     env.settle()
@@ -191,9 +191,9 @@ def test_lock_held_by_owner_transaction_is_reported_without_waiting(env: TenantE
         env.sync()
         assert env.status().reason == "ProvisioningFailed"
         assert env.status().message == (
-            "installing extension hstore: PostgreSQL: cannot install extension hstore: another"
-            " session holds a lock: if this persists, find its transaction in pg_locks or"
-            " pg_prepared_xacts, and end it (55P03)"
+            "installing extension hstore failed. PostgreSQL: cannot install extension hstore:"
+            " another session holds a lock (55P03). If this persists, find its transaction in"
+            " pg_locks or pg_prepared_xacts, and end it"
         )
         session.execute("ROLLBACK")
     env.settle()

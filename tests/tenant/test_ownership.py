@@ -172,7 +172,8 @@ def test_sync_aborts_when_endpoint_changes_mid_request(env: TenantEnvironment, e
     move(env, "shared", "postgres")
     assert status.reason == "InstanceNotReady"
     assert status.message == (
-        "PostgreSQLInstance shared: PostgreSQL: the Instance's endpoint changed during this request"
+        "checking PostgreSQLInstance shared failed. PostgreSQL: the Instance's endpoint changed"
+        " during this request"
     )
     assert snapshot == before
 
@@ -217,14 +218,14 @@ def test_recreated_instance_does_not_inherit_tenants(env: TenantEnvironment) -> 
 
 NOT_OURS = (
     "database 'NAME' is not the one that was created for this Tenant, or has another owner, and"
-    " PUBLIC can connect to it: if it was restored from a dump, run kubectl hooks adopt"
+    " PUBLIC can connect to it. If it was restored from a dump, run kubectl hooks adopt"
     " pgtenant/NAME -n team-a --apply restored"
 )
 
 
 DROPPED = (
-    "database 'NAME' was dropped: restore it; or to start over with an empty database, run kubectl"
-    " hooks adopt pgtenant/NAME -n team-a --apply lost"
+    "database 'NAME' was dropped. If you can, restore it. To start over with an empty database,"
+    " run kubectl hooks adopt pgtenant/NAME -n team-a --apply lost"
 )
 
 

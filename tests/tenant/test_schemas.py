@@ -167,9 +167,9 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     statement = f'ALTER SCHEMA "theirs" OWNER TO "{env.name}"'
     env.settle()
     assert warning(env) == (
-        f"another role owns schema 'theirs': remove it from annotation {PREFIX}schemas, and use a"
-        f" schema with another name; or, if you accept that {HAND_OVER_RISK}, then in database"
-        f" {env.name!r} {POINTER}, have a superuser run {statement}"
+        f"another role owns schema 'theirs'. Remove it from annotation {PREFIX}schemas, and use a"
+        f" schema with another name. If you transfer it instead, {HAND_OVER_RISK}. If you accept"
+        f" that, then in database {env.name!r} {POINTER}, have a superuser run {statement}"
     )
     assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
     env.as_superuser(statement, database=env.name)
@@ -201,7 +201,7 @@ def test_revoked_create_privilege_is_reported_and_the_secret_is_maintained(env):
     reason, message = env.status()
     assert reason == "ProvisioningFailed"
     assert env.secret()["password"] == "another password"
-    env.as_owner(message.partition(", run ")[2].removesuffix(" (42501)").replace('"NAME"', "{me}"))
+    env.as_owner(message.partition(", run ")[2].replace('"NAME"', "{me}"))
     env.settle()
     assert env.status().reason == "Ready"
     assert owners(env) == {"keycloak": env.name}

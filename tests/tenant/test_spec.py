@@ -67,17 +67,17 @@ def test_identifiers_valid_when_quoted_are_accepted(name: str) -> None:
 @pytest.mark.parametrize("name", ["a" * 64, "my-app", "a\n", "ä"], ids=repr)
 def test_invalid_identifier_is_rejected_with_field_path(name: str) -> None:
     assert problems(tenant(spec={"database": name})) == [
-        f"spec.database: {name!r} cannot be used: {RULE}"
+        f"spec.database: {name!r} cannot be used. {RULE.capitalize()}"
     ]
 
 
 def test_invalid_default_name_reports_fields_to_set() -> None:
     assert problems(tenant(metadata={"name": "my-app"})) == [
         (
-            "spec.database, spec.loginRole: the default 'my-app', from metadata.name, cannot be"
-            f" used: {RULE}: set database: my_app and loginRole: my_app. That creates a new, empty"
-            " database. To import an existing 'my-app' instead, stop its clients and first run"
-            ' ALTER DATABASE "my-app" RENAME TO "my_app"'
+            "'my-app' is not a valid name for a database or role, because it has a hyphen. Set"
+            " spec.database and spec.loginRole to my_app, which creates an empty database. To"
+            " import an existing one, first see"
+            " docs/operate/import.md#a-database-with-an-invalid-name"
         )
     ]
 
@@ -85,7 +85,10 @@ def test_invalid_default_name_reports_fields_to_set() -> None:
 @pytest.mark.parametrize("name", ["postgres", "none", "pg_x"])
 def test_reserved_names_are_refused(name: str) -> None:
     assert problems(tenant(spec={"loginRole": name})) == [
-        f"spec.loginRole: {name!r} is reserved by PostgreSQL: choose another name"
+        (
+            f"spec.loginRole: {name!r} is reserved by PostgreSQL. Choose another name for"
+            " spec.loginRole"
+        )
     ]
 
 

@@ -31,8 +31,8 @@ def add_trigger(env, statement, event="ddl_command_end"):
 
 def advice(sqlstate):
     return (
-        "trigger failed: have an administrator find it in the server's log, and see"
-        f" docs/operate/troubleshooting-databases.md#a-trigger-fails ({sqlstate})"
+        f"trigger failed ({sqlstate}). Have an administrator find it in the server's log, and see"
+        " docs/operate/troubleshooting-databases.md#a-trigger-fails"
     )
 
 

@@ -73,7 +73,8 @@ def test_role_and_database_are_not_created_before_credential_is_stored(
         response = env.sync(wrap=wrap)
     assert env.status().reason == "DependencyUnavailable"
     assert (
-        env.status().message == "reserving the credential's path: OpenBao: too many requests (429)"
+        env.status().message
+        == "reserving the credential's path failed. OpenBao: too many requests (429)"
     )
     assert response.recheck == 7.0
     assert response.status["phase"] == "Planned"

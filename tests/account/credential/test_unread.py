@@ -21,7 +21,7 @@ from tests.support.openbao import fault_proxy
 from tests.support.tables import rows
 
 EXPIRED = "check that the controller's token has not expired, and check its policy"
-SEALED = "OpenBao: the server is sealed: unseal it (503)"
+SEALED = "OpenBao: the server is sealed (503). Unseal it"
 
 
 def using(server, auth, address=""):
@@ -138,7 +138,7 @@ def test_why_notes_what_it_could_not_read(env):
     diagnosis = env.tenants.explain(tenant, env.services())
     env.openbao.unseal()
     text = " ".join(why.text(why.TENANT, tenant, diagnosis, "database-hooks").split())
-    note = f"Not checked, because the credential cannot be read: {SEALED}"
+    note = f"Not checked, because the credential cannot be read. {SEALED}"
     assert f"?? CredentialStored {note}" in text
     document = why._document(why.TENANT, tenant, diagnosis, "database-hooks")  # noqa: SLF001  what -o json prints
     assert document["notes"] == [f"CredentialStored: {note}"]
@@ -152,7 +152,7 @@ def test_delayed_revocation_names_the_error_and_is_retried_soon(env):
     env.openbao.seal()
     response = env.sync()
     env.openbao.unseal()
-    assert message(response, "CredentialRotated") == f"the credential cannot be read: {SEALED}"
+    assert message(response, "CredentialRotated") == f"the credential cannot be read. {SEALED}"
     assert response.recheck == 15
 
 

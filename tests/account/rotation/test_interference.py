@@ -5,6 +5,7 @@ import pytest
 from tests.support.accounts.adoption import IMPORT, adopt, create_unmanaged
 from tests.support.accounts.rotation import Account, attempt_blocked_rotation
 from tests.support.builders import merged
+from tests.support.docs.advice import commands_in
 
 
 @pytest.mark.variants("exhaustive")
@@ -85,13 +86,13 @@ def test_lock_of_original_role_warns_that_the_slot_still_logs_in(env, rotations)
     assert published == current
     assert account.works(current)
     assert env.reason() == "Ready"
-    lock, _, unlock = account.condition("Warning").message.partition("; otherwise, run ")
+    lock, unlock = commands_in(account.condition("Warning").message)
     env.postgres.sql(unlock, login=env.postgres.admin)
     published = account.reconcile()
     assert published == current
     assert account.condition("Warning").reason is None
     assert account.condition("Warning").message is None
-    env.postgres.sql(lock.partition(", run ")[2], login=env.postgres.admin)
+    env.postgres.sql(lock, login=env.postgres.admin)
     account.reconcile()
     assert not account.works(current)
     assert env.reason() == "ProvisioningFailed"

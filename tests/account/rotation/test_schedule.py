@@ -118,7 +118,7 @@ def test_pg_hba_must_admit_the_slots(env):
     try:
         env.set_hba_rules(admin, "host sameuser all 127.0.0.1/32 scram-sha-256")
         message = attempt_blocked_rotation(account)
-        assert f"allow +{env.name} to connect to database {env.name}" in message
+        assert f"Allow +{env.name} to connect to database {env.name}" in message
         env.set_hba_rules(admin, f"host {env.name} +{env.name} 127.0.0.1/32 scram-sha-256")
         published = account.reconcile()
         assert published.name == f"{env.name}_a"

@@ -195,8 +195,8 @@ def test_unprintable_password_is_reported_and_not_applied(env: TenantEnvironment
     env.settle()
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
-        "role 'NAME': PostgreSQL: a Tenant's password must be of printable ASCII characters:"
-        " store one without others, such as a trailing newline"
+        "checking role 'NAME' failed. PostgreSQL: a Tenant's password must be of printable ASCII"
+        " characters. Store one without others, such as a trailing newline"
     )
     with env.session(before):
         assert env.secret()["password"] == before.password

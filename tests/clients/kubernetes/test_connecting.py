@@ -23,7 +23,9 @@ from tests.support.listener import Listener
 from tests.support.server.process import kubeconfig
 
 SYSTEM = "Kubernetes"
-UNTRUSTED = Refused(SYSTEM, "no trusted TLS connection: check the API server's address and CA")
+UNTRUSTED = Refused(
+    SYSTEM, "no trusted TLS connection", fix="check the API server's address and CA"
+)
 
 
 def failure(kubernetes: Kubernetes) -> EffectError:

@@ -24,26 +24,26 @@ from tests.support.server.process import until
 SYSTEM = "OpenBao"
 DENIED = Denied(
     SYSTEM,
-    f"permission denied on {MOUNT}: check that the controller's token has not expired, and check"
-    " its policy",
+    f"permission denied on {MOUNT}",
+    fix="check that the controller's token has not expired, and check its policy",
     code="403",
 )
 INVALID = Refused(
     SYSTEM,
-    "AppRole login rejected: the secret ID has expired, or it or the role ID is invalid:"
-    " replace it; unchanged credentials are retried only every half hour to avoid a lockout",
+    "AppRole login rejected",
+    fix="the secret ID has expired, or it or the role ID is invalid: replace it. Unchanged"
+    " credentials are retried only every half hour to avoid a lockout",
     code="400",
 )
 LOCKED = Refused(
     SYSTEM,
-    "AppRole login denied: check OPENBAO_AUTH_MOUNT; if failed logins caused a lockout,"
-    " wait until it ends or unlock the role: see docs/operate/openbao.md#approle-lockout",
+    "AppRole login denied",
+    fix="check OPENBAO_AUTH_MOUNT. If failed logins caused a lockout, wait until it ends or"
+    " unlock the role: see docs/operate/openbao.md#approle-lockout",
     code="403",
 )
-REJECTED = (
-    "Kubernetes login rejected: check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run"
-    " kubectl hooks onboard again"
-)
+REJECTED = "Kubernetes login rejected"
+ONBOARD = "check OPENBAO_AUTH_MOUNT and OPENBAO_ROLE, and run `kubectl hooks onboard` again"
 HOUR = 3600
 
 
@@ -277,7 +277,8 @@ def test_kubernetes_login_rereads_service_account_token(
     other_token = reading(openbao, path)
     file.write_text(jwt("hooks"))
     ours = reading(openbao, path)
-    assert other_token == Refused(SYSTEM, f"{REJECTED}; {VAULT_LOGIN_CAUSES}", code="403")
+    fix = f"{ONBOARD}. {VAULT_LOGIN_CAUSES.capitalize()}"
+    assert other_token == Refused(SYSTEM, REJECTED, fix=fix, code="403")
     assert ours is None
 
 
@@ -287,7 +288,7 @@ def test_login_with_unknown_role_is_rejected(
     file = tmp_path / "jwt"
     file.write_text(jwt("hooks"))
     openbao = openbao_with(server, KubernetesAuth("nobody", cluster, file))
-    assert reading(openbao, path) == Refused(SYSTEM, REJECTED, code="400")
+    assert reading(openbao, path) == Refused(SYSTEM, REJECTED, fix=ONBOARD, code="400")
 
 
 def test_read_outside_base_path_is_denied(server: OpenBaoServer, token_file: Path) -> None:

@@ -16,7 +16,9 @@ from hooks_demo.servers.openbao import MOUNT, OpenBaoServer
 
 SYSTEM = "OpenBao"
 NO_TLS = Refused(
-    SYSTEM, "no trusted TLS connection: check OPENBAO_ADDRESS, OPENBAO_CA_FILE and the certificate"
+    SYSTEM,
+    "no trusted TLS connection",
+    fix="check OPENBAO_ADDRESS, OPENBAO_CA_FILE and the certificate",
 )
 
 

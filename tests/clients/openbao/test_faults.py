@@ -39,7 +39,7 @@ def failure(store: CredentialStore, path: str) -> EffectError:
         ),
         "sealed": (
             Fault(status=503, body='{"errors":["Vault is sealed"]}'),
-            Unavailable(SYSTEM, "the server is sealed: unseal it", code="503"),
+            Unavailable(SYSTEM, "the server is sealed", fix="unseal it", code="503"),
         ),
         "new": (
             Fault(status=501, body=NOTHING),
@@ -57,7 +57,10 @@ def failure(store: CredentialStore, path: str) -> EffectError:
         "standby": (
             Fault(status=307),
             Unavailable(
-                SYSTEM, "a standby responded: point OPENBAO_ADDRESS at the active node", code="307"
+                SYSTEM,
+                "a standby responded",
+                fix="point OPENBAO_ADDRESS at the active node",
+                code="307",
             ),
         ),
     },
@@ -150,5 +153,5 @@ def test_standby_that_does_not_forward_cannot_confirm_version_or_absence(
     assert fronted.read(path, confirmed=True).version == 1
     health["standby"] = True
     for wanted in (path, f"{path}-missing"):
-        with pytest.raises(Unavailable, match="a standby responded: point OPENBAO_ADDRESS at"):
+        with pytest.raises(Unavailable, match=r"a standby responded\. Point OPENBAO_ADDRESS at"):
             fronted.read(wanted, confirmed=True)

@@ -23,7 +23,9 @@ KNOWN = f"{BASE}/shop/known"
 REWRITTEN = f"{BASE}/shop/remade"
 FIRST = Credentials("orders", "first-password")
 SECOND = Credentials("orders", "second-password")
-LATE = Unavailable("OpenBao", "stale read from a standby: point OPENBAO_ADDRESS at the active node")
+LATE = Unavailable(
+    "OpenBao", "stale read from a standby", fix="point OPENBAO_ADDRESS at the active node"
+)
 
 
 class ReplicationRelay(Relay):

@@ -24,8 +24,8 @@ TAKEN = Taken("OpenBao", "another client wrote the credential concurrently")
 def misconfigured(mount: str) -> Misconfigured:
     return Misconfigured(
         "OpenBao",
-        f"{mount} is not an accessible KV v2 mount: "
-        "check OPENBAO_MOUNT and the controller's policy",
+        f"{mount} is not an accessible KV v2 mount",
+        fix="check OPENBAO_MOUNT and the controller's policy",
     )
 
 

@@ -65,7 +65,7 @@ def test_performance_standby_cannot_confirm_version_or_absence(
         with pytest.raises(Unavailable) as raised:
             fronted.read(wanted, confirmed=confirmed)
         assert raised.value == Unavailable(
-            "OpenBao", "a standby responded: point OPENBAO_ADDRESS at the active node"
+            "OpenBao", "a standby responded", fix="point OPENBAO_ADDRESS at the active node"
         )
 
 
@@ -74,7 +74,7 @@ def test_unsupported_namespace_is_reported(proxy: HttpServer, token_file: Path, 
     with pytest.raises(Misconfigured) as raised:
         store.bind(Deadline()).store(path, LOGIN, after=0)
     assert raised.value == Misconfigured(
-        "OpenBao", "this edition of Vault has no namespaces: unset OPENBAO_NAMESPACE"
+        "OpenBao", "this edition of Vault has no namespaces", fix="unset OPENBAO_NAMESPACE"
     )
 
 

@@ -136,8 +136,9 @@ def test_new_admin_can_take_over_roles_only_before_16(
         assert not_none(later.tenants.roles.role(row.role)).administered is (env.version < V16)
     expected = Denied(
         "PostgreSQL",
-        "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
-        f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
+        "the admin role lacks ADMIN OPTION on the role",
+        fix=f'see its PostgreSQLInstance, or have a superuser run GRANT "{row.role}" TO <admin'
+        " role> WITH ADMIN OPTION",
         code=DENIED,
     )
     assert refused == (None if env.version < V16 else expected)
@@ -157,9 +158,9 @@ def test_other_role_session_blocks_drop_without_pg_signal_backend(
             drop = error_of(lambda: admin.databases.drop_database(row.database, oid=oid))
             assert drop == Blocked(
                 "PostgreSQL",
-                f"cannot drop the database: role '{exporter.username}' has a session there that the"
-                " admin role may not end: have a superuser run"
-                f' DROP DATABASE "{row.database}" WITH (FORCE)',
+                f"cannot drop the database: role '{exporter.username}' has a session there that"
+                " the admin role may not end (FORCE)",
+                fix=f'have a superuser run DROP DATABASE "{row.database}" WITH',
                 code=OBJECT_IN_USE,
             )
             env.sql("GRANT pg_signal_backend TO {}", login.username)
@@ -187,8 +188,8 @@ def test_unavailable_extension_reports_version_specific_sqlstate(
         lambda: make_extension(database_endpoint(env, row), credentials_of(row), "nonesuch")
     ) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: it is not available on the server: have its package"
-        " installed there, or remove it from spec.extensions",
+        "cannot install extension nonesuch: it is not available on the server",
+        fix="have its package installed there, or remove it from spec.extensions",
         code=FEATURE_NOT_SUPPORTED if env.version >= V15 else UNDEFINED_FILE,
     )
 
@@ -218,6 +219,6 @@ def test_md5_password_is_accepted_for_admin_but_not_tenant(
         assert admin.server().version_num > 0
     assert error_of(lambda: env.bind().log_in(env.endpoint, login)) == NotByPassword(
         "PostgreSQL",
-        "cannot log in: the server does not ask for a SCRAM password:"
-        " set scram-sha-256 in pg_hba.conf",
+        "cannot log in: the server does not ask for a SCRAM password",
+        fix="set scram-sha-256 in pg_hba.conf",
     )

@@ -192,7 +192,7 @@ def test_ready_follows_an_outage_of_the_pooler(env, pooler):
     ("settings", "cause"),
     [
         ({"auth_query": "SELECT * FROM missing($1)"}, "rejected the login"),
-        ({"route": "dbname=postgres"}, "correct its routing"),
+        ({"route": "dbname=postgres"}, "Correct the pooler's routing"),
     ],
 )
 def test_failed_login_is_the_result_of_a_sync_request(env, pooler, authority, settings, cause):

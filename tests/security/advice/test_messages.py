@@ -139,7 +139,7 @@ def test_kept_database_and_objects_in_two_databases_share_one_new_role(env, db):
     env.delete(name)
 
     env.settle(name)
-    psql(db.server, re.search(r"superuser run (.*); if not", env.ready(name)["message"])[1])
+    psql(db.server, re.search(r"superuser run `(.*)`\. If not", env.ready(name)["message"])[1])
     for _ in range(2):
         env.settle(name)
         follow(db.server, env.ready(name)["message"])
@@ -256,9 +256,7 @@ def test_drift_on_an_administrators_objects_and_large_objects_is_corrected(env, 
     env.settle_login()
 
     message = privileges.match_of(env)
-    pieces = re.findall(r"\((in database .*? run .*?)\)(?:\. |; (?=or |\w+ on |and )|$)", message)
-    pieces += re.findall(r"(?:is missing|Also), (in database .*? run .*?)(?:\. [A-Z]|$)", message)
-    follow(db.server, "\n".join(pieces))
+    follow(db.server, message)
 
     env.settle_login()
     privileges.assert_ready_with(env, privileges.IN_SYNC)
@@ -271,7 +269,7 @@ def test_listed_schema_of_an_administrator_gets_the_safe_fix_and_the_risk_first(
     env.settle()
     message = env.ready()["message"]
 
-    order = [message.index(each) for each in ("remove it", advice.HAND_OVER_RISK, "ALTER SCHEMA")]
+    order = [message.index(each) for each in ("Remove it", advice.HAND_OVER_RISK, "ALTER SCHEMA")]
     follow(db.server, message)
 
     assert order == sorted(order)
@@ -289,7 +287,7 @@ def test_untrusted_extension_is_installed_in_public_after_a_warning(env, db):
     follow(db.server, message)
 
     preface, _, _ = message.partition("CREATE EXTENSION")
-    assert advice.EXTENSION_RISK in preface
+    assert advice.EXTENSION_RISK.capitalize() in preface
     env.settle()
     assert env.status().reason == "Ready"
     schema = "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'dblink'"

@@ -80,7 +80,7 @@ CASES: dict[str, tuple[Step, Step]] = {
         lose_owners_password,
         restore_owners_password,
     ),
-    "was dropped: restore it; or to recreate it": (drop_role, adopt_role),
+    "was dropped. If you can, restore it. To recreate it": (drop_role, adopt_role),
     "the Tenant is on another one now": (another_instance, create_again),
     "is registered for a previous PostgreSQLLogin of this name": (
         recreate_without_finalizing,

@@ -7,7 +7,7 @@ from hooks.core.advice import CONNECT
 from tests.support.docs.pages import commands
 
 POINTER = f"(connect as in {CONNECT})"
-COMMAND = r"`?((?<=`)[^`]*|.*$)"
+COMMAND = r"`?(?P<sql>(?<=`)[^`]*|.*$)"
 """What a user copies after "run": the text between backticks, or else the rest of the line."""
 _ADVICE = re.compile(
     rf"[Ii]n database '([^']+)' {re.escape(POINTER)}, have .*? run {COMMAND}", re.M

@@ -10,7 +10,6 @@ import psycopg
 
 from hooks.clients import Admin, Credentials, Database, RegistryInfo, Role, Row, SessionInfo
 from hooks.clients.postgres.errors import ConnectDenied
-from hooks.core.advice import EXTENSION_RISK
 from hooks.core.errors import Denied, Refused
 from hooks_demo.servers.postgres import Credentials as ServerLogin
 from tests.support.docs.advice import POINTER
@@ -26,7 +25,8 @@ from tests.support.postgres.sqlstates import DENIED, INVALID_AUTHORIZATION
 
 LOGIN_REJECTED = Refused(
     "PostgreSQL",
-    "cannot log in: the server rejects this role: see pg_hba.conf, or it has NOLOGIN",
+    "cannot log in: the server rejects this role",
+    fix="check pg_hba.conf, and whether the role has NOLOGIN",
     code=INVALID_AUTHORIZATION,
 )
 NO_CONNECT = ConnectDenied(
@@ -133,9 +133,10 @@ def untrusted(row: Row) -> Denied:
     return Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
-        f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
-        f" {POINTER}, have a superuser run"
-        ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
+        " one that is not",
+        fix="an extension's script can run code that was planted in the database, as the"
+        f" superuser. If you accept that, then in database {row.database!r} {POINTER}, have a"
+        ' superuser run CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
         code=DENIED,
     )
 

@@ -90,7 +90,9 @@ def test_plan_shows_the_new_secret_name_and_the_deletion_of_the_old(database):
 
 def test_no_adoption_is_advised_while_another_tenant_has_the_recorded_secret_name():
     message = builders.evaluate(recreated(RETAINED, NEIGHBOUR)).verdict.message
-    assert message.endswith("is registered for Tenant shop: choose another name")
+    assert message.endswith(
+        "is registered for Tenant shop. Choose another name for spec.credential.secretName"
+    )
 
 
 def test_advice_to_recreate_a_tenant_begins_with_its_policy():

@@ -17,6 +17,7 @@ from tests.support.accounts.adoption import (
 from tests.support.accounts.controller import INSTANCES
 from tests.support.accounts.environment import TenantEnvironment
 from tests.support.accounts.rotation import Account
+from tests.support.docs.pages import page_with_heading, section
 from tests.support.faults import FaultInjector, Killed
 from tests.support.postgres.sqlstates import INVALID_AUTHORIZATION
 from tests.support.tables import rows
@@ -218,8 +219,11 @@ def test_printed_rename_makes_a_database_with_a_hyphen_importable(env):
     env.make_tenant()
     env.settle()
     message = env.ready()["message"]
-    assert "creates a new, empty database" in message
-    env.as_superuser(message.partition("first run ")[2])
+    assert "creates an empty database" in message
+    assert message.endswith("docs/operate/import.md#a-database-with-an-invalid-name")
+    title = "A database with an invalid name"
+    (rename,) = re.findall("`(ALTER .*?)`", section(page_with_heading(title), title))
+    env.as_superuser(rename.replace("my-app", name).replace("my_app", owner.name))
     env.edit(database=owner.name, loginRole=owner.name)
     assert_adopted(env, *IMPORT)
     env.as_owner("INSERT INTO t DEFAULT VALUES", database=owner.name)

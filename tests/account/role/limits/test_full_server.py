@@ -79,4 +79,4 @@ def test_full_server_reports_unmanaged_role_after_restart(env):
     with ExitStack() as sessions:
         exhaust_connections(env, Credentials("analyst", "analyst"), sessions, "postgres")
         response = env.sync_instance()
-        assert "the unmanaged role 'analyst' has the most" in response.ready["message"]
+        assert "The unmanaged role 'analyst' has the most" in response.ready["message"]

@@ -195,7 +195,7 @@ def test_replication_role_gets_limit_or_superuser_statement(env):
     if major_version(env) < 16:
         statement = f'ALTER ROLE "{env.name}" CONNECTION LIMIT 7'
         env.settle()
-        assert env.ready()["message"].endswith(f"have a superuser run {statement}")
+        assert env.ready()["message"].endswith(f"Have a superuser run {statement}")
         response = env.sync_instance()
         assert statement in response.ready["message"]
         env.as_superuser(statement)

@@ -90,9 +90,9 @@ def test_surprising_values_are_applied_with_a_warning(env, kind):
     account.reconcile()
     assert warning(account) == (
         f"annotation {PREFIX}role-settings: TimeZone GMT+8 gives sessions the offset -08, because"
-        " PostgreSQL counts hours west of Greenwich: use the name of a time zone, such as"
-        f" Asia/Singapore for +08 or Pacific/Pitcairn for -08; annotation {PREFIX}role-settings:"
-        " DateStyle SQL, DMY breaks psycopg and other drivers: use the format ISO, and format"
+        " PostgreSQL counts hours west of Greenwich. Use the name of a time zone, such as"
+        f" Asia/Singapore for +08 or Pacific/Pitcairn for -08. Annotation {PREFIX}role-settings:"
+        " DateStyle SQL, DMY breaks psycopg and other drivers. Use the format ISO, and format"
         " dates with to_char"
     )
     assert stored(account) == {"TimeZone=GMT+8", "DateStyle=SQL, DMY"}

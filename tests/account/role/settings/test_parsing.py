@@ -37,10 +37,10 @@ def test_values_are_normalized(text, expected):
     [
         ("work_mem=64MB", "write one 'name: value' per line"),
         ("[" * 4000, "write one 'name: value' per line"),
-        ("role: postgres", "remove role: the allowed parameters are search_path, TimeZone"),
-        ("local_preload_libraries: x", "remove local_preload_libraries: the allowed"),
+        ("role: postgres", "remove role. The allowed parameters are search_path, TimeZone"),
+        ("local_preload_libraries: x", "remove local_preload_libraries. The allowed"),
         ("app.tenant: a", "remove app.tenant: only a superuser"),
-        ("'a\"; b': c", "remove entry 1: the allowed"),
+        ("'a\"; b': c", "remove entry 1. The allowed"),
         ("search-path: app", "rename search-path to search_path"),
         ("{search_path: app, public}", "remove public, or quote the value before it"),
         ("{jit: on, JIT: off}", "list jit only once"),

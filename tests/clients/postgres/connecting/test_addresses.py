@@ -76,7 +76,8 @@ def test_unresolvable_host_is_reported(
     assert names == {}
     assert error_of(lambda: env.bind().log_in(named, env.login)) == Unavailable(
         "PostgreSQL",
-        "spec.endpoint.host has no address: correct it, or see whether the cluster's DNS works",
+        "spec.endpoint.host has no address",
+        fix="correct it, or see whether the cluster's DNS works",
     )
 
 

@@ -114,7 +114,7 @@ def test_wildcard_matches_only_leftmost_label(
 def test_expired_certificate_is_rejected(
     env: ServerEnvironment, authority: Authority, present: Present
 ) -> None:
-    problem = "the server's certificate, or an intermediate that it sends, has expired: renew it"
+    problem = "the server's certificate, or an intermediate that it sends, has expired. Renew it"
     expired = Refused("PostgreSQL", problem)
     present(authority.issue("expired", dns=["localhost"], ips=["127.0.0.1"], expired=True))
     assert error_of(lambda: env.bind().certificate(env.endpoint)) == expired
@@ -135,7 +135,7 @@ def copy_of_ca(authority: Authority, first_year: int, last_year: int) -> bytes:
 @pytest.mark.parametrize(
     ("years", "has_other_ca", "problem"),
     [
-        ((2000, 2001), False, "the CA in POSTGRES_CA_FILE has expired: replace it"),
+        ((2000, 2001), False, "the CA in POSTGRES_CA_FILE has expired. Replace it"),
         ((2000, 2001), True, "the server's certificate or its CA in POSTGRES_CA_FILE has expired"),
         ((2998, 2999), False, "the server's certificate or its CA is not valid yet"),
     ],
@@ -157,7 +157,8 @@ def test_certificate_from_unknown_ca_is_rejected(env: ServerEnvironment, tmp_pat
     client = PostgresServers(ca_file=Authority(tmp_path).ca_file).bind(Deadline())
     untrusted = Refused(
         "PostgreSQL",
-        "the server's certificate is not signed by the configured CA: check POSTGRES_CA_FILE",
+        "the server's certificate is not signed by the configured CA",
+        fix="check POSTGRES_CA_FILE",
     )
     assert error_of(lambda: client.certificate(env.endpoint)) == untrusted
     assert error_of(lambda: client.log_in(env.endpoint, env.login)) == untrusted
@@ -177,7 +178,7 @@ def test_verify_ca_does_not_compare_names(env: ServerEnvironment) -> None:
 
 
 def test_server_without_tls_is_rejected_unless_sslmode_is_disable(env: ServerEnvironment) -> None:
-    no_tls = Refused("PostgreSQL", "the server does not offer TLS: turn ssl on there")
+    no_tls = Refused("PostgreSQL", "the server does not offer TLS", fix="turn ssl on there")
     with Relay(env.server.port) as relay:
         relay.refuse_tls()
         endpoint = replace(env.endpoint, port=relay.port)
@@ -219,7 +220,8 @@ def test_ed25519_signature_is_reported_as_unsupported_by_scram(
     assert error_of(lambda: servers.log_in(env.endpoint, env.login)) == Refused(
         "PostgreSQL",
         "cannot log in: SCRAM does not work with the signature of the server's certificate, such"
-        " as Ed25519: have it signed by a CA with an RSA or ECDSA key",
+        " as Ed25519",
+        fix="have it signed by a CA with an RSA or ECDSA key",
     )
 
 
@@ -227,8 +229,9 @@ def test_closed_port_is_unavailable(env: ServerEnvironment) -> None:
     endpoint = replace(env.endpoint, port=free_port())
     unreachable = Unavailable(
         "PostgreSQL",
-        "no connection: check hostaddr and port in spec.endpoint, and whether a firewall or"
-        " NetworkPolicy is in between",
+        "no connection",
+        fix="check hostaddr and port in spec.endpoint, and whether a firewall or NetworkPolicy is"
+        " in between",
     )
     assert error_of(lambda: env.bind().certificate(endpoint)) == unreachable
     assert error_of(lambda: env.bind().log_in(endpoint, env.login)) == unreachable

@@ -41,9 +41,11 @@ pytestmark = pytest.mark.matrix(admin="createrole")
 
 NOT_SCRAM = NotByPassword(
     "PostgreSQL",
-    "cannot log in: the server does not ask for a SCRAM password: set scram-sha-256 in pg_hba.conf",
+    "cannot log in: the server does not ask for a SCRAM password",
+    fix="set scram-sha-256 in pg_hba.conf",
 )
-POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
+POOLER = "a connection pooler seems to be in between"
+DIRECT = "the controller needs a direct connection"
 
 
 def log_in(
@@ -125,8 +127,8 @@ def test_non_ascii_tenant_password_is_rejected(row: Row, admin: Admin) -> None:
     login = replace(credentials_of(row), password="pässwörd ☃")
     assert error_of(lambda: admin.tenants.roles.create_role(row.uid, login)) == Refused(
         "PostgreSQL",
-        "a Tenant's password must be of printable ASCII characters: store one without others,"
-        " such as a trailing newline",
+        "a Tenant's password must be of printable ASCII characters",
+        fix="store one without others, such as a trailing newline",
     )
 
 
@@ -254,14 +256,16 @@ def test_pooler_that_only_drops_the_options_is_detected(env, monkeypatch, method
     options = "hooks.clients.postgres.connecting.connection.startup_options"
     monkeypatch.setattr(options, lambda *_, **__: b"")
     connect = getattr(env.bind(), method)
-    assert error_of(lambda: connect(env.endpoint, env.login)) == Misconfigured("PostgreSQL", POOLER)
+    assert error_of(lambda: connect(env.endpoint, env.login)) == Misconfigured(
+        "PostgreSQL", POOLER, fix=DIRECT
+    )
 
 
 def test_connection_pooler_is_detected(env: ServerEnvironment) -> None:
     with Relay(env.server.port) as relay:
         relay.change_process_id()
         endpoint = replace(env.endpoint, ssl_mode="disable", port=relay.port)
-        assert log_in(env, env.login, endpoint) == Misconfigured("PostgreSQL", POOLER)
+        assert log_in(env, env.login, endpoint) == Misconfigured("PostgreSQL", POOLER, fix=DIRECT)
 
 
 @rows(
@@ -270,7 +274,9 @@ def test_connection_pooler_is_detected(env: ServerEnvironment) -> None:
         "pooler": (
             PROTOCOL_VIOLATION,
             "unsupported startup parameter: options",
-            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code=PROTOCOL_VIOLATION),
+            Misconfigured(
+                "PostgreSQL", f"cannot log in: {POOLER}", fix=DIRECT, code=PROTOCOL_VIOLATION
+            ),
         ),
         "starting": (
             CANNOT_CONNECT_NOW,
@@ -291,7 +297,8 @@ def test_connection_pooler_is_detected(env: ServerEnvironment) -> None:
             "secret sentence",
             Blocked(
                 "PostgreSQL",
-                "cannot log in: the server refused: see the server's log for the cause",
+                "cannot log in: the server refused",
+                fix="see the server's log for the cause",
                 code="ZZ999",
             ),
         ),

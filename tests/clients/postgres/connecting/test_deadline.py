@@ -118,8 +118,8 @@ def test_blocked_statement_hits_lock_timeout(
         lambda: admin.tenants.roles.create_role(row.uid, credentials_of(row))
     ) == Blocked(
         "PostgreSQL",
-        "cannot create the role: another session holds a lock: if this persists, find its"
-        " transaction in pg_locks or pg_prepared_xacts, and end it",
+        "cannot create the role: another session holds a lock",
+        fix="if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it",
         code=LOCK_NOT_AVAILABLE,
     )
     blocker.execute("ROLLBACK")

@@ -14,7 +14,8 @@ from tests.support.postgres.sqlstates import PROTOCOL_VIOLATION
 
 pytestmark = [pytest.mark.e2e, pytest.mark.matrix(since=17, before=18, admin="createrole")]
 
-POOLER = "a connection pooler seems to be in between; the controller needs a direct connection"
+POOLER = "a connection pooler seems to be in between"
+DIRECT = "the controller needs a direct connection"
 
 
 @pytest.mark.parametrize("mode", ["session", "transaction"])
@@ -23,10 +24,12 @@ POOLER = "a connection pooler seems to be in between; the controller needs a dir
     [
         pytest.param(
             "extra_float_digits",
-            Misconfigured("PostgreSQL", f"cannot log in: {POOLER}", code=PROTOCOL_VIOLATION),
+            Misconfigured(
+                "PostgreSQL", f"cannot log in: {POOLER}", fix=DIRECT, code=PROTOCOL_VIOLATION
+            ),
             id="strict",
         ),
-        pytest.param("options", Misconfigured("PostgreSQL", POOLER), id="lenient"),
+        pytest.param("options", Misconfigured("PostgreSQL", POOLER, fix=DIRECT), id="lenient"),
     ],
 )
 def test_pooler_is_detected_as_misconfiguration(

@@ -11,7 +11,6 @@ import psycopg
 import pytest
 
 from hooks.clients import Admin, Available, Database, Row
-from hooks.core.advice import EXTENSION_RISK
 from hooks.core.deadline import Deadline
 from hooks.core.errors import Blocked, Denied, Taken
 from hooks_demo.servers.postgres import Credentials as ServerLogin
@@ -236,7 +235,7 @@ def test_session_that_admin_cannot_terminate_blocks_drop(
         env.sql("CREATE ROLE {} LOGIN PASSWORD 'a-password' ROLE postgres", login.name)
         env.sql("GRANT CONNECT ON DATABASE {} TO {}", row.database, login.name)
     with session(env, row, login):
-        problem, _, statement = drop_blocker(admin, row).partition(": have a superuser run ")
+        problem, _, statement = drop_blocker(admin, row).partition(". Have a superuser run ")
         assert problem == f"{who} has a session there that the admin role may not end"
         env.query(statement)
     assert shape(env, row.database) == []
@@ -252,8 +251,9 @@ def test_prepared_transaction_blocks_drop(env: ServerEnvironment, admin: Admin, 
         connection.execute("PREPARE TRANSACTION 'held'")
     try:
         assert drop_blocker(admin, row) == (
-            f"a transaction is prepared in it: in database {row.database!r} {POINTER}, have a"
-            " superuser run ROLLBACK PREPARED for each of its gids in pg_catalog.pg_prepared_xacts"
+            f"a transaction is prepared in it. In database {row.database!r} {POINTER}, have a"
+            " superuser run `ROLLBACK PREPARED` for each of its gids in"
+            " pg_catalog.pg_prepared_xacts"
         )
     finally:
         env.sql("ROLLBACK PREPARED 'held'", database=row.database)
@@ -269,7 +269,7 @@ def test_subscription_blocks_drop(env: ServerEnvironment, admin: Admin, row: Row
         database=row.database,
     )
     assert drop_blocker(admin, row) == (
-        f"it has a subscription: in database {row.database!r} {POINTER}, have a superuser run"
+        f"it has a subscription. In database {row.database!r} {POINTER}, have a superuser run"
         " DROP SUBSCRIPTION"
     )
     env.sql("ALTER SUBSCRIPTION feed SET (slot_name = NONE)", database=row.database)
@@ -371,17 +371,18 @@ def test_untrusted_or_unknown_extension_is_reported(
     ) == Denied(
         "PostgreSQL",
         "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
-        f" one that is not: if you accept that {EXTENSION_RISK}, then in database {row.database!r}"
-        f" {POINTER}, have a superuser run"
-        ' CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
+        " one that is not",
+        fix="an extension's script can run code that was planted in the database, as the"
+        f" superuser. If you accept that, then in database {row.database!r} {POINTER}, have a"
+        ' superuser run CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',
         code=DENIED,
     )
     assert error_of(
         lambda: make(database_endpoint(env, row), credentials_of(row), "nonesuch")
     ) == Blocked(
         "PostgreSQL",
-        "cannot install extension nonesuch: it is not available on the server: have its package"
-        " installed there, or remove it from spec.extensions",
+        "cannot install extension nonesuch: it is not available on the server",
+        fix="have its package installed there, or remove it from spec.extensions",
         code=FEATURE_NOT_SUPPORTED,
     )
 
@@ -425,7 +426,8 @@ def test_template_collation_mismatch_reports_remediation(
     assert failed == Blocked(
         "PostgreSQL",
         "cannot create the database: the collation version of template0 is not the one of the"
-        " operating system; the database administrator must refresh it",
+        " operating system",
+        fix="the database administrator must refresh it",
         code=INTERNAL_ERROR,
     )
 

@@ -152,8 +152,8 @@ def test_migration_does_not_wait_for_backup_lock(env: ServerEnvironment, admin: 
         blocked = error_of(admin.registry.migrate)
     assert blocked == Blocked(
         "PostgreSQL",
-        "cannot change its tables: another session holds a lock: if this persists, find its"
-        " transaction in pg_locks or pg_prepared_xacts, and end it",
+        "cannot change its tables: another session holds a lock",
+        fix="if this persists, find its transaction in pg_locks or pg_prepared_xacts, and end it",
         code=LOCK_NOT_AVAILABLE,
     )
     admin.registry.migrate()

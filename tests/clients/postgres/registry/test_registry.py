@@ -96,8 +96,8 @@ def test_read_only_registry_is_reported_as_not_writable(
         assert session.tenants.rows.row(row.uid) == row
         assert error_of(lambda: session.tenants.rows.delete_row(row.uid)) == Denied(
             "PostgreSQL",
-            "cannot remove the tenant from the ownership registry: permission denied: see the"
-            " server's log for the cause",
+            "cannot remove the tenant from the ownership registry: permission denied",
+            fix="see the server's log for the cause",
             code=DENIED,
         )
 

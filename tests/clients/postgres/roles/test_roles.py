@@ -213,8 +213,9 @@ def test_unmanaged_role_cannot_be_administered(
     env.sql("CREATE ROLE {} LOGIN", row.role)
     assert error_of(lambda: admin.tenants.roles.administer_role(row.role)) == Denied(
         "PostgreSQL",
-        "the admin role lacks ADMIN OPTION on the role: see its PostgreSQLInstance, or have a"
-        f' superuser run GRANT "{row.role}" TO <admin role> WITH ADMIN OPTION',
+        "the admin role lacks ADMIN OPTION on the role",
+        fix=f'see its PostgreSQLInstance, or have a superuser run GRANT "{row.role}" TO <admin'
+        " role> WITH ADMIN OPTION",
         code=DENIED,
     )
 
@@ -261,8 +262,8 @@ def test_set_password_on_missing_role_is_reported(admin: Admin) -> None:
         lambda: admin.tenants.roles.set_password(Credentials("nonesuch", "x"))
     ) == Blocked(
         "PostgreSQL",
-        "cannot set the role's password: an object that it needs does not exist: see the server's"
-        " log for the cause",
+        "cannot set the role's password: an object that it needs does not exist",
+        fix="see the server's log for the cause",
         code=UNDEFINED_OBJECT,
     )
 
@@ -301,9 +302,10 @@ def test_role_that_owns_database_is_not_dropped(
         lambda: admin.tenants.roles.drop_role(row.role, oid=not_none(row.role_oid))
     ) == Blocked(
         "PostgreSQL",
-        f"cannot drop the role: it owns database '{row.database}': if that is to stay, have a"
-        f' superuser run CREATE ROLE {kept} NOLOGIN; ALTER DATABASE "{row.database}" OWNER TO'
-        f' {kept}; if not, run DROP DATABASE "{row.database}"',
+        f"cannot drop the role: it owns database '{row.database}'",
+        fix=f"if that is to stay, have a superuser run `CREATE ROLE {kept} NOLOGIN; ALTER"
+        f' DATABASE "{row.database}" OWNER TO {kept}`. If not, run DROP DATABASE'
+        f' "{row.database}"',
         code=DEPENDENT_OBJECTS_STILL_EXIST,
     )
     assert role_oid(env, row.role) == row.role_oid
@@ -325,8 +327,9 @@ def test_password_policy_rejection_is_reported(
         env.sql("ALTER ROLE {} RESET session_preload_libraries", env.login.username)
     assert refused == Misconfigured(
         "PostgreSQL",
-        "cannot set the role's password: the server's credential policy rejects it: credcheck"
-        " accepts hashed passwords only with credcheck.encrypted_password_allowed = on",
+        "cannot set the role's password: the server's credential policy rejects it",
+        fix="if it uses credcheck, allow hashed passwords with"
+        " credcheck.encrypted_password_allowed = on",
         code=INVALID_PARAMETER_VALUE,
     )
 
@@ -349,7 +352,8 @@ def test_provider_rejection_of_hashed_password_is_reported_without_retry(
     assert error_of(lambda: with_role(admin, row)) == Misconfigured(
         "PostgreSQL",
         "cannot create the role: the provider rejected the commit, as Neon does for hashed"
-        " passwords: use another server",
+        " passwords",
+        fix="use another server",
         code=INTERNAL_ERROR,
     )
     assert env.sql("SELECT last_value FROM {}.attempts", env.schema) == [1]
