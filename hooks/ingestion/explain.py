@@ -98,9 +98,16 @@ def by_status(ingestion: Manifest) -> Diagnosis:
     unhealthy = ready["reason"] == reasons.SUPERVISOR_UNHEALTHY
     errors = tuple(f"Druid: {error}" for error in supervisor.get("errors", ()) if unhealthy)
     steps = diagnosis.steps(CONDITIONS, [*met, False].index(False))
-    return Diagnosis(
-        ready_from_status(ready), steps, errors, details=diagnosis.reported_warning(ingestion)
-    )
+    details = _accepted_notes(ingestion) | diagnosis.reported_warning(ingestion)
+    return Diagnosis(ready_from_status(ready), steps, errors, details=details)
+
+
+def _accepted_notes(ingestion: Manifest) -> dict[str, str]:
+    """Return the notes on an accepted spec, as the details of a diagnosis."""
+    accepted = manifests.condition(ingestion, "Accepted")
+    message = accepted.get("message") or status.NO_NOTES
+    has_notes = accepted.get("status") == "True" and message != status.NO_NOTES
+    return {"accepted": str(message)} if has_notes else {}
 
 
 def next_steps(ingestion: Manifest, why: Diagnosis, controller_namespace: str) -> Iterator[str]:  # noqa: ARG001  part of the interface

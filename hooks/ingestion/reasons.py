@@ -137,7 +137,9 @@ update the spec, or set `drift` to `Restore`. If an upgrade of Druid dropped a f
 the message refers to another DruidIngestion, see docs/guides/druid.md#shared-datasources.
 """
 SUSPENDED = "Suspended"
-"""`suspend` is true. Set it to false to start or resume the ingestion."""
+"""`suspend` is true. Set it to false to start or resume the ingestion. If a supervisor's ingestion
+spec has `"suspended": true`, remove that too.
+"""
 NOT_SUSPENDED = "NotSuspended"
 """The ingestion is not suspended."""
 COMPACTION_REJECTED = "CompactionRejected"

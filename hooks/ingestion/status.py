@@ -17,7 +17,7 @@ from hooks.ingestion.facts import Facts
 from hooks.ingestion.legacy.druid_operator import previous_fields, status_fields
 from hooks.ingestion.policies.comparison import Unverified
 from hooks.ingestion.runs import State, to_status
-from hooks.ingestion.spec.model import LET_GO, Invalid
+from hooks.ingestion.spec.model import LET_GO, Invalid, Spec
 from hooks.ingestion.supervisors import stored as offsets
 from hooks.ingestion.supervisors.gates import offsets_warning
 from hooks.ingestion.writes import Action
@@ -29,6 +29,8 @@ SUSPENSION = "Suspended"
 MAX_MESSAGE = 16 * 1024
 """In characters. The API server rejects the whole status if one message is too long."""
 MAX_ERRORS = 5
+NO_NOTES = "the spec is valid"
+"""The message of Accepted that `why` omits. It is a stored format."""
 
 LET_GO_HINT = (
     "to delete the object now, which may leave tasks running in Druid, set the annotation"
@@ -159,7 +161,7 @@ def _met(facts: Facts, type_: str) -> Condition:
     run = facts.current
     spec = facts.desired
     if type_ == "Accepted":
-        message = ". ".join(_warnings(facts)) or "the spec is valid"
+        message = ". ".join(_warnings(facts)) or NO_NOTES
         return Condition(type_, "True", reasons.ACCEPTED, message)
     id_ = run.id if run else ""
     if type_ == "Submitted":
@@ -167,11 +169,20 @@ def _met(facts: Facts, type_: str) -> Condition:
     if not spec.streaming:
         return Condition(type_, "True", reasons.TASK_SUCCEEDED, success_message(facts.run))
     if spec.suspend:
-        message = f"supervisor {id_} is suspended as specified"
+        message = f"supervisor {id_} is suspended {_describe_suspension(spec)}"
         return Condition(type_, "True", reasons.SUSPENDED, message)
     is_completed = facts.supervisor is not None and facts.supervisor.is_completed
     progress = "has completed its bounded range of offsets" if is_completed else "is running"
     return Condition(type_, "True", reasons.SUPERVISOR_RUNNING, f"supervisor {id_} {progress}")
+
+
+def _describe_suspension(spec: Spec) -> str:
+    if not spec.is_suspended_by_document:
+        return "as specified"
+    return (
+        f'by "suspended": true in {spec.location}. Until you remove "suspended", spec.suspend'
+        " cannot resume it"
+    )
 
 
 def _warnings(facts: Facts) -> Iterator[str]:

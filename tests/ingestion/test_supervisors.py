@@ -58,6 +58,24 @@ def test_every_supervisor_type_runs_suspends_and_terminates(document: dict[str, 
         assert list(env.druid.supervisors) == []
 
 
+def test_suspended_export_names_its_field_and_resumes_without_it(env):
+    env.start(edited(KAFKA, "suspended", value=True), "kafka", suspend=False)
+    assert env.condition() == ("True", "Suspended")
+    assert 'is suspended by "suspended": true in spec.ingestion.spec.' in env.message()
+
+    env.edit(KAFKA)
+    env.settle()
+    assert env.condition() == ("True", "SupervisorRunning")
+
+
+def test_suspended_export_that_was_resumed_in_druid_names_its_field(env):
+    env.start(edited(KAFKA, "suspended", value=True), "kafka")
+    env.suspend_by_hand(env.status()["taskId"], suspend=False)
+    env.settle()
+    assert env.condition() == ("False", "Drifted")
+    assert 'is running, but "suspended" in spec.ingestion.spec is true' in env.message()
+
+
 @ANY
 @pytest.mark.parametrize("version", ["33.0.0", "34.0.0"])
 def test_edit_updates_supervisor_in_place(document: dict[str, Any], version: str) -> None:

@@ -165,6 +165,11 @@ class Spec:
         return self.type in STREAMING
 
     @property
+    def is_suspended_by_document(self) -> bool:
+        """Whether the ingestion spec itself suspends the supervisor, whatever spec.suspend is."""
+        return self.streaming and self.document.get("suspended") is True
+
+    @property
     def appends(self) -> bool:
         """Whether it is a batch that adds rows, so that a second run would duplicate them."""
         if self.type == "sql":

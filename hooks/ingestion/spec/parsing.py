@@ -9,7 +9,7 @@ from pydantic import Field, ValidationError
 
 from hooks.clients.druid.values import Document
 from hooks.ingestion.reasons import INVALID_SPEC, UNSUPPORTED_TYPE, Fault
-from hooks.ingestion.spec import document
+from hooks.ingestion.spec import document, misplaced
 from hooks.ingestion.spec.document import Unreadable, canonical, digest, id_problem
 from hooks.ingestion.spec.model import (
     ADOPT_ID,
@@ -140,7 +140,11 @@ def _spec(parent: Manifest, fields: _Spec, kind: Type, text: str | None) -> Spec
         restore_drift=fields.drift == "Restore",
         is_operator_managed=is_operator_managed(parent),
         adopt_id=manifests.annotations(parent).get(ADOPT_ID, ""),
-        warnings=(*_duplicate_warning(location, duplicates), *_warnings(content, fields, kind)),
+        warnings=(
+            *_duplicate_warning(location, duplicates),
+            *misplaced.warnings(location, content),
+            *_warnings(content, fields, kind),
+        ),
     )
 
 

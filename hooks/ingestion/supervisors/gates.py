@@ -60,16 +60,17 @@ def suspension(facts: Facts) -> Verdict[Action] | None:
     if applied != spec.suspend or spec.restore_drift:
         verb = "suspending" if spec.suspend else "resuming"
         return Act(change, "", f"{verb} supervisor {supervisor.id}")
+    field = f'"suspended" in {spec.location}' if spec.is_suspended_by_document else "spec.suspend"
     if spec.suspend:
-        difference = "is running, but spec.suspend is true"
+        difference = f"is running, but {field} is true"
         fix = "suspend it in Druid"
     else:
-        difference = "is suspended, but spec.suspend is false"
+        difference = f"is suspended, but {field} is false"
         fix = "resume it in Druid"
     return Stuck(
         reasons.DRIFTED,
-        f"supervisor {supervisor.id} {difference}: set spec.drift to Restore, correct"
-        f" spec.suspend, or {fix}",
+        f"supervisor {supervisor.id} {difference}. If that is intended, correct the field."
+        f" Otherwise, {fix}, or set spec.drift to Restore",
     )
 
 
