@@ -14,7 +14,7 @@ STRICT = {"tuningConfig": {"maxParseExceptions": 0}}
 def note(names):
     return (
         f"spec.ingestion.spec: Druid ignores {names} beside 'spec'. To apply a value, move it"
-        " inside 'spec'. Otherwise, remove it"
+        " inside 'spec', which submits the ingestion again"
     )
 
 

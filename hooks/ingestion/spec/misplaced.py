@@ -30,8 +30,8 @@ def warnings(location: str, content: Document) -> Iterator[str]:
     if len(paths) > _MAX_KEYS:
         names += f" and {len(paths) - _MAX_KEYS} more"
     yield (
-        f"{location}: Druid ignores {names} beside 'spec'. To apply a value, move it inside 'spec'."
-        " Otherwise, remove it"
+        f"{location}: Druid ignores {names} beside 'spec'. To apply a value, move it inside 'spec',"
+        " which submits the ingestion again"
     )
 
 
