@@ -8,6 +8,7 @@ from hooks.clients.pods.values import NotFound
 from hooks.core.backoff import backoff
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.initsql.attempt import Outcome
 from hooks.initsql.facts import Facts
 from hooks.initsql.instances import DATABASE
@@ -69,7 +70,7 @@ _LIKELY_CAUSES = {
 }
 """Fixed hints by SQLSTATE. The server's message is never shown, because it can quote the script."""
 _SERVER_LOG = (
-    "the server's message is in the primary's PostgreSQL log: see"
+    "the server's message is in the primary's PostgreSQL log. See"
     " docs/operate/troubleshooting-init-sql.md#find-the-error-text"
 )
 FAILURES = frozenset({SQL_FAILED, OUTCOME_UNKNOWN, NOT_EXECUTED, JOB_FAILED})
@@ -113,8 +114,8 @@ def no_job_runs(facts: Facts) -> Verdict[Attempt]:
 
 def _describe_unscheduled(job: Job, namespace: str) -> str:
     return (
-        f"the Job's Pod cannot be scheduled ({job.scheduling_error}): for the cause, run kubectl"
-        f" describe pod -n {namespace} -l batch.kubernetes.io/job-name={job.name}"
+        f"the Job's Pod cannot be scheduled ({job.scheduling_error}). For the cause, run `kubectl"
+        f" describe pod -n {namespace} -l batch.kubernetes.io/job-name={job.name}`"
     )
 
 
@@ -133,9 +134,9 @@ def sql_readable(facts: Facts) -> Verdict[Attempt]:
     error = facts.digest
     source_field = FROM if facts.spec.annotated else f"spec.{FIELD}"
     if isinstance(error, NotFound):
-        return Wait(CONFIG_MAP_MISSING, f"{error.detail}: create it, or correct {source_field}")
+        return Wait(CONFIG_MAP_MISSING, f"{error.detail}. Create it, or correct {source_field}")
     if isinstance(error, MissingKey):
-        return Stuck(KEY_MISSING, f"{error.detail}: correct the ConfigMap, or {source_field}")
+        return Stuck(KEY_MISSING, f"{error.detail}. Correct the ConfigMap, or {source_field}")
     if isinstance(error, EffectError):
         return Wait.on(error, reason=DEPENDENCY_UNAVAILABLE)
     return Met()
@@ -154,7 +155,7 @@ def primary_running(facts: Facts) -> Verdict[Attempt]:
     if last is None:
         return Wait(RECONCILING, problem)
     reason, message = failure(last)
-    return Wait(reason, f"{message}; {problem}")
+    return Wait(reason, sentences(message, problem))
 
 
 def sql_applied(facts: Facts) -> Verdict[Attempt]:
@@ -165,8 +166,8 @@ def sql_applied(facts: Facts) -> Verdict[Attempt]:
         return Act(Attempt(digest, 1), RECONCILING, _STARTING)
     reason, message = failure(last)
     if last.attempt >= (facts.spec.max_attempts or math.inf):
-        allowed = f"{MAX_ATTEMPTS} allows no further attempt"
-        return Stuck(ATTEMPTS_EXHAUSTED, f"{message}; the annotation {allowed} with this SQL")
+        limit = f"the annotation {MAX_ATTEMPTS} allows no further attempt with this SQL"
+        return Stuck(ATTEMPTS_EXHAUSTED, sentences(message, limit))
     waited = (facts.now - last.finished).total_seconds() if last.finished else math.inf
     delay = backoff(
         first=MIN_BACKOFF_SECONDS, cap=MAX_BACKOFF_SECONDS, retries=last.attempt - 1, waited=waited
@@ -198,13 +199,17 @@ def failure(job: Job) -> tuple[str, str]:
     reasons = {"again": NOT_EXECUTED, "unknown": OUTCOME_UNKNOWN}
     reason = reasons.get(latest.result, SQL_FAILED) if job.outcome else JOB_FAILED
     if first is None or first == latest:
-        message = _describe_outcome(latest)
+        clauses = [_describe_outcome(latest), _advise(latest)]
     else:
-        retry = _describe_outcome(latest, is_retry=True)
-        message = f"first failure: {_describe_outcome(first)}; latest attempt: {retry}"
+        clauses = [
+            f"first failure: {_describe_outcome(first)}",
+            _advise(first),
+            f"latest attempt: {_describe_outcome(latest)}",
+            _advise(latest, is_retry=True),
+        ]
     if _is_server_error(first) or _is_server_error(latest):
-        message += f"; {_SERVER_LOG}"
-    return reason, message
+        clauses.append(_SERVER_LOG)
+    return reason, sentences(*clauses)
 
 
 def _is_server_error(outcome: Outcome | None) -> bool:
@@ -230,17 +235,21 @@ def _first_failure(job: Job) -> Outcome | None:
     return latest if first.result == "unknown" and is_new_error else first
 
 
-def _describe_outcome(outcome: Outcome, *, is_retry: bool = False) -> str:
-    text = outcome.detail + (f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else "")
+def _describe_outcome(outcome: Outcome) -> str:
+    return outcome.detail + (f" (SQLSTATE {outcome.sqlstate})" if outcome.sqlstate else "")
+
+
+def _advise(outcome: Outcome, *, is_retry: bool = False) -> str:
+    """Return the caution, likely cause or fix for an outcome; empty if there is none."""
     if outcome.result == "unknown":
-        return f"{text}; the SQL may have been applied"
+        return "the SQL may have been applied"
     if cause := _LIKELY_CAUSES.get(outcome.sqlstate):
-        return f"{text}: a likely cause is {cause}"
+        return f"a likely cause is {cause}"
     if outcome.sqlstate not in _DUPLICATES:
-        return text
+        return ""
     if is_retry:
-        return f"{text}: an earlier attempt may have created the object: make the SQL idempotent"
-    text += ": the object already exists: remove the statement or make it idempotent"
+        return "an earlier attempt may have created the object. Make the SQL idempotent"
+    text = "the object already exists. Remove the statement or make it idempotent"
     if outcome.sqlstate == _DUPLICATE_OBJECT:
-        text += " (in pg_dumpall output, remove CREATE ROLE for existing roles such as postgres)"
+        text += ". In pg_dumpall output, remove CREATE ROLE for existing roles such as postgres"
     return text

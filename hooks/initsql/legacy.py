@@ -38,7 +38,7 @@ def deprecation_hint(label: str) -> str:
     """Return the text to append to the message of a cluster with a deprecated label value."""
     if label not in (COMPOSITE, DECORATOR):
         return ""
-    return f"; the label value {label} is deprecated: use enabled"
+    return f"the label value {label} is deprecated: use enabled"
 
 
 def is_legacy_job(job: Manifest) -> bool:

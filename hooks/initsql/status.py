@@ -11,6 +11,7 @@ from datetime import datetime
 
 from hooks.core.conditions import MAX_BACKOFF_MANUAL
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
+from hooks.core.messages import sentences
 from hooks.initsql import legacy
 from hooks.initsql.facts import Facts
 from hooks.initsql.gates import APPLIED, ATTEMPTS_EXHAUSTED, DEFERRED_TO_OPERATOR, RECONCILING
@@ -47,7 +48,10 @@ def state(decision: Decision[Attempt], facts: Facts, before: str) -> str:
         return before
     if reason == previous == ATTEMPTS_EXHAUSTED and all(job.has_no_pod for job in facts.jobs):
         return before  # the Pod was deleted, and its termination message with it
-    return f"{reason}: {message}{facts.spec.deprecation}"
+    hint = facts.spec.deprecation
+    if hint and reason in (APPLIED, RECONCILING):
+        return f"{reason}: {message}; {hint}"  # users' fixtures compare these states exactly
+    return f"{reason}: {sentences(message, hint)}"
 
 
 def ready(text: str) -> Manifest:

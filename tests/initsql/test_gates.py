@@ -42,10 +42,10 @@ FAILED = Job(
     ),
 )
 LOG = (
-    "the server's message is in the primary's PostgreSQL log: see"
+    "The server's message is in the primary's PostgreSQL log. See"
     " docs/operate/troubleshooting-init-sql.md#find-the-error-text"
 )
-MESSAGE = f"the statement that ends on line 1 failed: syntax_error (SQLSTATE 42601); {LOG}"
+MESSAGE = f"the statement that ends on line 1 failed: syntax_error (SQLSTATE 42601). {LOG}"
 RUNS = replace(FAILED, state="unfinished", finished=None, outcome=None)
 COMPLETE = replace(FAILED, state="complete", outcome=None)
 STARTING = "waiting for the Pod of the init SQL Job"
@@ -81,12 +81,12 @@ def tried(times: int, seconds: float) -> Job:
             {"digest": NotFound("Kubernetes", 'configmaps "seed" not found', code="404")},
             Wait(
                 "ConfigMapMissing",
-                'configmaps "seed" not found: create it, or correct spec.databaseInitSQL',
+                'configmaps "seed" not found. Create it, or correct spec.databaseInitSQL',
             ),
         ),
         "no-key": (
             {"digest": MissingKey("Kubernetes", "no such key")},
-            Stuck("KeyMissing", "no such key: correct the ConfigMap, or spec.databaseInitSQL"),
+            Stuck("KeyMissing", "no such key. Correct the ConfigMap, or spec.databaseInitSQL"),
         ),
         "api-down": (
             {"digest": Unavailable("Kubernetes", "no connection")},
@@ -98,7 +98,7 @@ def tried(times: int, seconds: float) -> Job:
         ),
         "no-primary-after-a-failure": (
             {"instances": REPLICA, "jobs": (FAILED,)},
-            Wait("SQLFailed", f"{MESSAGE}; no writable primary is running"),
+            Wait("SQLFailed", f"{MESSAGE}. No writable primary is running"),
         ),
         "backing-off": ({"jobs": (FAILED,)}, Wait("SQLFailed", MESSAGE, recheck=6.0)),
         "second-attempt": (
@@ -122,8 +122,8 @@ def tried(times: int, seconds: float) -> Job:
             },
             Wait(
                 "SQLFailed",
-                "line 1 failed (SQLSTATE 42P07): the object already exists: remove the statement"
-                f" or make it idempotent; {LOG}",
+                "line 1 failed (SQLSTATE 42P07). The object already exists. Remove the statement"
+                f" or make it idempotent. {LOG}",
                 recheck=6.0,
             ),
         ),
@@ -131,7 +131,7 @@ def tried(times: int, seconds: float) -> Job:
             {"jobs": (replace(FAILED, outcome=None, failure_reason="DeadlineExceeded"),)},
             Wait(
                 "JobFailed",
-                "the Job failed: DeadlineExceeded; the SQL may have been applied",
+                "the Job failed: DeadlineExceeded. The SQL may have been applied",
                 recheck=6.0,
             ),
         ),
@@ -139,7 +139,7 @@ def tried(times: int, seconds: float) -> Job:
             {"jobs": (replace(FAILED, outcome=Outcome("unknown", "the end was not seen")),)},
             Wait(
                 "OutcomeUnknown",
-                "the end was not seen; the SQL may have been applied",
+                "the end was not seen. The SQL may have been applied",
                 recheck=6.0,
             ),
         ),

@@ -187,8 +187,8 @@ def test_max_attempts_annotation_limits_retries() -> None:
     )
     failed = ended(job, "Failed")
     response = sync(parent, pod(), config_map(), failed, failed_pod)
-    allowed = f"the annotation {MAX_ATTEMPTS} allows no further attempt with this SQL"
-    assert response.annotations[STATE] == f"AttemptsExhausted: x; {allowed}"
+    allowed = f"The annotation {MAX_ATTEMPTS} allows no further attempt with this SQL"
+    assert response.annotations[STATE] == f"AttemptsExhausted: x. {allowed}"
     assert [child["kind"] for child in response.children] == ["Job"]
     again = merged(parent, {"metadata": {"annotations": {MAX_ATTEMPTS: "2"}}})
     retried = sync(again, pod(), config_map(), failed, failed_pod)

@@ -74,7 +74,7 @@ def test_connect_above_a_dump_is_applied(server):
 
 def test_missing_file_has_a_likely_cause(server):
     state = run_and_sync(server, "SELECT pg_read_file('missing.csv');")
-    assert "(SQLSTATE 58P01): a likely cause is an extension or file" in state
+    assert "(SQLSTATE 58P01). A likely cause is an extension or file" in state
 
 
 @pytest.mark.postgresql(since=15)

@@ -90,8 +90,8 @@ class WebSocketExec:
                 request, error
             ) from None  # the cause holds headers and the address
         except ssl.SSLCertVerificationError:
-            detail = "no trusted TLS connection: check the API server's address and CA"
-            raise Refused(SYSTEM, detail) from None
+            fix = "check the API server's address and CA"
+            raise Refused(SYSTEM, "no trusted TLS connection", fix=fix) from None
         except (WebSocketException, OSError):
             raise Unavailable(SYSTEM, f"no connection to {container.pod}") from None
         return socket

@@ -115,7 +115,7 @@ def test_failure_is_reported_and_configmap_fix_retries_immediately(
     pod = env.attempt("lion")
     env.report_exit(pod, FAILED, at="2100-01-01T00:00:00Z")  # no retry during the test
     message = "SQLFailed: the statement that ends on line 2 failed: undefined_table"
-    until(lambda: env.state("lion").startswith(f"{message} (SQLSTATE 42P01): "), seconds=60)
+    until(lambda: env.state("lion").startswith(f"{message} (SQLSTATE 42P01). "), seconds=60)
     assert env.record("lion") is None
     program = str(env.directory / "database-hooks.kubeconfig")
     for admin, gates in ((program, False), (env.admin.environment["KUBECONFIG"], True)):
@@ -134,7 +134,7 @@ def test_deleted_pod_reports_sql_as_possibly_applied(
     env.start_cluster("bongo", SQL)
     pod = env.attempt("bongo")
     env.admin.kubectl("delete", "pod", manifests.name(pod), "-n", TEAM)
-    expected = "JobFailed: the Job failed: BackoffLimitExceeded; the SQL may have been applied"
+    expected = "JobFailed: the Job failed: BackoffLimitExceeded. The SQL may have been applied"
     until(lambda: env.state("bongo") == expected, seconds=60)
 
 

@@ -53,7 +53,7 @@ def test_failure_reports_line_and_sqlstate_until_sql_is_fixed(admin: Administrat
     request_init_sql(admin, "lion", _FAIL)
     until(lambda: _state(admin, "lion").startswith("SQLFailed"), seconds=60)
     message = "the statement that ends on line 2 failed: undefined_table (SQLSTATE 42P01)"
-    assert _state(admin, "lion").startswith(f"SQLFailed: {message}: a likely cause is ")
+    assert _state(admin, "lion").startswith(f"SQLFailed: {message}. A likely cause is ")
     until(
         lambda: _termination_message(admin, "lion") == ("failed", UNDEFINED_TABLE)
     )  # it is retried
@@ -81,7 +81,8 @@ def test_job_reports_a_taint_and_tolerates_what_the_primary_does(admin):
         with _tainted(admin, "maintenance"):
             request_init_sql(admin, "okapi", _RUN)
             until(lambda: _state(admin, "okapi").startswith("JobPending"), seconds=60)
-            _, _, command = _state(admin, "okapi").partition("run kubectl ")
+            _, _, quoted = _state(admin, "okapi").partition("run `kubectl ")
+            command = quoted.removesuffix("`")
             until(lambda: "untolerated taint" in admin.kubectl(*command.split()))
         _becomes_applied(admin, "okapi")
     assert query(admin, "okapi", "SELECT count(*) FROM run") == ["1"]
