@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from hooks.core.decision import Act, Decision, Gate, Met, Stuck, Verdict, Wait, decide
 from hooks.core.errors import EffectError
+from hooks.core.messages import sentences
 from hooks.ingestion import reasons
 from hooks.ingestion.batch.gates import not_held, succeeded
 from hooks.ingestion.facts import Facts
@@ -34,8 +35,8 @@ def no_other_controller(facts: Facts) -> Verdict[Action]:
         return Met()
     return Stuck(
         reasons.OTHER_CONTROLLER,
-        "this object has druid-operator's finalizer: disable that operator's ingestion controller,"
-        ' then set the annotation druid.apache.org/take-over: "true"',
+        "this object has druid-operator's finalizer. Disable that operator's ingestion controller."
+        ' Then set the annotation druid.apache.org/take-over: "true"',
     )
 
 
@@ -136,11 +137,11 @@ def _report_rejection(run: Run, facts: Facts) -> Wait | Stuck:
         return Stuck(fault.reason, fault.message)
     if run.tried_at:
         note = (
-            "; the previous supervisor is not running"
+            "the previous supervisor is not running"
             if facts.previous_spec
             else _describe_running_supervisor(facts)
         )
-        text = f"the submission failed and will be retried{note}. {cause}"
+        text = sentences("the submission failed and will be retried", note, cause)
         delay = max(IMMEDIATE_RECHECK, retry_delay(run.submitted_at, run.tried_at, facts.now))
         return Wait(reasons.SUBMISSION_FAILED, text, recheck=delay)
     if facts.previous_spec:
@@ -152,24 +153,25 @@ def _report_rejection(run: Run, facts: Facts) -> Wait | Stuck:
         lost = f"supervisor {run.id} was terminated outside Kubernetes"
         return Stuck(reasons.SUPERVISOR_LOST, f"{lost}. Druid rejected the update. {cause}")
     if any(known in run.error for known in _STREAM_CHANGE_ERRORS):
-        return Stuck(
-            reasons.STREAM_CHANGE_NOT_ALLOWED,
-            f"Druid cannot change the stream or the type of a supervisor{running}. To change them,"
-            " undo this edit, set spec.suspend, wait for its tasks to end, reset it in Druid,"
-            f" delete this DruidIngestion and create it with the new stream. {cause}",
+        problem = "Druid cannot change the stream or the type of a supervisor"
+        fix = (
+            "to make the change, undo this edit, set spec.suspend, and wait for its tasks to end."
+            " Then reset it in Druid, delete this DruidIngestion, and create it with the new"
+            " stream"
         )
-    return Stuck(
-        reasons.SUBMISSION_REJECTED,
-        f"Druid rejected the ingestion spec{running}. It is resubmitted when the spec, the Router's"
-        f" address or the Secret changes. {cause}",
+        return Stuck(reasons.STREAM_CHANGE_NOT_ALLOWED, sentences(problem, running, fix, cause))
+    problem = (
+        "Druid rejected the ingestion spec. It is resubmitted when the spec, the Router's address"
+        " or the Secret changes"
     )
+    return Stuck(reasons.SUBMISSION_REJECTED, sentences(problem, running, cause))
 
 
 def _describe_running_supervisor(facts: Facts) -> str:
     """Return a clause that names the supervisor that outlived a rejected update, if any."""
     if facts.supervisor is None:
         return ""
-    return f"; supervisor {facts.supervisor.id} is still running with its previous spec"
+    return f"supervisor {facts.supervisor.id} is still running with its previous spec"
 
 
 _ACCEPTANCE: tuple[Gate[Facts, Action], ...] = (

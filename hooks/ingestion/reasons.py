@@ -167,7 +167,7 @@ class Fault:
 
 _NO_HADOOP = Fault(
     HADOOP_REMOVED,
-    "this Druid version does not support Hadoop ingestion: use type native-batch or sql"
+    "this Druid version does not support Hadoop ingestion. Use type native-batch or sql"
     " in a new DruidIngestion",
 )
 _PERMANENT_ERRORS = {
@@ -175,13 +175,13 @@ _PERMANENT_ERRORS = {
     "Could not resolve type id 'index_hadoop'": _NO_HADOOP,
     "allowHadoopTaskExecution": Fault(
         HADOOP_DISABLED,
-        "this Druid runs Hadoop tasks only with druid.indexer.task.allowHadoopTaskExecution=true:"
-        " set that property, or use type native-batch or sql",
+        "this Druid runs Hadoop tasks only with druid.indexer.task.allowHadoopTaskExecution=true."
+        " Set that property, or use type native-batch or sql",
     ),
 }
 _NO_INGESTION = Fault(
     TASK_FAILED,
-    "the query is a SELECT and ingests nothing: start it with INSERT INTO or REPLACE INTO",
+    "the query is a SELECT and ingests nothing. Start it with INSERT INTO or REPLACE INTO",
 )
 
 

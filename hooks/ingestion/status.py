@@ -9,6 +9,7 @@ from typing import Literal
 
 from hooks.core.conditions import READY, Condition, format_time, set_conditions
 from hooks.core.decision import Act, Decision, Met, Stuck, Wait
+from hooks.core.messages import sentences
 from hooks.core.report import WARNING, warning_condition
 from hooks.ingestion import reasons
 from hooks.ingestion.batch.rows import success_message
@@ -249,8 +250,14 @@ def _deletion_conditions(decision: Decision[Action], parent: Manifest) -> list[C
     if not isinstance(decision.verdict, Met):
         ready = _unmet(READY, decision, parent)
         if ready.conclusive:  # a message that is carried over has the hint already
-            ready = replace(ready, message=f"{ready.message}; {LET_GO_HINT}")
+            ready = replace(ready, message=_with_let_go_hint(ready))
     return [ready if one == READY else _unchanged(one, parent) for one in (*TYPES, SUSPENSION)]
+
+
+def _with_let_go_hint(ready: Condition) -> str:
+    if ready.status == "False":
+        return sentences(ready.message, LET_GO_HINT)
+    return f"{ready.message}; {LET_GO_HINT}"  # users' fixtures compare progress exactly
 
 
 def _complete(

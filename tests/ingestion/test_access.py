@@ -240,8 +240,8 @@ def test_disallowed_secret_reveals_neither_existence_nor_keys(auth: Auth, allowe
     assert isinstance(faults[0], Fault)
     assert faults[0].reason == "SecretNotAllowed"
     assert faults[0].message.endswith(
-        f"kubectl -n {namespace} annotate secret login"
-        " druid.apache.org/allowed-ingestions=team-a/load"
+        f"run `kubectl -n {namespace} annotate secret login"
+        " druid.apache.org/allowed-ingestions=team-a/load`"
     )
 
 
@@ -264,7 +264,7 @@ def test_advice_for_a_secret_with_other_keys_makes_it_usable() -> None:
     allowed = secret(allowed="team-a/load", **data)
     found = find(SimulatedApi(allowed), auth=login(user="username", word="password"))
     assert "set spec.auth.usernameKey and spec.auth.passwordKey" in fault.message
-    assert f"add team-a/load to its annotation {secrets.ALLOWED}" in fault.message
+    assert f"add team-a/load to its {secrets.ALLOWED} annotation" in fault.message
     assert found.credentials == BasicAuth("u", "p")
 
 

@@ -144,7 +144,7 @@ def test_supervisor_names_its_own_failed_task_without_secrets(env):
     own = fail_task(env, "cannot log in with swordfish")
     fail_task(env, "theirs", supervisor_id="another")
     env.sync()
-    assert f"UNHEALTHY_TASKS: task {own.id} failed: cannot log in with " in env.message()
+    assert f"UNHEALTHY_TASKS. Task {own.id} failed: cannot log in with " in env.message()
 
 
 @pytest.fixture

@@ -47,17 +47,17 @@ def problem(text: str) -> str:
         "a placeholder of Helm": (
             '{"a": {{ .Values.rows }}}',
             (
-                "line 1, column 8: the placeholder {{ .Values.rows }} is unresolved:"
-                " replace it with a value"
+                "line 1, column 8: the placeholder {{ .Values.rows }} is unresolved."
+                " Replace it with a value"
             ),
         ),
         "a documentation placeholder": (
             '{"a":\n <task_id>}',
-            "line 2, column 2: the placeholder <task_id> is unresolved: replace it with a value",
+            "line 2, column 2: the placeholder <task_id> is unresolved. Replace it with a value",
         ),
         "a placeholder of a shell": (
             "${SPEC}",
-            "line 1, column 1: the placeholder ${SPEC} is unresolved: replace it with a value",
+            "line 1, column 1: the placeholder ${SPEC} is unresolved. Replace it with a value",
         ),
         "empty": (" \n", "line 1, column 1: the ingestion spec is empty"),
         "a list": ("[]", "line 1, column 1: expected a JSON object ({...})"),
@@ -66,11 +66,11 @@ def problem(text: str) -> str:
             '{"a": ' + "9" * 5000 + "}",
             "a number is longer than 1000 characters",
         ),
-        "a comment": (text_of(10), "line 2, column 3: JSON does not allow comments: remove them"),
+        "a comment": (text_of(10), "line 2, column 3: JSON does not allow comments. Remove them"),
         "YAML": (
             text_of(11),
             (
-                "line 1, column 1: expected JSON, but this looks like YAML: convert it, or move"
+                "line 1, column 1: expected JSON, but this looks like YAML. Convert it, or move"
                 " it to spec.ingestion.nativeSpec as an object"
             ),
         ),

@@ -115,7 +115,7 @@ def test_failed_drift_restore_reports_druid_error(env: IngestionEnvironment) -> 
     env.druid.faults.append(Fault("POST", "/supervisor", 999, status=400, body='{"error":"no"}'))
     sync_for_minutes(env, 12)
     assert env.condition() == ("False", "Drifted")
-    assert "restoring it failed: no" in env.message()
+    assert "Restoring it failed: no" in env.message()
     written = env.writes
     sync_for_minutes(env, 12)
     assert env.writes == written

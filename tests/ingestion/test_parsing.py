@@ -67,7 +67,7 @@ def test_druid_operator_object_is_valid() -> None:
         "a stream as a batch": (
             {"ingestion": {"spec": KAFKA}},
             "InvalidSpec",
-            "does not match spec.ingestion.type 'native-batch': use 'supervisor'",
+            "does not match spec.ingestion.type 'native-batch'. Use 'supervisor'",
         ),
         "a batch as a stream": (
             {"ingestion": {"spec": BATCH, "type": "kafka"}},

@@ -51,7 +51,7 @@ def test_printed_command_accepts_the_previous_run(env, tmp_path, batch):
 
     api = MemoryCluster(crds(), lambda: env.now, namespaces=(NAMESPACE,))
     api.create(env.parents["load"])
-    (command,) = re.findall(r"kubectl .*?(?=\. To run)", env.message())
+    (command,) = re.findall(r"`(kubectl .*?)`", env.message())
     Shell(tmp_path, Kubectl(api, tmp_path)).run_shell(command)
     (annotated,) = api.list(next(kind for kind in api.kinds if kind.kind == "DruidIngestion"))
     env.parents["load"]["metadata"]["annotations"] = manifests.annotations(annotated)

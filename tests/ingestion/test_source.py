@@ -70,8 +70,8 @@ def test_customize_includes_configmap(env: IngestionEnvironment) -> None:
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        ({}, "ConfigMap specs not found: create it"),
-        ({"data": {"other": "{}"}}, "ConfigMap specs has no key 'load.json': add it"),
+        ({}, "ConfigMap specs not found. Create it"),
+        ({"data": {"other": "{}"}}, "ConfigMap specs has no key 'load.json'. Add it"),
         ({"binaryData": {"load.json": "/w=="}}, "is not UTF-8 text"),
     ],
 )

@@ -383,7 +383,7 @@ def test_rejected_datasource_change_keeps_old_supervisor(
     env.edit(of_datasource("clicks_2"))
     env.settle()
     assert env.condition() == ("False", "SubmissionRejected")
-    assert f"supervisor {CLICKS} is still running with its previous spec" in env.message()
+    assert f"Supervisor {CLICKS} is still running with its previous spec" in env.message()
     assert list(env.druid.supervisors) == [CLICKS]
     env.edit(suspend=True)
     env.settle()

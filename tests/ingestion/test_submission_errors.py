@@ -74,7 +74,7 @@ def test_failed_update_keeps_supervisor_running_and_is_retried(
     env.edit(SLOWER)
     env.settle()
     assert env.condition() == ("False", "SubmissionFailed")
-    assert f"supervisor {CLICKS} is still running with its previous spec" in env.message()
+    assert f"Supervisor {CLICKS} is still running with its previous spec" in env.message()
     env.wait(60)
     env.settle()
     assert env.condition() == ("True", "SupervisorRunning")

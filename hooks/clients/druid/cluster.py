@@ -378,7 +378,7 @@ def _unexpected(response: HttpResponse) -> EffectError:
         return DruidUnavailable(SYSTEM, "internal server error", code=code)
     if is_success(response) and not response.whole:
         return ProtocolError(SYSTEM, f"the response is longer than {len(response.content)} bytes")
-    return ProtocolError(SYSTEM, "unexpected response: check the Router's Service", code=code)
+    return ProtocolError(SYSTEM, "unexpected response", fix="check the Router's Service", code=code)
 
 
 def _list(response: HttpResponse) -> list[Any]:

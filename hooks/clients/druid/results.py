@@ -6,7 +6,7 @@ import json
 
 from hooks.clients.druid.failures import Failure
 from hooks.clients.druid.parsing import document, string
-from hooks.clients.druid.router import NO_SQL, proxy_disabled
+from hooks.clients.druid.router import proxy_disabled
 from hooks.clients.druid.tls import SYSTEM
 from hooks.clients.druid.values import DruidUnavailable, Endpoint, ProxyDisabled, WriteResult
 from hooks.clients.http import HttpResponse
@@ -39,7 +39,9 @@ def submission_result(endpoint: Endpoint, response: HttpResponse, requested_id: 
         EffectError: the request did not reach a service that could evaluate it.
     """
     if endpoint == "sql" and response.status in {_NOT_FOUND, _NOT_ALLOWED}:
-        raise ProxyDisabled(SYSTEM, NO_SQL, code=str(response.status))
+        problem = "SQL-based ingestion is not available"
+        fix = "load the extension druid-multi-stage-query"
+        raise ProxyDisabled(SYSTEM, problem, fix=fix, code=str(response.status))
     if is_success(response):
         key = _ID_KEYS[endpoint]
         id_ = string((document(response) or {}).get(key))
@@ -60,8 +62,9 @@ def config_result(response: HttpResponse, datasource: str) -> WriteResult:
     if is_success(response):
         return WriteResult(response.status, datasource, "")
     if response.status == _SERVER_ERROR and not response.content:
-        text = "internal server error or invalid configuration: see the Coordinator's log"
-        raise DruidUnavailable(SYSTEM, text, code=str(response.status))
+        text = "internal server error or invalid configuration"
+        fix = "see the Coordinator's log"
+        raise DruidUnavailable(SYSTEM, text, fix=fix, code=str(response.status))
     return _rejection(response)
 
 

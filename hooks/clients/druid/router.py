@@ -33,8 +33,6 @@ from hooks.core.deadline import Deadline
 SMALL_RESPONSE, LARGE_RESPONSE = 64 * 1024, 2 * 1024 * 1024
 """How many bytes are read of an acknowledgement, and of a document."""
 
-NO_PROXY = "API path not found: set druid.router.managementProxy.enabled=true on the Router"
-NO_SQL = "SQL-based ingestion is not available: load the extension druid-multi-stage-query"
 
 _ROUTES = frozenset(
     {"history", "resumeAll", "suspendAll", "terminateAll", "cluster", "global", "taskslots"}
@@ -104,13 +102,14 @@ class RouterClient:
         status = response.status
         code = str(response.status)
         if _FIRST_REDIRECT <= status < _FIRST_CLIENT_ERROR:
-            text = "unexpected redirect: point the Service at the Router, not at an Overlord"
-            raise Redirected(SYSTEM, text, code=code)
+            fix = "point the Service at the Router, not at an Overlord"
+            raise Redirected(SYSTEM, "unexpected redirect", fix=fix, code=code)
         match status:
             case 401 if "Authorization" in self._headers:
                 raise Unauthorized(SYSTEM, "invalid username or password", code=code)
             case 401:
-                raise Unauthorized(SYSTEM, "authentication is required: set spec.auth", code=code)
+                text = "authentication is required"
+                raise Unauthorized(SYSTEM, text, fix="set spec.auth", code=code)
             case 403:
                 text = f"the user lacks a permission: {request.permission}"
                 raise Forbidden(SYSTEM, text, code=code)
@@ -144,7 +143,8 @@ def path_segment(name: str) -> str:
 
 def proxy_disabled(response: HttpResponse) -> ProxyDisabled:
     """Return the error for a 404 that does not come from the Overlord or Coordinator."""
-    return ProxyDisabled(SYSTEM, NO_PROXY, code=str(response.status))
+    fix = "set druid.router.managementProxy.enabled=true on the Router"
+    return ProxyDisabled(SYSTEM, "API path not found", fix=fix, code=str(response.status))
 
 
 def _unavailable(response: HttpResponse) -> DruidUnavailable:

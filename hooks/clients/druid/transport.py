@@ -40,7 +40,7 @@ class Transport:
         except (Misconfigured, Refused, Unavailable) as error:
             if type(error) not in _DRUID_ERRORS:
                 raise
-            raise _DRUID_ERRORS[type(error)](SYSTEM, error.detail) from error
+            raise _DRUID_ERRORS[type(error)](SYSTEM, error.problem, fix=error.fix) from error
 
     def _server(self, url: str, tls: TlsConfig) -> Server:
         """Return the pool for an address, evicting the least recently used one if needed."""

@@ -20,11 +20,11 @@ def not_held(facts: Facts) -> Verdict[Action]:
     run = facts.current
     if run is None or run.state != "Held":
         return Met()
+    command = adopt_command(facts.owner.namespace, facts.owner.name, run.id)
     return Stuck(
         reasons.PREVIOUS_RUN_FOUND,
         f"task {run.id} ran this ingestion spec from another cluster or Namespace, and a second run"
-        " would append its rows again. To accept that run:"
-        f" {adopt_command(facts.owner.namespace, facts.owner.name, run.id)}. To run the batch"
+        f" would append its rows again. To accept that task, run `{command}`. To run the batch"
         " again, change the ingestion spec, for example by adding a context key or an SQL comment",
     )
 
@@ -52,7 +52,7 @@ def succeeded(facts: Facts) -> Verdict[Action]:
     if run.state == "Lost":
         reason = reasons.TASK_LOST
         text = (
-            f"Druid no longer lists task {run.id}, so its result is unknown: check whether its"
+            f"Druid no longer lists task {run.id}, so its result is unknown. Check whether its"
             " data is in the datasource"
         )
     if facts.retry_in is not None:

@@ -11,21 +11,21 @@ from hooks.ingestion.runs import Run
 from hooks.shared.manifests import Manifest
 
 _PAGE = "docs/operate/troubleshooting-druid.md#a-batch-wrote-no-rows"
-_ADVICE = (
-    f"With dropExisting, the previous data of the intervals is no longer queryable; see {_PAGE}"
-)
+_CAUTION = "With dropExisting, the previous data of the intervals is no longer queryable"
 UNPARSEABLE = (
-    "no rows were written, probably because timestampSpec or inputFormat does not match the input:"
-    f" compare them with a record. {_ADVICE}"
+    "no rows were written, probably because timestampSpec or inputFormat does not match the input."
+    f" {_CAUTION}. Compare both fields with a record. See {_PAGE}"
 )
 THROWN_AWAY = (
-    "no rows were written, probably because their timestamps are outside"
-    f" granularitySpec.intervals: compare those and timestampSpec with a record. {_ADVICE}"
+    "no rows were written, probably because their timestamps are outside granularitySpec.intervals,"
+    f" whose ends are exclusive. {_CAUTION}. Compare the intervals and timestampSpec with a record."
+    f" See {_PAGE}"
 )
 NO_VALID_ROWS = (
-    "no rows were written, because Druid found none to partition: unless the input is empty, it may"
-    " have rejected all of them. Compare timestampSpec, inputFormat, granularitySpec.intervals and"
-    f" any filter with a record. dropExisting can hide the intervals' previous data; see {_PAGE}"
+    "no rows were written, because Druid found none to partition. Unless the input is empty, it may"
+    " have rejected all of them. With dropExisting, the previous data of the intervals may be"
+    " hidden. Compare timestampSpec, inputFormat, granularitySpec.intervals and any filter with a"
+    f" record. See {_PAGE}"
 )
 
 _FIELDS = {

@@ -229,6 +229,6 @@ def _id_conflict(id_: str) -> Fault:
     return Fault(
         ID_CONFLICT,
         f"task {id_!r} already exists with a different spec, or does not belong to this"
-        " DruidIngestion: change the id in the ingestion spec, or adopt it with the annotation"
-        f" druid.apache.org/adopt-id: {id_}",
+        " DruidIngestion. To run a new task, change the id in the ingestion spec. To adopt the"
+        f" existing one, set the annotation druid.apache.org/adopt-id: {id_}",
     )

@@ -119,8 +119,9 @@ def _address(service: Manifest, hosts: Container[str], *, tls: bool) -> Address 
     if outside and host not in hosts and where not in hosts:
         return Fault(
             ROUTER_NOT_ALLOWED,
-            f"Service {name} has no selector and points to {where}: add a selector for the"
-            " Router's Pods, or ask an administrator to add that host to DRUID_ROUTER_HOSTS",
+            f"Service {name} has no selector and points to {where}. If the Router runs in this"
+            " namespace, add a selector for its Pods. Otherwise, ask an administrator to add that"
+            " host to DRUID_ROUTER_HOSTS",
         )
     scheme = "https" if tls or _is_tls_port(port) else "http"
     return Address(f"{scheme}://{where}", outside, is_absolute=host != written)

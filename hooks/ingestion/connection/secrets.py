@@ -140,16 +140,16 @@ def _read_allowed(
         if secret is not None and all(key in secret.data for key in keys):
             return secret
         text = (
-            f"{path}: there is no Secret {namespace}/{name} with {' and '.join(keys)}: create it,"
+            f"{path}: there is no Secret {namespace}/{name} with {' and '.join(keys)}. Create it,"
             f" or correct {path}. If the Secret has other keys, set {_DEFAULT_KEYS[keys]}, and"
-            f" have its owner add {user} to its annotation {ALLOWED}"
+            f" have its owner add {user} to its {ALLOWED} annotation"
         )
         raise _UnusableSecret(Fault(SECRET_NOT_FOUND, text))
     command = ("kubectl", "-n", namespace, "annotate", "secret", name, f"{ALLOWED}={user}")
     text = (
         f"{path}: Secret {namespace}/{name} does not exist, or does not allow this"
-        " DruidIngestion. To allow it, the Secret's owner adds this annotation to its manifest or,"
-        f" if it has none, runs: {shlex.join(command)}"
+        " DruidIngestion. To allow it, the Secret's owner adds the following annotation to its"
+        f" manifest. If it has no manifest, the owner can run `{shlex.join(command)}`"
     )
     raise _UnusableSecret(Fault(SECRET_NOT_ALLOWED, text))
 
@@ -164,7 +164,7 @@ def _value(secret: Secret, namespace: str, key: str, path: str) -> bytes:
 def _key_fault(secret: Secret, namespace: str, key: str, path: str) -> Fault:
     return Fault(
         SECRET_KEY_MISSING,
-        f"{path}: Secret {namespace}/{secret.name} has no usable value under key {key!r}: add it,"
+        f"{path}: Secret {namespace}/{secret.name} has no usable value under key {key!r}. Add it,"
         f" or correct {path}",
     )
 

@@ -38,7 +38,8 @@ def _report_unresolved_findings(facts: Facts) -> Wait | Stuck | None:
     """Report rules or a compaction config that are not in effect, or a failure to read them."""
     for finding in facts.findings:
         if isinstance(finding, EffectError):
-            return Wait.on(finding, subject="checking retention rules and compaction")
+            work = "checking retention rules and compaction"
+            return Wait.on(finding, subject=work, context=f"{work} failed")
         if isinstance(finding, InvalidCompaction):
             problem = "spec.ingestion.compaction is invalid, so Druid does not run it"
             return Stuck(reasons.COMPACTION_REJECTED, f"{problem}: {facts.redact(finding.error)}")
@@ -46,16 +47,16 @@ def _report_unresolved_findings(facts: Facts) -> Wait | Stuck | None:
             where = f"datasource {facts.applied.datasource} in Druid"
             difference = f"spec.ingestion.{finding.path} differs from {where}"
             if finding.holder:
-                fix = f"specify the same {finding.kind} in both objects, or in only one"
+                fix = f"Specify the same {finding.kind} in both objects, or in only one"
                 return Stuck(
                     reasons.DRIFTED,
-                    f"{difference}, which {finding.holder} configures: {fix}",
+                    f"{difference}, which {finding.holder} configures. {fix}",
                     Remedy.EDIT,
                 )
-            restore = (
-                "" if finding.after_write else ", or set spec.drift to Restore to overwrite it"
-            )
-            return Stuck(reasons.DRIFTED, f"{difference}: copy Druid's value to the spec{restore}")
+            message = f"{difference}. To keep Druid's value, copy it to the spec"
+            if not finding.after_write:
+                message += ". To overwrite it, set spec.drift to Restore"
+            return Stuck(reasons.DRIFTED, message)
     return None
 
 

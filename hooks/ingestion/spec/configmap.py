@@ -55,11 +55,11 @@ def _text(config_map: Manifest | None, name: str, key: str) -> Text:
         return None
     where = "spec.ingestion.specFrom"
     if config_map is None:
-        return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} not found: create it")
+        return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} not found. Create it")
     text = (config_map.get("data") or {}).get(key)
     if isinstance(text, str):
         return text
     if key in (config_map.get("binaryData") or {}):
-        why = f"key {key!r} of ConfigMap {name} is not UTF-8 text: save the file as UTF-8"
+        why = f"key {key!r} of ConfigMap {name} is not UTF-8 text. Save the file as UTF-8"
         return Fault(SPEC_NOT_FOUND, f"{where}: {why}")
-    return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} has no key {key!r}: add it")
+    return Fault(SPEC_NOT_FOUND, f"{where}: ConfigMap {name} has no key {key!r}. Add it")

@@ -85,15 +85,15 @@ def _syntax_error(text: str, error: json.JSONDecodeError) -> str:
     for at in (error.pos, max(error.pos - 1, 0)):
         if placeholder := _PLACEHOLDER.match(text, at):
             return (
-                f"{where}: the placeholder {placeholder[0]} is unresolved: replace it with a value"
+                f"{where}: the placeholder {placeholder[0]} is unresolved. Replace it with a value"
             )
     if _LEADING_COMMENTS.sub("", text)[:1] not in '{["/':
         return (
-            f"{where}: expected JSON, but this looks like YAML: convert it, or move it to"
+            f"{where}: expected JSON, but this looks like YAML. Convert it, or move it to"
             " spec.ingestion.nativeSpec as an object"
         )
     if rest.startswith(("//", "/*", "#")):
-        return f"{where}: JSON does not allow comments: remove them"
+        return f"{where}: JSON does not allow comments. Remove them"
     # The error is at the comma since Python 3.13, and at the closing bracket in earlier versions.
     comma = error.pos if rest.startswith(",") else len(text[: error.pos].rstrip()) - 1
     if _TRAILING_COMMA.match(text, comma):

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError
 
 from hooks.clients.druid.values import Document
+from hooks.core.messages import sentences
 from hooks.ingestion.reasons import INVALID_SPEC, UNSUPPORTED_TYPE, Fault
 from hooks.ingestion.spec import document, misplaced
 from hooks.ingestion.spec.document import Unreadable, canonical, digest, id_problem
@@ -89,7 +90,7 @@ def parse(parent: Manifest, text: str | Fault | None = None) -> Spec | Invalid:
     except ValidationError as error:
         problems = error.errors(include_url=False, include_input=False)
         texts = (f"{'.'.join(('spec', *map(str, one['loc'])))}: {one['msg']}" for one in problems)
-        return Invalid(INVALID_SPEC, "; ".join(texts))
+        return Invalid(INVALID_SPEC, sentences(*texts))
     kind = TYPES.get(fields.ingestion.type)
     if kind is None:
         return Invalid(
@@ -101,7 +102,7 @@ def parse(parent: Manifest, text: str | Fault | None = None) -> Spec | Invalid:
     except Unreadable as error:
         return Invalid(INVALID_SPEC, str(error))
     errors = list(_problems(spec))
-    return Invalid(INVALID_SPEC, "; ".join(errors)) if errors else spec
+    return Invalid(INVALID_SPEC, sentences(*errors)) if errors else spec
 
 
 def _spec(parent: Manifest, fields: _Spec, kind: Type, text: str | None) -> Spec:
@@ -222,7 +223,7 @@ def _type_problems(spec: Spec) -> Iterator[str]:
     if spec.type == "sql":
         query = spec.document.get("query")
         if not isinstance(query, str) or not query.strip():
-            yield "query is missing: it must be a string with SQL"
+            yield "query is missing. It must be a string with SQL"
         elif first_word(query) == "EXPLAIN":
             yield "query is an EXPLAIN, which does not start a task"
     elif not isinstance(inner, str) or not inner:
@@ -230,7 +231,7 @@ def _type_problems(spec: Spec) -> Iterator[str]:
     elif inner in (_TASKS if spec.streaming else _SUPERVISORS):
         expected = "native-batch" if spec.streaming else "supervisor"
         other = f"type {inner!r} does not match spec.ingestion.type {spec.type!r}"
-        yield f"{other}: use {expected!r}"
+        yield f"{other}. Use {expected!r}"
 
 
 def _warnings(content: Document, fields: _Spec, kind: Type) -> Iterator[str]:

@@ -24,7 +24,7 @@ _HANDOVER = timedelta(seconds=5)
 _FIRST_CLAUSE = "the supervisor's tasks keep failing"
 """A stored format: a later sync, also of another release, recognizes the warning by it."""
 _PREFIX = (
-    f"{_FIRST_CLAUSE}: read their logs in the Druid console; see"
+    f"{_FIRST_CLAUSE}. Read their logs in the Druid console. See"
     " docs/operate/troubleshooting-druid.md#a-supervisors-tasks-fail. The newest error is: "
 )
 

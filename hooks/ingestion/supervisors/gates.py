@@ -7,18 +7,23 @@ from hooks.clients.druid.router import path_segment
 from hooks.clients.druid.values import Supervisor
 from hooks.core.decision import Act, Met, Stuck, Verdict, Wait
 from hooks.core.errors import EffectError, Remedy
+from hooks.core.messages import failure
 from hooks.ingestion import reasons, task_failures
 from hooks.ingestion.facts import Facts, ForeignOffsets
 from hooks.ingestion.timing import POLL_SECONDS
 from hooks.ingestion.writes import Action, Resume, Submit, Suspend
 
 _LOST_FIX = (
-    "Set spec.drift to Restore, or revert the change in Druid. Until then, Druid may delete a"
-    " stream's offsets: see docs/guides/druid.md#deletion"
+    "Until it is restored, Druid may delete a stream's offsets. Set spec.drift to Restore, or"
+    " revert the change in Druid. See docs/guides/druid.md#deletion"
 )
 _DRIFT_FIX = (
     "After an edit, revert it in Druid. After an upgrade, remove that field from the ingestion"
     " spec. In either case, you can instead set spec.drift to Restore"
+)
+_RESET_CAUTION = (
+    "After a reset, it skips the existing records unless the ingestion spec starts at the earliest"
+    " offset, which ingests a topic that it read before twice"
 )
 
 
@@ -38,9 +43,9 @@ def in_sync(facts: Facts) -> Verdict[Action]:
     else:
         return suspension(facts) or Met()
     if facts.resubmit_error:
-        return Stuck(reason, f"{problem}, and restoring it failed: {facts.resubmit_error}")
+        return Stuck(reason, f"{problem}. Restoring it failed: {facts.resubmit_error}")
     if facts.desired.restore_drift:
-        return Act(Submit(run.id), "", problem)
+        return Act(Submit(run.id), "", problem, states_problem=True)
     return Stuck(reason, f"{problem}. {fix}")
 
 
@@ -92,7 +97,7 @@ def healthy(facts: Facts) -> Verdict[Action]:
     if supervisor.has_invalid_spec:
         return Stuck(
             reasons.SUPERVISOR_UNHEALTHY,
-            f"Druid does not run supervisor {supervisor.id}, because its spec is invalid: see"
+            f"Druid does not run supervisor {supervisor.id}, because its spec is invalid. See"
             " status.supervisor.errors, and correct the ingestion spec",
             Remedy.EDIT,
         )
@@ -110,7 +115,7 @@ def _describe_failing_tasks(supervisor: Supervisor, facts: Facts) -> str:
         return ""
     since = facts.run.submitted_at
     cause = task_failures.describe_newest(facts.supervisor_tasks or (), since, facts.redact)
-    return f"is {supervisor.state}: task {cause}" if cause else ""
+    return f"is {supervisor.state}. Task {cause}" if cause else ""
 
 
 def _describe_health_problem(supervisor: Supervisor) -> str:
@@ -118,13 +123,13 @@ def _describe_health_problem(supervisor: Supervisor) -> str:
         return ""
     if streams.lacks_sequence_number(supervisor):
         return (
-            "finds no record to start at, as on a quiet Kinesis stream: send a record to each"
-            " shard, or set useEarliestSequenceNumber, which also ingests the existing records"
+            "finds no record to start at, as on a quiet Kinesis stream. Send a record to each"
+            " shard. To also ingest the existing records, set useEarliestSequenceNumber instead"
         )
     if supervisor.healthy is False:
         return f"is {supervisor.detailed_state or supervisor.state}: see status.supervisor.errors"
     return (
-        "cannot start: see status.supervisor.errors and the Overlord's log, and check the stream's"
+        "cannot start. See status.supervisor.errors and the Overlord's log, and check the stream's"
         " address and credentials in the ingestion spec"
     )
 
@@ -133,14 +138,16 @@ def _report_offsets_conflict(facts: Facts) -> Stuck | Wait | None:
     """Return the verdict if tasks fail on stored offsets. A failed read does not end the report."""
     offsets = facts.offsets
     if isinstance(offsets, EffectError) and facts.had_offsets_conflict:
-        text = f"tasks failed on the offsets of another stream, and the new check failed: {offsets}"
-        return Wait(reasons.OFFSETS_CONFLICT, text)
+        context = "tasks failed on the offsets of another stream, and the new check failed"
+        return Wait(reasons.OFFSETS_CONFLICT, failure(str(offsets), context=context))
     if not isinstance(offsets, ForeignOffsets) or not offsets.is_confirmed:
         return None
     return Stuck(
         reasons.OFFSETS_CONFLICT,
         f"supervisor {facts.run.id} cannot publish its rows, because Druid stores the offsets of"
-        f" its previous stream {offsets.stream!r}: {_advise_on_offsets(facts)}",
+        f" its previous stream {offsets.stream!r}. To keep them, return to that stream. Otherwise,"
+        f" the supervisor needs a reset. {_RESET_CAUTION}. If you accept that,"
+        f" {_advise_reset(facts)}",
     )
 
 
@@ -163,13 +170,12 @@ def offsets_warning(facts: Facts) -> str:
         )
     if facts.supervisor is not None and not facts.supervisor.topics:
         return f"{cause}, they may conflict with its topics, which it has not found yet"
-    return f"{cause}, its tasks will fail to publish: {_advise_on_offsets(facts)}"
-
-
-def _advise_on_offsets(facts: Facts) -> str:
-    reset = f"/druid/indexer/v1/supervisor/{path_segment(facts.run.id)}/reset"
     return (
-        f"return to that stream, or delete the offsets with POST {reset} on the Router. After a"
-        " reset, it skips the existing records unless the ingestion spec starts at the earliest"
-        " offset, which ingests a topic that it read before twice"
+        f"{cause}, its tasks will fail to publish: return to that stream, or"
+        f" {_advise_reset(facts)}. {_RESET_CAUTION}"
     )
+
+
+def _advise_reset(facts: Facts) -> str:
+    reset = f"/druid/indexer/v1/supervisor/{path_segment(facts.run.id)}/reset"
+    return f"delete the offsets with POST {reset} on the Router"

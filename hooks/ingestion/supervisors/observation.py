@@ -198,7 +198,7 @@ def _leftover_tasks(run: Run, facts: Facts, druid: Cluster) -> Iterator[str]:
 def _id_conflict(id_: str) -> Fault:
     return Fault(
         ID_CONFLICT,
-        f"supervisor {id_!r} already exists and does not belong to this DruidIngestion: use"
-        " another id or dataSource, terminate that supervisor, or adopt it with the annotation"
-        f" druid.apache.org/adopt-id: {id_}",
+        f"supervisor {id_!r} already exists and does not belong to this DruidIngestion. To keep"
+        " both, use another id or dataSource. If that supervisor is obsolete, terminate it. To"
+        f" adopt it, set the annotation druid.apache.org/adopt-id: {id_}",
     )

@@ -19,13 +19,14 @@ MIN_RECORDS = 100
 """Up to this many are explained by stray rows, tombstones or the markers of transactions."""
 
 _GUIDE = "docs/guides/druid.md#a-supervisor-that-ingests-nothing"
+# NO_WORKER and OUT_OF_RANGE are stored formats: `_is_resolved` compares the stored Warning.
 NO_WORKER = (
     "no rows are ingested, because a task is waiting for a worker: check the free task slots and"
     f" the worker affinity in the Druid console; see {_GUIDE}"
 )
 UNPARSEABLE = (
-    "no rows are ingested, because the records are unparseable, and are skipped: compare"
-    f" inputFormat and timestampSpec with a record of the stream; see {_GUIDE}"
+    "no rows are ingested, because the records are unparseable, and are skipped. Compare"
+    f" inputFormat and timestampSpec with a record of the stream. See {_GUIDE}"
 )
 OUT_OF_RANGE = (
     "no rows are ingested, although a task is not at the end of the topic: its offset may have"

@@ -28,7 +28,8 @@ from tests.support.listener import resolve_only
 LOGIN = BasicAuth("operator", 'pä:ss "w"\n')
 NO_TLS = Untrusted(
     "Druid",
-    "no trusted TLS connection: check the Router's port, its certificate's names, the CA and "
+    "no trusted TLS connection",
+    fix="check the Router's port, its certificate's names, the CA and "
     "whether it requires mutual TLS",
 )
 

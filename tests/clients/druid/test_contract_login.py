@@ -26,7 +26,7 @@ from tests.support.tables import rows
 pytestmark = pytest.mark.matrix(druid=[SQL.version])
 
 REFUSED = Unauthorized("Druid", "invalid username or password", code="401")
-WANTED = Unauthorized("Druid", "authentication is required: set spec.auth", code="401")
+WANTED = Unauthorized("Druid", "authentication is required", fix="set spec.auth", code="401")
 CANNOT_READ = Forbidden("Druid", "the user lacks a permission: DATASOURCE READ", code="403")
 CANNOT_WRITE = Forbidden("Druid", "the user lacks a permission: DATASOURCE WRITE", code="403")
 

@@ -32,10 +32,11 @@ LOGIN = BasicAuth("an-operator-in-no-text", "a-password-in-no-text")
 NO_LEADER = "the Router found no Coordinator or Overlord leader that is ready"
 NO_PROXY = ProxyDisabled(
     "Druid",
-    "API path not found: set druid.router.managementProxy.enabled=true on the Router",
+    "API path not found",
+    fix="set druid.router.managementProxy.enabled=true on the Router",
     code="404",
 )
-NOT_ROUTER = "unexpected redirect: point the Service at the Router, not at an Overlord"
+NOT_ROUTER = "point the Service at the Router, not at an Overlord"
 BATCH = native("ds", "2026-03-01T00:00:00Z,A", task_id="mine")
 
 REQUESTS: dict[str, Callable[[Cluster], object]] = {
@@ -119,7 +120,10 @@ def test_missing_leader_raises_no_leader(
     ("fault", "expected"),
     {
         "closed": (Fault(), DruidUnavailable("Druid", "the server closed the connection")),
-        "redirect": (Fault(status=307), Redirected("Druid", NOT_ROUTER, code="307")),
+        "redirect": (
+            Fault(status=307),
+            Redirected("Druid", "unexpected redirect", fix=NOT_ROUTER, code="307"),
+        ),
         "a-proxy-without-a-router": (
             Fault(status=503, body="no healthy upstream"),
             DruidUnavailable("Druid", "temporarily unavailable", code="503"),
@@ -158,8 +162,9 @@ def test_empty_500_on_config_write_suggests_invalid_config(
     server: DruidServer, cluster: Cluster, name: str
 ) -> None:
     server.faults.append(Fault(status=500))
-    text = "internal server error or invalid configuration: see the Coordinator's log"
-    assert failure(cluster, REQUESTS[name]) == DruidUnavailable("Druid", text, code="500")
+    text = "internal server error or invalid configuration"
+    expected = DruidUnavailable("Druid", text, fix="see the Coordinator's log", code="500")
+    assert failure(cluster, REQUESTS[name]) == expected
 
 
 @pytest.mark.parametrize("status", [429, 503])

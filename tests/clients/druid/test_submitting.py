@@ -26,7 +26,8 @@ NO_LEADER = NoLeader(
 )
 NO_SQL = ProxyDisabled(
     SYSTEM,
-    "SQL-based ingestion is not available: load the extension druid-multi-stage-query",
+    "SQL-based ingestion is not available",
+    fix="load the extension druid-multi-stage-query",
     code="405",
 )
 
@@ -167,7 +168,7 @@ def test_stack_frames_are_stripped_from_rejection() -> None:
         (
             "37auth/post-nohdr",
             "task",
-            Unauthorized(SYSTEM, "authentication is required: set spec.auth", code="401"),
+            Unauthorized(SYSTEM, "authentication is required", fix="set spec.auth", code="401"),
         ),
         (
             "37auth/post-nobody",

@@ -37,7 +37,7 @@ def test_missing_credentials_report_authentication_required(
 ) -> None:
     env.make(specs.batch(datasource))
     env.until("Unauthorized")
-    assert "authentication is required: set spec.auth" in env.message()
+    assert "authentication is required (401). Set spec.auth" in env.message()
 
 
 def test_missing_write_permission_is_reported_until_granted(

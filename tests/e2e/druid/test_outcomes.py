@@ -188,7 +188,7 @@ def test_supervisor_names_its_failed_task(env, server, kafka, datasource):
 
     kafka.produce(datasource, [BAD_ROW])
     await_message(env, "Max parse exceptions")
-    cause = re.search(r"is UNHEALTHY_TASKS: task (\S+) failed", env.message())
+    cause = re.search(r"is UNHEALTHY_TASKS\. Task (\S+) failed", env.message())
     assert cause, env.message()
     assert server.tasks(datasource)[cause[1]] == "FAILED"
 
