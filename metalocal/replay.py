@@ -38,6 +38,7 @@ class Outcome:
         route: the path of the hook.
         difference: a diff from the recorded response to the new one; empty if they match.
         error: why the file could not be replayed.
+        is_reworded: the response differs only in wording, which is not a failure.
     """
 
     path: Path
@@ -45,6 +46,7 @@ class Outcome:
     difference: str = ""
     error: str = ""
     seconds: float = 0.0
+    is_reworded: bool = False
 
 
 def replay(
@@ -82,12 +84,14 @@ def replay(
                 server.serve(_cluster_for(request, base))
                 actual = _post(recording.path, request, connected)
                 is_same = not recording.cleaned().diff(actual, str)
-                return recording if is_same else replace(actual, state=recording.state)
+                if is_same:
+                    return recording
+                return replace(actual, state=recording.state, wording=recording.wording)
 
             return compare(found, rerun, update=update, junit=junit)
 
 
-def compare(
+def compare(  # noqa: PLR0913  the optional ones adapt it to a hook
     paths: Sequence[Path],
     rerun: Callable[[Recording], Recording],
     mask: Callable[[str], str] = str,
@@ -95,6 +99,7 @@ def compare(
     update: bool,
     junit: Path | None,
     remask: Callable[[Recording], Recording] = Recording.masked,
+    is_reworded: Callable[[Recording, Recording], bool] = lambda _recorded, _actual: False,
 ) -> int:
     """Rerun recorded calls, print how the responses differ, and return the exit code.
 
@@ -105,6 +110,7 @@ def compare(
         update: overwrite the recordings that differ, or whose request has something to mask.
         junit: where to write a JUnit report.
         remask: returns a recording without its credentials, for an update.
+        is_reworded: returns whether a recording passes although the new one differs from it.
     """
 
     def rerun_masked(recording: Recording) -> Recording:
@@ -112,7 +118,7 @@ def compare(
         return rerun(recording if masked.request == recording.request else masked)
 
     run = rerun_masked if update else rerun
-    outcomes = [_compare_file(path, run, mask, update=update) for path in paths]
+    outcomes = [_compare_file(path, run, mask, is_reworded, update=update) for path in paths]
     if junit:
         junit.parent.mkdir(parents=True, exist_ok=True)
         junit.write_bytes(_report(outcomes))
@@ -122,6 +128,8 @@ def compare(
         f"{len(paths) - broken} calls",
         f"{differ} {'updated' if update else 'different'}",
     ]
+    if reworded := sum(outcome.is_reworded for outcome in outcomes):
+        counts.append(f"{reworded} reworded (--update saves the new wording)")
     if broken:
         counts.append(f"{broken} cannot be replayed")
     log(", ".join(counts))
@@ -131,7 +139,12 @@ def compare(
 
 
 def _compare_file(
-    path: Path, rerun: Callable[[Recording], Recording], mask: Callable[[str], str], *, update: bool
+    path: Path,
+    rerun: Callable[[Recording], Recording],
+    mask: Callable[[str], str],
+    is_reworded: Callable[[Recording, Recording], bool],
+    *,
+    update: bool,
 ) -> Outcome:
     began = now()
     try:
@@ -140,16 +153,21 @@ def _compare_file(
     except BadRecording as error:
         log(f"{path}: cannot be replayed: {error}")
         return Outcome(path, error=str(error))
+    seconds = (now() - began).total_seconds()
     difference = recording.diff(actual, mask)
+    if difference and not update and is_reworded(recording, actual):
+        log(f"{path}: reworded")
+        return Outcome(path, recording.path, seconds=seconds, is_reworded=True)
     what = "response" if recording.diff(replace(actual, state=None), mask) else "server state"
     log(f"{path}: {f'{what} differs' if difference else 'ok'}")
     is_changed = bool(difference) or recording.request != actual.request
-    if update and (is_changed or recording.state != actual.state):
-        saved = actual if is_changed else replace(recording, state=actual.state)
+    completed = replace(recording, state=actual.state, wording=actual.wording)
+    if update and (is_changed or completed != recording):
+        saved = actual if is_changed else completed
         path.write_text(saved.text(), encoding="utf-8")
     elif difference:
         print(difference, flush=True)  # noqa: T201  command output
-    return Outcome(path, recording.path, difference, seconds=(now() - began).total_seconds())
+    return Outcome(path, recording.path, difference, seconds=seconds)
 
 
 def _post(route: str, request: Manifest, connection: HookConnection) -> Recording:

@@ -14,7 +14,7 @@ from hooks.serving.app import Hook
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks.shared.masking import MASK
-from hooks_demo.local import call, fixture, objects
+from hooks_demo.local import call, fixture, objects, wording
 from hooks_demo.local.fixture import INGESTION, Fixture, lookup
 from hooks_demo.local.servers import Servers
 from hooks_demo.local.supply import Report
@@ -44,7 +44,10 @@ def record(
     saved = fixture.from_request(request, time=RECORDED_AT)
     update_spec_hashes(masked, saved)
     result = call.run(servers, resource, hook, saved)
-    return Recording(route, request, result.response, state=result.state), result
+    recording = Recording(
+        route, request, result.response, state=result.state, wording=wording.REVISION
+    )
+    return recording, result
 
 
 def update_spec_hashes(original: Fixture, masked: Fixture) -> None:

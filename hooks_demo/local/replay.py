@@ -8,13 +8,14 @@ import re
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import cast
 
 from hooks.commands import print_errors
 from hooks.commands.request_files import InvalidInput
 from hooks.commands.run_hook import RECORDED_AT, NoResponse
 from hooks.ingestion.legacy.druid_operator import CURRENT_SPEC, previous_fields
 from hooks.shared.manifests import Manifest
-from hooks_demo.local import call, fixture
+from hooks_demo.local import call, fixture, wording
 from hooks_demo.local.record import update_spec_hashes
 from hooks_demo.local.servers import Servers, temporary_servers
 from metalocal.files import CALL, Files
@@ -61,7 +62,13 @@ def main(arguments: argparse.Namespace) -> int:
         with temporary_servers() as servers:
             run = partial(rerun, servers)
             return compare(
-                paths, run, mask, update=arguments.update, junit=arguments.junit, remask=_remasked
+                paths,
+                run,
+                mask,
+                update=arguments.update,
+                junit=arguments.junit,
+                remask=_remasked,
+                is_reworded=is_reworded,
             )
     except NoResponse as error:
         return print_errors(str(error), code=error.code)
@@ -86,7 +93,18 @@ def rerun(servers: Servers, recording: Recording) -> Recording:
         raise BadRecording(str(error)) from error
     if result.problems:
         raise BadRecording(f"the returned status violates the CRD: {'; '.join(result.problems)}")
-    return replace(with_response(recording, result.response), state=result.state)
+    actual = with_response(recording, result.response)
+    return replace(actual, state=result.state, wording=wording.REVISION)
+
+
+def is_reworded(recorded: Recording, actual: Recording) -> bool:
+    """Return whether an earlier release's recording matches, but for the texts of its problems."""
+    if recorded.wording >= wording.REVISION:
+        return False
+    parent = recorded.request.get("parent") or recorded.request.get("object") or {}
+    response = wording.in_recorded_words(cast("Manifest", actual.answer), recorded.answer, parent)
+    restored = replace(with_response(recorded, response), state=actual.state)
+    return not recorded.diff(restored, mask)
 
 
 def with_response(recording: Recording, response: Manifest) -> Recording:

@@ -54,6 +54,41 @@ def test_fixtures_are_current():
     assert [path.name for path in stale] == [], "run make recordings"
 
 
+def export_calls(commit, directory):
+    export = ["/bin/sh", "-c", f'git archive {commit} "$0" | tar -x -C "$1"', CALLS, directory]
+    subprocess.run(export, cwd=ROOT, check=True)
+
+
+@pytest.fixture
+def calls_of_0_10_4(tmp_path):
+    """The last recordings without a revision of their wording."""
+    export_calls("0d3de03c", tmp_path)
+    return tmp_path / CALLS
+
+
+@pytest.mark.exhaustive
+def test_calls_with_the_earlier_wording_pass_unedited(calls_of_0_10_4):
+    result = hooks_test(calls_of_0_10_4)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [
+        ("postgresqltenant-team-a-monthly-reports-sync-1", "InvalidSpec"),
+        ("ingestion-router-missing", "RouterNotFound"),
+        ("initsql-job-failed", "JobFailed"),
+    ],
+)
+def test_call_with_the_earlier_wording_fails_if_its_reason_changes(calls_of_0_10_4, name, reason):
+    path = calls_of_0_10_4 / f"{name}.call.json"
+    path.write_text(path.read_text().replace(reason, "Conflict"))
+    result = hooks_test(path)
+    assert result.returncode == 1
+    assert "response differs" in result.stdout
+
+
 def expect_name_label(path):
     """Add the label that a new Job has since 0.10.2. Calls with an existing Job do not change."""
     call = json.loads(path.read_text())
@@ -72,8 +107,7 @@ def expect_name_label(path):
 )
 def test_calls_that_earlier_releases_recorded_still_replay(commit, tmp_path):
     """The fixtures of 0.10.0 have requests that were recorded as early as 0.3.0."""
-    export = ["/bin/sh", "-c", f'git archive {commit} "$0" | tar -x -C "$1"', CALLS, tmp_path]
-    subprocess.run(export, cwd=ROOT, check=True)
+    export_calls(commit, tmp_path)
     expect_name_label(tmp_path / CALLS / "initsql-first-sync.call.json")
     result = hooks_test(tmp_path / CALLS)
     assert result.returncode == 0, result.stdout + result.stderr
