@@ -60,6 +60,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--name", help="with --local: select the object [NAMESPACE/]NAME if the input has several"
     )
     parser.add_argument(
+        "--settle",
+        action="store_true",
+        help="with --local: repeat a sync or finalize until the object is Ready or finalized, has"
+        " failed, or makes no progress",
+    )
+    parser.add_argument(
         "--record", metavar="FILE", help="with --local: save the call as a fixture for `hooks test`"
     )
 
@@ -101,8 +107,8 @@ def print_response(
 
 def _run_hook(arguments: argparse.Namespace) -> bytes:
     path, *others = arguments.files
-    if others or arguments.name or arguments.record:
-        raise NoResponse("--name, --record and more than one file require --local")
+    if others or arguments.name or arguments.record or arguments.settle:
+        raise NoResponse("--settle, --name, --record and more than one file require --local")
     prefix = f"{request_files.display_name(path)}: "
     try:
         return run_with_settings(

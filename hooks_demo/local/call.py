@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -29,7 +29,9 @@ from hooks_demo.local.supply import Dependencies, Report
 from hooks_demo.local.validation import status_problems
 from metalocal.cluster.kinds import SECRET, ApiError
 from metalocal.cluster.memory import MemoryCluster
-from metalocal.metacontroller.labels import matches
+
+Log = Callable[[str, str], None]
+"""Receives a label and a line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +40,7 @@ class Call:
 
     Attributes:
         request: with the supplied objects, but without Secrets.
-        state: of the servers that the hook can reach; None if there are none.
+        state: of the servers that the hook can reach; None if there are none, or it was not read.
         inputs: the given and the supplied objects, other than the parent and its children.
         used: the UIDs of the objects that the hook read, or that were provisioned for it.
         problems: where the returned status violates the CRD, and that of the request did not.
@@ -52,6 +54,18 @@ class Call:
     used: set[str]
     problems: list[str]
 
+    @property
+    def parent(self) -> Manifest:
+        """The object of the request."""
+        return _parent_of(self.request)
+
+    def report(self, log: Log) -> None:
+        """List the side effects, and the problems of the status."""
+        for line in self.effects or ["none"]:
+            log("effect", line)
+        for line in self.problems:
+            log("invalid", line)
+
 
 def run(
     servers: Servers, resource: str, hook: Hook, fixture: Fixture, report: Report = lambda _: None
@@ -62,18 +76,24 @@ def run(
         InvalidInput: The fixture cannot be used.
         NoResponse: The hook failed.
     """
-    try:
-        with prepared(servers, hook, fixture, report) as (environment, request):
-            for earlier in (environment.effects.lines, environment.druid.seen):
-                earlier.clear()
-            environment.druid.submissions.clear()
-            response = environment.call(resource, hook, request)
-            result = None if hook == "customize" else _state(fixture.parent["kind"], environment)
-            effects, inputs = environment.effects.lines, environment.inputs
-            problems = status_problems(request.get("parent") or request["object"], response)
-            return Call(request, response, effects, result, inputs, environment.used, problems)
-    except ApiError as error:
-        raise InvalidInput(f"the API server would reject this object: {error}") from error
+    with prepared(servers, hook, fixture, report) as (environment, request):
+        environment.forget_effects()
+        environment.call(resource, hook, request)
+        found = None if hook == "customize" else _state(fixture.parent["kind"], environment)
+        return replace(completed(environment), state=found)
+
+
+def completed(environment: LocalEnvironment) -> Call:
+    """Return the latest call, without the state of the servers."""
+    request, response = environment.last_call
+    effects = list(environment.effects.lines)
+    problems = status_problems(_parent_of(request), response)
+    return Call(request, response, effects, None, environment.inputs, environment.used, problems)
+
+
+def _parent_of(request: Manifest) -> Manifest:
+    parent: Manifest = request.get("parent") or request["object"]
+    return parent
 
 
 def _state(kind: str, environment: LocalEnvironment) -> dict[str, list[str]] | None:
@@ -93,6 +113,15 @@ def prepared(
     servers: Servers, hook: Hook, fixture: Fixture, report: Report
 ) -> Iterator[tuple[LocalEnvironment, Manifest]]:
     """Yield an environment in the state that a fixture describes, and the complete request."""
+    try:
+        yield from _prepare(servers, hook, fixture, report)
+    except ApiError as error:
+        raise InvalidInput(f"the API server would reject this object: {error}") from error
+
+
+def _prepare(
+    servers: Servers, hook: Hook, fixture: Fixture, report: Report
+) -> Iterator[tuple[LocalEnvironment, Manifest]]:
     now = fixture.now
     empty = objects.new_cluster(now)
     fixture = _admit(fixture, empty, report)
@@ -164,13 +193,9 @@ def _require_matching_hook(fixture: Fixture, hook: Hook) -> None:
 
 
 def _report_if_unlabelled(parent: Manifest, report: Report) -> None:
-    for rule in objects.controller_of(parent["kind"])["spec"].get("resources", ()):
-        if not matches(rule["labelSelector"], parent):
-            label = rule["labelSelector"]["matchExpressions"][0]
-            report(
-                f"a cluster would ignore {manifests.title(parent)} and create no Job: add the label"
-                f" {label['key']}={label['values'][0]}"
-            )
+    if label := objects.missing_label(parent):
+        title = manifests.title(parent)
+        report(f"a cluster would ignore {title} and create no Job: add the label {label}")
 
 
 def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:

@@ -13,10 +13,11 @@ from pathlib import Path
 from hooks.commands import request_files
 from hooks.commands.request_files import InvalidInput
 from hooks.commands.run_hook import NoResponse, print_response
+from hooks.serving.app import Hook
 from hooks.shared.manifests import Manifest
-from hooks_demo.local import call, fixture
-from hooks_demo.local.record import record
-from hooks_demo.local.servers import temporary_servers
+from hooks_demo.local import call, fixture, settle
+from hooks_demo.local.record import masked_input, record
+from hooks_demo.local.servers import Servers, temporary_servers
 from metalocal.files import CALL
 from metalocal.recording import BadRecording
 
@@ -43,26 +44,51 @@ def _run_hook(arguments: argparse.Namespace) -> bytes:
             entries += fixture.parse(request_files.read(file))
     with _naming(*arguments.files), temporary_servers() as servers:
         selected = fixture.select(entries, resource, hook, arguments.name or "")
-        setup = partial(report, "setup")
         if arguments.record:
-            recording, result = record(servers, resource, hook, selected, setup)
-            path = Path(arguments.record)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(recording.text(), encoding="utf-8")
-            for line in recording.review():
-                report("recording", line)
+            response = _record(servers, selected, arguments)
+        elif arguments.settle:
+            response = settle.run(servers, resource, hook, selected, report).response
         else:
-            result = call.run(servers, resource, hook, selected, setup)
-        report_result(result)
-    return json.dumps(result.response, indent=2).encode()
+            response = run_once(servers, resource, hook, selected, "--settle")
+    return json.dumps(response, indent=2).encode()
 
 
-def report_result(result: call.Call) -> None:
-    """List the side effects of a call, and the problems of its status."""
-    for line in result.effects or ["none"]:
-        report("effect", line)
-    for line in result.problems:
-        report("invalid", line)
+def run_once(
+    servers: Servers, resource: str, hook: Hook, given: fixture.Fixture, settle_option: str
+) -> Manifest:
+    """Run one call, list its side effects, and return its response."""
+    result = call.run(servers, resource, hook, given, partial(report, "setup"))
+    result.report(report)
+    _report_if_unfinished(result, hook, settle_option)
+    return result.response
+
+
+def _record(servers: Servers, given: fixture.Fixture, arguments: argparse.Namespace) -> Manifest:
+    """Save a call as a fixture, and return its response."""
+    resource = arguments.resource
+    hook = arguments.command
+    if arguments.settle:
+        given = settle.run(servers, resource, hook, masked_input(given), report).fixture
+        report("call", "for the recording, on emptied servers")
+    recording, result = record(servers, resource, hook, given, partial(report, "setup"))
+    path = Path(arguments.record)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(recording.text(), encoding="utf-8")
+    for line in recording.review():
+        report("recording", line)
+    result.report(report)
+    if not arguments.settle:
+        _report_if_unfinished(result, hook, "--settle")
+    return result.response
+
+
+def _report_if_unfinished(result: call.Call, hook: Hook, settle_option: str) -> None:
+    if hook == "customize" or not settle.is_unfinished(result):
+        return
+    if result.parent["kind"] == fixture.POSTGRES_CLUSTER:
+        report("result", f"the work is unfinished; {settle.NO_JOBS}, even with {settle_option}")
+    else:
+        report("result", f"the work is unfinished; add {settle_option} to run the next calls too")
 
 
 def report(label: str, line: str) -> None:

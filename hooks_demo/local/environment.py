@@ -69,6 +69,12 @@ class LocalEnvironment(ExitStack):
         self.cluster = objects.new_cluster(self.now, contents)
         self._api.serve(self.cluster)
 
+    def forget_effects(self) -> None:
+        """Clear the records of what earlier calls did."""
+        self.effects.lines.clear()
+        self.druid.seen.clear()
+        self.druid.submissions.clear()
+
     def call(self, resource: str, hook: Hook, request: Manifest) -> Manifest:
         """Run a hook and return its response, or raise NoResponse."""
         try:
@@ -85,15 +91,21 @@ class LocalEnvironment(ExitStack):
         self.last_call = (request, response)
         return response
 
-    def reconcile(self, parent: Manifest) -> Manifest:
-        """Run Metacontroller, then External Secrets, once. Return the parent; empty if deleted."""
+    def reconcile(self, parent: Manifest, controller_name: str = "") -> Manifest:
+        """Run Metacontroller, then External Secrets, once. Return the parent; empty if deleted.
+
+        `controller_name` replaces that of the shipped controller, and so names the finalizer.
+        """
         kind = objects.kind_of(self.cluster, parent)
         key = (kind, manifests.namespace(parent), manifests.name(parent))
-        runner = Runner(self.cluster, [objects.controller_of(kind.kind)], connect=self._webhook)
+        controller = objects.controller_of(kind.kind)
+        if controller_name:
+            controller = controller | {"metadata": {"name": controller_name}}
+        runner = Runner(self.cluster, [controller], connect=self._webhook)
         try:
             runner.sync(*key)
         except SyncError as error:
-            text = f"cannot provision {manifests.title(parent)}: {error}"
+            text = f"cannot reconcile {manifests.title(parent)}: {error}"
             raise NoResponse(text, EXIT_FAILURE) from error
         finally:
             runner.stop()

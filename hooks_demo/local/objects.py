@@ -16,6 +16,7 @@ from hooks_demo.pods.postgres_clusters import as_stored
 from hooks_demo.shipped import controllers, crds
 from metalocal.cluster.kinds import NAMESPACE, ApiError, ApiKind
 from metalocal.cluster.memory import MemoryCluster
+from metalocal.metacontroller.labels import matches
 
 _VALIDATED = (INSTANCE, TENANT, LOGIN, INGESTION)
 
@@ -92,6 +93,15 @@ def controller_of(kind: str) -> Manifest:
         for each in controllers()
         if lookup(each, "spec", "hooks", "sync", "webhook", "path") == path
     )
+
+
+def missing_label(parent: Manifest) -> str:
+    """Return the `key=value` that a parent needs for its controller to select it, if any."""
+    for rule in controller_of(parent["kind"])["spec"].get("resources", ()):
+        if not matches(rule["labelSelector"], parent):
+            label = rule["labelSelector"]["matchExpressions"][0]
+            return f"{label['key']}={label['values'][0]}"
+    return ""
 
 
 def group(objects: Iterable[Manifest]) -> Manifest:

@@ -29,8 +29,7 @@ def record(
 
     A first run completes the masked input. The second is the replay of what is saved.
     """
-    masked = _masked(given)
-    update_spec_hashes(given, masked)
+    masked = masked_input(given)
     first = call.run(servers, resource, hook, masked, report)
     request = first.request
     if hook != "customize":
@@ -75,13 +74,16 @@ def _spec_hash(given: Fixture) -> str:
     return spec.hash if isinstance(spec, Spec) else ""
 
 
-def _masked(given: Fixture) -> Fixture:
+def masked_input(given: Fixture) -> Fixture:
+    """Return a fixture without its credentials, at the time of every recording."""
     related = [
         _without_values(each) if each["kind"] == "Secret" else each for each in given.related
     ]
     request = {"parent": given.parent, "children": given.children, "related": related}
     document = cleaned({"request": request, "answer": None}, now=given.now, keep_templates=True)
-    return replace(given, **document["request"], time=RECORDED_AT)
+    masked = replace(given, **document["request"], time=RECORDED_AT)
+    update_spec_hashes(given, masked)
+    return masked
 
 
 def _without_values(secret: Manifest) -> Manifest:

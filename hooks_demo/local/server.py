@@ -23,8 +23,8 @@ from hooks.commands.run_hook import NoResponse
 from hooks.commands.serve import LOCAL_PORT
 from hooks.serving.app import Hook
 from hooks.shared import manifests
-from hooks_demo.local import call, fixture
-from hooks_demo.local.command import report, report_result
+from hooks_demo.local import fixture, settle
+from hooks_demo.local.command import report, run_once
 from hooks_demo.local.servers import Servers, temporary_servers
 
 _HOST = "127.0.0.1"
@@ -100,15 +100,27 @@ def _refuse_foreign_request() -> None:
 def _run_hook(servers: Servers, turn: threading.Lock, resource: str, hook: Hook) -> flask.Response:
     try:
         given = _read_fixture(resource, hook)
+        must_settle = _must_settle()
         with turn:
             report("request", f"{hook} {manifests.title(given.parent)}")
-            result = call.run(servers, resource, hook, given, partial(report, "setup"))
-            report_result(result)
+            if must_settle:
+                response = settle.run(servers, resource, hook, given, report).response
+            else:
+                response = run_once(servers, resource, hook, given, "?settle=true")
     except InvalidInput as error:
         raise BadRequest(str(error)) from error
     except NoResponse as error:
         raise InternalServerError(str(error)) from error
-    return flask.Response(json.dumps(result.response, indent=2) + "\n", mimetype="application/json")
+    return flask.Response(json.dumps(response, indent=2) + "\n", mimetype="application/json")
+
+
+def _must_settle() -> bool:
+    value = flask.request.args.get("settle", "false").lower()
+    if value in ("", "true", "1"):
+        return True
+    if value in ("false", "0"):
+        return False
+    raise InvalidInput("the parameter settle must be true or false")
 
 
 def _read_fixture(resource: str, hook: Hook) -> fixture.Fixture:

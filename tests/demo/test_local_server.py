@@ -14,7 +14,7 @@ import pytest
 
 from hooks.__main__ import main
 from hooks.commands.request_files import MAX_BYTES
-from hooks_demo.local import replay
+from hooks_demo.local import objects, replay
 from hooks_demo.servers.postgres import default_programs
 from metalocal.recording import read
 from tests.support.docs.pages import ROOT, commands
@@ -56,12 +56,19 @@ def difference(path, body):
     return recording.diff(replay.with_response(recording, json.loads(body)), replay.mask)
 
 
-def test_curl_of_the_readme_gets_the_recorded_answer_and_logs_the_effects(server):
+def test_request_is_one_call_by_default(server):
+    body = server.curl("/tenant/sync", "-d", f"@{TENANT}").body
+    assert difference(TENANT, body) == ""
+    assert "add ?settle=true" in server.log.read_text().splitlines()[-1]
+
+
+def test_curl_of_the_readme_ends_with_a_ready_tenant_and_logs_the_effects(server):
     script = "".join(commands("Test a hook locally", ROOT / "README.md"))
     (curl,) = (line for line in script.splitlines() if line.startswith("curl"))
+    before = len(server.log.read_text())
     body = shell(curl.replace("8080", str(server.port)))
-    assert difference(TENANT, body) == ""
-    assert "effect: database created: database=orders" in server.log.read_text()
+    assert objects.is_ready(json.loads(body))
+    assert "effect: database created: database=orders" in server.log.read_text()[before:]
 
 
 def test_log_has_only_readable_lines(server):
@@ -123,6 +130,7 @@ def test_body_is_accepted_as_curl_sends_it(server, options, stdin):
         "YAML in one line": ("/initsql/sync", ("-d", f"@{SAMPLE}"), 400, "--data-binary @FILE"),
         "other kind": ("/login/sync", ("-d", f"@{CALL}"), 400, "expected a PostgreSQLLogin"),
         "other name": ("/initsql/sync?name=x", ("-d", f"@{CALL}"), 400, "named x"),
+        "settle": ("/initsql/sync?settle=x", ("-d", f"@{CALL}"), 400, "true or false"),
         "other hook": ("/tenant/finalize", ("-d", f"@{TENANT}"), 400, '"finalizing" is false'),
         "unknown path": ("/sync", ("-d", "{}"), 404, "/tenant/sync"),
         "GET": ("/tenant/sync", (), 405, "send a POST request"),

@@ -76,10 +76,11 @@ def test_exported_object_reproduces_reason_locally(home: Path) -> None:
 
 
 @pytest.mark.exhaustive
-def test_local_sync_shows_its_effects_and_response(home):
-    result = run_shell(home, *commands("Run a hook", PAGE))
+@pytest.mark.parametrize("title", ["Run a hook", "Follow an object until it is Ready"])
+def test_local_sync_shows_its_effects_and_response(home, title):
+    result = run_shell(home, *commands(title, PAGE))
     assert result.returncode == 0, result
-    assert_shown(PAGE, "Run a hook", result.stderr + result.stdout)
+    assert_shown(PAGE, title, result.stderr + result.stdout)
 
 
 @pytest.mark.exhaustive
