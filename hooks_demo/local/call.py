@@ -10,6 +10,7 @@ from datetime import datetime
 from hooks.commands.request_files import InvalidInput
 from hooks.serving.app import Hook
 from hooks.shared import manifests
+from hooks.shared.config_maps import FIELD
 from hooks.shared.manifests import Manifest
 from hooks_demo.external_secrets import EXTERNAL_SECRET
 from hooks_demo.local import objects, state
@@ -132,6 +133,7 @@ def _prepare(
         return
     _require_matching_hook(fixture, hook)
     _report_if_unlabelled(parent, report)
+    _report_wrong_case(parent, report)
     must_provision = was_provisioned(parent)
     if hook == "finalize" and _mark_deleted(fixture, now, report):
         must_provision |= not objects.has_status(parent) and parent["kind"] != POSTGRES_CLUSTER
@@ -196,6 +198,13 @@ def _report_if_unlabelled(parent: Manifest, report: Report) -> None:
     if label := objects.missing_label(parent):
         title = manifests.title(parent)
         report(f"a cluster would ignore {title} and create no Job: add the label {label}")
+
+
+def _report_wrong_case(parent: Manifest, report: Report) -> None:
+    """Name a misspelled init SQL field. A PostgresCluster may have any field, so it is no error."""
+    for key in parent.get("spec") or ():
+        if key != FIELD and key.lower() == FIELD.lower():
+            report(f"warning: spec.{key} is ignored because of its case. Write spec.{FIELD}")
 
 
 def _mark_deleted(fixture: Fixture, now: datetime, report: Report) -> bool:

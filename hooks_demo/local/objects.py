@@ -12,6 +12,7 @@ from hooks.commands.request_files import InvalidInput
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.local.fixture import INGESTION, INSTANCE, KINDS, LOGIN, TENANT, lookup
+from hooks_demo.local.validation import misplaced_structures
 from hooks_demo.pods.postgres_clusters import as_stored
 from hooks_demo.shipped import controllers, crds
 from metalocal.cluster.kinds import NAMESPACE, ApiError, ApiKind
@@ -70,6 +71,8 @@ def admit(empty: MemoryCluster, given: Manifest) -> Manifest:
 
 
 def _validated_spec(cluster: MemoryCluster, obj: Manifest) -> Manifest:
+    if misplaced := misplaced_structures(obj):
+        raise InvalidInput(f"{manifests.title(obj)}: {'. '.join(misplaced)}")
     if unknown := [path for path in cluster.unknown_fields(obj) if not path.startswith("status")]:
         raise InvalidInput(f"{manifests.title(obj)}: unknown field {', '.join(unknown)}")
     _create_namespace(cluster, manifests.namespace(obj))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from hooks.core.messages import few
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.local import defaults, objects
@@ -17,6 +18,8 @@ from hooks_demo.samples import opaque_secret
 from metalocal.cluster.memory import MemoryCluster
 
 Report = Callable[[str], None]
+
+_REFERENCES = {INSTANCE: "spec.instanceRef", TENANT: "spec.tenantRef and the namespace"}
 
 
 class Dependencies:
@@ -92,4 +95,15 @@ class Dependencies:
         else:
             (self.secrets if obj["kind"] == "Secret" else self.related).append(obj)
             self._report(f"supplied {manifests.title(obj)}{remark and f' ({remark})'}")
+            self._warn_of_others(obj)
         return obj
+
+    def _warn_of_others(self, supplied: Manifest) -> None:
+        """Name the Instances or Tenants of the input that a reference may have been meant for."""
+        kind = supplied["kind"]
+        others = [manifests.title(each) for each in self._fixture.related if each["kind"] == kind]
+        if others and kind in _REFERENCES:
+            self._report(
+                f"warning: the input has {few(others)}, but not {manifests.title(supplied)}."
+                f" Check {_REFERENCES[kind]}"
+            )

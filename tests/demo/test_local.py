@@ -18,9 +18,10 @@ from hooks.__main__ import main
 from hooks.commands.request_files import MAX_BYTES, InvalidInput, read
 from hooks.commands.run_hook import RECORDED_AT
 from hooks.shared import manifests
-from hooks_demo.local import call, fixture, replay
+from hooks_demo.local import call, fixture, objects, replay
 from hooks_demo.local.effects import EffectList
 from hooks_demo.local.servers import Servers
+from hooks_demo.local.supply import Dependencies
 from hooks_demo.shipped import ROOT
 
 pytestmark = pytest.mark.servers
@@ -185,6 +186,11 @@ BAD_INPUT = {
     "top level: expected an object": "[]",
     "parent.metadata.name: is required": "parent: {apiVersion: v1, kind: A, metadata: {}}",
     "unknown field spec.instanceref": TENANT.replace("instanceRef", "instanceref"),
+    "spec.instanceRef must be a string, not an object": TENANT.replace(
+        "Ref: shared", "Ref: {name: shared}"
+    ),
+    "spec.extensions[0] must be a string, not an object": f"{TENANT}  extensions: [name: a]\n",
+    "spec.credential must be an object, not a list": f"{TENANT}  credential: [secretName: a]\n",
     "spec.deletionPolicy": f"{TENANT}  deletionPolicy: delete\n",
     "apiVersion must be": TENANT.replace("v1alpha1", "v1"),
     "expected a PostgreSQLTenant, found PostgreSQLLogin": json.dumps(request_of("login-ready")),
@@ -319,6 +325,43 @@ def test_postgrescluster_without_the_label_is_reported(servers):
     unlabelled = text.replace("init-sql: enabled", "other: enabled")
     lines = run_files(servers, "initsql", unlabelled).lines
     assert f"{hint} database.ddupan.top/init-sql=enabled" in lines
+
+
+def test_object_in_ingestion_spec_is_referred_to_native_spec(servers):
+    text = (SAMPLES / "druidingestion-kafka.yaml").read_text().replace("nativeSpec:", "spec:")
+    with pytest.raises(InvalidInput, match=r"ingestion\.spec must be a string.*nativeSpec"):
+        run_files(servers, "ingestion", text)
+
+
+@pytest.mark.parametrize(("key", "count"), [("databaseInitSql", 1), ("databaseInitSQL", 0)])
+def test_init_sql_field_in_the_wrong_case_is_named(servers, key, count):
+    text = (SAMPLES / "postgrescluster-minimal.yaml").read_text().replace("databaseInitSQL", key)
+    lines = run_files(servers, "initsql", text).lines
+    assert sum(line.startswith(f"warning: spec.{key} is ignored") for line in lines) == count
+
+
+def supply_warnings(request):
+    lines = []
+    Dependencies(fixture.from_request(request), objects.new_cluster(RECORDED_AT), lines.append)
+    return "\n".join(line for line in lines if line.startswith("warning: "))
+
+
+@pytest.mark.parametrize(
+    ("resource", "reference", "expected"),
+    [
+        ("tenant", "instanceRef", "Instance shared, but not PostgreSQLInstance typo"),
+        ("login", "tenantRef", "Tenant team-a/orders, but not PostgreSQLTenant team-a/typo"),
+    ],
+)
+def test_supplying_an_object_names_the_other_one_in_the_input(resource, reference, expected):
+    request = request_of(f"{resource}-first-sync")
+    request["parent"]["spec"][reference] = "typo"
+    assert expected in supply_warnings(request)
+
+
+@pytest.mark.parametrize("change", [{}, {"related": {}}], ids=["complete", "only the parent"])
+def test_input_without_a_stray_instance_or_tenant_gets_no_warning(change):
+    assert supply_warnings(request_of("login-first-sync") | change) == ""
 
 
 UNRELATED = """
