@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from hooks_demo.servers.certificates import Authority
 from hooks_demo.servers.postgres import PACKAGE
 from hooks_demo.servers.programs import programs
 from tests.support.accounts import secret_templates
@@ -63,7 +64,7 @@ def secrets(env):
     recipes = secret_templates.documented_annotations()
     env.annotate(secret_keys=keys + recipes["database.ddupan.top/secret-keys"])
     found = {}
-    for mode in ("disable", "require", "verify-full"):
+    for mode in ("disable", "require", "verify-ca", "verify-full"):
         instance = env.get(INSTANCES, "shared")
         instance["spec"]["endpoint"]["sslMode"] = mode
         env.cluster.replace(instance)
@@ -105,27 +106,64 @@ def run(words, directory, stdin="", **variables):
     )
 
 
+@pytest.fixture
+def logs_in(secrets, build, authority):
+    """Return whether a driver logs in with its key and these settings of the table."""
+
+    def attempt(driver, mode, settings, ca=authority.ca_file):
+        (key,) = re.findall("`(.+?)`", TABLE[driver][0])
+        url = secrets[mode][key]
+        if "sslrootcert" in settings:
+            example = examples(PAGE)[0]["spec"]["containers"][0]["env"][1]["value"]
+            url = example.replace("/etc/database/ca.crt", str(ca)).replace("$(LOGIN)", url)
+        if "uselibpqcompat" in settings:
+            url += "&uselibpqcompat=true"
+        variables = {name: str(ca) for name in settings if name.isupper()}
+        language, command = CONNECT[driver]
+        ended = run(shlex.split(command), build(language), url, **variables)
+        print(ended.stderr)  # noqa: T201  shown if the test fails
+        return ended.stdout.strip() == secrets[mode]["username"]
+
+    return attempt
+
+
+@pytest.fixture
+def certificate_of_another_host(env, authority):
+    server = env.postgres
+    server.present(authority.issue("another", dns=["another.example"]))
+    yield
+    server.present(authority.issue("postgres", dns=[server.host], ips=[server.hostaddr, "::1"]))
+
+
+def alternatives(cell):
+    """Return each list of settings that a cell of the table offers."""
+    return [re.findall("`(.+?)`", each) for each in cell.split(" or ")]
+
+
 @pytest.mark.variants("release", keep="verify-full")
 @pytest.mark.parametrize("mode", ["verify-full", "require", "disable"])
 @pytest.mark.parametrize("driver", TABLE)
-def test_documented_settings_are_necessary_and_sufficient(secrets, build, authority, driver, mode):
-    (key,), verified, required = (re.findall("`(.+?)`", cell) for cell in TABLE[driver])
-    methods = {"verify-full": verified, "require": required, "disable": []}[mode]
-    language, command = CONNECT[driver]
-    secret = secrets[mode]
-    ca = str(authority.ca_file)
-    example = examples(PAGE)[0]["spec"]["containers"][0]["env"][1]["value"]
-    strings = {
-        "sslrootcert": example.replace("/etc/database/ca.crt", ca).replace("$(LOGIN)", secret[key]),
-        "uselibpqcompat": f"{secret[key]}&uselibpqcompat=true",
-    }
-    for method in ("", *methods):
-        variables = {method: ca} if method.isupper() else {}
-        ended = run(
-            shlex.split(command), build(language), strings.get(method, secret[key]), **variables
-        )
-        expected = secret["username"] if method or not methods else ""
-        assert ended.stdout.strip() == expected, (method, ended.stderr)
+def test_documented_settings_are_necessary_and_sufficient(logs_in, driver, mode):
+    _, verified, _, required = TABLE[driver]
+    cell = {"verify-full": verified, "require": required, "disable": "No change"}[mode]
+    for settings in alternatives(cell):
+        assert logs_in(driver, mode, settings), settings
+    if cell != "No change":
+        assert not logs_in(driver, mode, [])
+
+
+@pytest.mark.variants("release", keep="node-postgres")
+@pytest.mark.usefixtures("certificate_of_another_host")
+@pytest.mark.parametrize("driver", TABLE)
+def test_settings_for_verify_ca_check_the_ca_and_not_the_host(logs_in, driver, tmp_path):
+    _, verified, cell, _ = TABLE[driver]
+    if cell == "The same":
+        cell = verified
+    else:
+        assert not logs_in(driver, "verify-ca", alternatives(verified)[0])
+    for settings in filter(None, alternatives(cell)):
+        assert logs_in(driver, "verify-ca", settings), settings
+        assert not logs_in(driver, "verify-ca", settings, Authority(tmp_path).ca_file), settings
 
 
 @pytest.mark.parametrize(
