@@ -1,46 +1,192 @@
-"""Each query of the page for applications shows its cause to a team."""
+"""Each query and statement of the page for applications works for a team, also with rotation."""
 
 import shlex
+import subprocess
 
 import psycopg
 import pytest
 
-from tests.support.accounts.privileges import close_public_schema
-from tests.support.docs.pages import commands
+from tests.support.accounts.environment import try_sql
+from tests.support.accounts.privileges import CLOSE_FUNCTIONS, close_public_schema
+from tests.support.accounts.rotation import Account
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import DOCS, commands, rows, section, spans, split_commands
 from tests.support.postgres.lock_chain import lock_chain
+from tests.support.postgres.sqlstates import DENIED, SUCCEEDED
 
 pytestmark = pytest.mark.matrix
 
-
-def run_query(env, title):
-    (command,) = commands(title)
-    query = shlex.split(command)[-1]
-    return env.postgres.sql(query, database=env.name, login=env.owner_credentials())
-
-
-def test_table_of_another_role_is_listed(env):
-    title = "permission denied for table"
-    env.create_ready_tenant()
-    env.as_superuser("CREATE TABLE public.credit_notes ()", database=env.name)
-    env.as_owner("CREATE TABLE public.invoices ()")
-    with pytest.raises(psycopg.Error, match=title):
-        env.as_owner("TABLE credit_notes")
-    assert run_query(env, title) == [("credit_notes", "postgres")]
+PAGE = DOCS / "operate" / "troubleshooting-applications.md"
+TIMEOUT = "canceling statement due to statement timeout"
+READ_ONLY = "cannot execute INSERT in a read-only transaction"
+RESET = "Reset a read-only default"
+INSERT = "INSERT INTO invoices VALUES ('eu')"
 
 
-def test_root_of_a_lock_chain_is_listed(env):
+@pytest.fixture
+def owner(env):
     env.create_ready_tenant()
     close_public_schema(env)
-    env.create_ready_login()
-    with lock_chain(env, env.credentials_of("reader")) as chain:
-        roots = run_query(env, "canceling statement due to statement timeout")
-    assert roots == [(chain.report, f"{env.name}_reader", "report", None, None)]
+    env.as_owner("CREATE TABLE public.invoices (region text)")
+    return Account(env)
 
 
-def test_read_only_default_is_shown_with_its_source(env):
-    title = "cannot execute INSERT in a read-only transaction"
-    env.create_ready_tenant()
-    env.as_owner("CREATE TABLE t ()", "ALTER DATABASE {me} SET default_transaction_read_only = on")
-    with pytest.raises(psycopg.Error, match=title):
-        env.as_owner("INSERT INTO t DEFAULT VALUES")
-    assert run_query(env, title) == [("on", "database", False)]
+@pytest.fixture
+def login(owner):
+    owner.env.create_ready_login(access="ReadWrite")
+    return Account(owner.env, "reader")
+
+
+def run(account, command, *flags):
+    """Run a `kubectl hooks psql` or `sync` on the account, and return psql's output."""
+    env = account.env
+    words = shlex.split(command.replace("\\\n", "").replace("orders", env.name))
+    if words[2] == "sync":
+        account.reconcile()
+        return ""
+    parameters = env.postgres.parameters(account.credentials()) | {"database": env.name}
+    variables = {f"PG{key.upper()}": value for key, value in parameters.items()}
+    arguments = words[words.index("--") + 1 :]
+    psql = [env.postgres.programs / "psql", "-X", "-v", "ON_ERROR_STOP=1", *flags, *arguments]
+    return subprocess.check_output(psql, env=variables, text=True)
+
+
+def query(account, title, *flags):
+    return run(account, commands(title)[0], *flags)
+
+
+def query_rows(account, title):
+    return [line.split("|") for line in query(account, title, "-qAt").splitlines()]
+
+
+def statement(env, part):
+    """Return the page's only inline statement that has this part."""
+    (found,) = (each for each in spans(PAGE) if part in each)
+    return found.replace("orders", env.name)
+
+
+def fails_with(error):
+    assert error in spans(PAGE)
+    return pytest.raises(psycopg.Error, match=error)
+
+
+@pytest.mark.rotated
+def test_tables_that_the_owner_cannot_read_or_write_are_listed(env, owner):
+    title = "permission denied for table"
+    env.as_superuser(
+        "CREATE TABLE public.credit_notes ()",
+        "CREATE TABLE public.tax_rates (); GRANT SELECT ON public.tax_rates TO {me}",
+        "CREATE TABLE public.usable (); GRANT ALL ON public.usable TO {me}",
+        database=env.name,
+    )
+    with fails_with(title):
+        owner.sql("DELETE FROM tax_rates")
+    assert_shown(PAGE, title, query(owner, title))
+
+
+@pytest.mark.rotated
+def test_own_blocker_is_listed_with_its_state_and_age(env, owner):
+    with lock_chain(env, owner.credentials()) as chain:
+        ((*session, age),) = query_rows(owner, TIMEOUT)
+    assert session == [str(chain.report), owner.credentials().name, "report", "idle in transaction"]
+    assert age
+
+
+@pytest.mark.rotated
+def test_blocking_login_is_listed_without_them(env, owner, login):
+    with lock_chain(env, login.credentials()) as chain:
+        roots = query_rows(owner, TIMEOUT)
+    assert roots == [[str(chain.report), login.credentials().name, "report", "", ""]]
+
+
+@pytest.mark.rotated
+def test_read_only_default_is_shown_with_its_source(env, owner):
+    env.as_owner("ALTER DATABASE {me} SET default_transaction_read_only = on")
+    with pytest.raises(psycopg.Error, match=READ_ONLY):
+        owner.sql(INSERT)
+    assert_shown(PAGE, READ_ONLY, query(owner, READ_ONLY))
+
+
+@pytest.mark.rotated
+@pytest.mark.parametrize("user", ["owner", pytest.param("login", marks=pytest.mark.exhaustive)])
+def test_read_only_default_is_reset_at_each_source(env, owner, user, request):
+    account = request.getfixturevalue(user)
+    role = f"ROLE {account.role}"
+    for place in ("DATABASE {me}", role, role + " IN DATABASE {me}"):
+        env.as_superuser(f"ALTER {place} SET default_transaction_read_only = on")
+    account.reconcile()
+    fixes = {source.strip("`"): fix for source, *fix in rows(section(PAGE, RESET))}
+    (script,) = commands(RESET)
+
+    for _ in fixes:
+        ((_, source, _),) = query_rows(account, READ_ONLY)
+        beginning, target = fixes[source]
+        adapted = script.replace("ALTER DATABASE orders", beginning.strip("`"))
+        for command in split_commands(adapted):
+            run(owner if target == "The Tenant" else account, command)
+
+    account.sql(INSERT)
+    assert owner.sql("TABLE invoices") == [("eu",)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_owner_lifts_the_connection_limit_of_its_database(env, owner):
+    with env.session(owner.credentials()) as last:
+        env.as_superuser("ALTER DATABASE {me} CONNECTION LIMIT 1")
+        with fails_with("too many connections for database"):
+            owner.sql("SELECT 1")
+        last.execute(statement(env, "CONNECTION LIMIT"))
+        assert owner.works(owner.credentials())
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+@pytest.mark.parametrize(("kind", "verb"), [("function", "SELECT"), ("procedure", "CALL")])
+def test_granted_routine_stays_executable_after_a_sync(env, owner, login, kind, verb):
+    create = f"CREATE {kind} total(INOUT n int) LANGUAGE sql AS 'SELECT n'"
+    env.as_owner(CLOSE_FUNCTIONS, create)
+    with fails_with(f"permission denied for {kind}"):
+        login.sql(f"{verb} total(7)")
+    owner.sql(statement(env, "GRANT EXECUTE"))
+    login.next_interval()
+    assert login.sql(f"{verb} total(7)") == [(7,)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_policy_admits_the_login_only_to_its_rows(env, owner, login):
+    owner.sql("INSERT INTO invoices VALUES ('us'); ALTER TABLE invoices ENABLE ROW LEVEL SECURITY")
+    with fails_with("violates row-level security policy"):
+        login.sql(INSERT)
+    owner.sql(statement(env, "CREATE POLICY"))
+    login.next_interval()
+    login.sql(INSERT)
+    assert login.sql("TABLE invoices") == [("eu",)]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_owner_cancels_its_own_query(env, owner):
+    with env.session(owner.credentials()) as other, env.session(owner.credentials()) as session:
+        cancel = f"SELECT pg_cancel_backend({other.info.backend_pid})"
+        plain = try_sql(session, cancel)
+        advised = try_sql(session, "BEGIN", statement(env, "SET LOCAL"), cancel, "COMMIT")
+    assert plain == (DENIED if env.is_rotated else SUCCEEDED)
+    assert advised == SUCCEEDED
+
+
+@pytest.mark.exhaustive
+@pytest.mark.rotated
+def test_migration_that_fails_as_a_login_runs_as_the_tenant(owner, login):
+    errors = {
+        "TRUNCATE invoices": "permission denied for table",
+        "ALTER TABLE invoices ADD note text": "must be owner of table",
+        "CREATE TABLE IF NOT EXISTS invoices ()": "permission denied for schema",
+        "CREATE SCHEMA IF NOT EXISTS sales": "permission denied for database",
+        "CREATE EXTENSION IF NOT EXISTS pg_trgm": "permission denied to create extension",
+    }
+    for migration, error in errors.items():
+        with fails_with(error):
+            login.sql(migration)
+        owner.sql(migration)

@@ -34,6 +34,9 @@ APPLICATION_ERRORS = (
     'secret "shared-wishlist-postgresql" not found',
     "pg_hba.conf rejects connection for host",
     "namespace stays Terminating",
+    "unable to verify the first certificate",
+    "must be owner of table invoices",
+    'prepared statement "S_1" already exists',
 )
 
 
