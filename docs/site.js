@@ -1,12 +1,13 @@
 // For `make site`: keeps the theme's search working with pasted messages and without the internet.
 
 // The search has a query syntax, in which the --flag, colons and quotes of a message are operators.
-// Single letters are dropped too, because each matches every word that starts with it.
+// Single letters and words like "of" are dropped too: each matches every word that starts with it.
 document.querySelector(".md-search__input").addEventListener("paste", (event) => {
   event.preventDefault();
   const input = event.target;
   const words = event.clipboardData.getData("text").match(/[\p{L}\p{N}_]{2,}/gu) ?? [];
-  input.setRangeText(words.join(" "), input.selectionStart, input.selectionEnd, "end");
+  const terms = words.filter((word) => !/^[a-z]{2}$/.test(word));
+  input.setRangeText(terms.join(" "), input.selectionStart, input.selectionEnd, "end");
   // The theme searches after a key is released, which a paste with the mouse does not involve.
   input.dispatchEvent(new KeyboardEvent("keyup"));
 });
