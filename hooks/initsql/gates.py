@@ -114,8 +114,8 @@ def no_job_runs(facts: Facts) -> Verdict[Attempt]:
 
 def _describe_unscheduled(job: Job, namespace: str) -> str:
     return (
-        f"the Job's Pod cannot be scheduled ({job.scheduling_error}). For the cause, run `kubectl"
-        f" describe pod -n {namespace} -l batch.kubernetes.io/job-name={job.name}`"
+        f"the Job's Pod cannot be scheduled ({job.scheduling_error}). For the cause, run kubectl"
+        f" describe pod -n {namespace} -l batch.kubernetes.io/job-name={job.name}"
     )
 
 

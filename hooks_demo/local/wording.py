@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from hooks.core.conditions import READY, RECONCILING
 from hooks.core.report import WARNING
 from hooks.ingestion import reasons
-from hooks.ingestion.status import SUSPENSION
+from hooks.ingestion.status import NO_NOTES, SUSPENSION
 from hooks.initsql import status as initsql
 from hooks.login.conditions import PRIVILEGES_MISSING
 from hooks.shared import manifests
@@ -26,7 +26,6 @@ _IN_GRACE_TIME = re.compile(
     r"PostgreSQL(Instance|Tenant) \S+ (does not exist|is not Ready|has no database yet)"
 )
 """The recorded failures that a new object reports as Reconciling. Only their text shows that."""
-_ACCEPTED_WITHOUT_WARNINGS = "the spec is valid"
 _REPEATING_FIELDS = ("reason", "error", "warning")
 """The fields in a DruidIngestion's status that hold a condition's message, or a part of it."""
 
@@ -100,7 +99,7 @@ def _reports_problem(condition: Manifest, recorded_message: str) -> bool:
     if condition.get("type") in (WARNING, PRIVILEGES_MISSING):
         return True
     if reason == reasons.ACCEPTED:
-        return bool(condition["message"] != _ACCEPTED_WITHOUT_WARNINGS)
+        return bool(condition["message"] != NO_NOTES)
     if reason == reasons.SUSPENDED:
         return '"suspended"' in condition["message"]  # a warning about that key of Druid's spec
     if reason == RECONCILING:

@@ -240,8 +240,8 @@ def test_disallowed_secret_reveals_neither_existence_nor_keys(auth: Auth, allowe
     assert isinstance(faults[0], Fault)
     assert faults[0].reason == "SecretNotAllowed"
     assert faults[0].message.endswith(
-        f"run `kubectl -n {namespace} annotate secret login"
-        " druid.apache.org/allowed-ingestions=team-a/load`"
+        f"run kubectl -n {namespace} annotate secret login"
+        " druid.apache.org/allowed-ingestions=team-a/load"
     )
 
 

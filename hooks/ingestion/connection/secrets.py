@@ -149,7 +149,7 @@ def _read_allowed(
     text = (
         f"{path}: Secret {namespace}/{name} does not exist, or does not allow this"
         " DruidIngestion. To allow it, the Secret's owner adds the following annotation to its"
-        f" manifest. If it has no manifest, the owner can run `{shlex.join(command)}`"
+        f" manifest. If it has no manifest, the owner can run {shlex.join(command)}"
     )
     raise _UnusableSecret(Fault(SECRET_NOT_ALLOWED, text))
 

@@ -26,7 +26,7 @@ def warnings(location: str, content: Document) -> Iterator[str]:
             paths += _differences(section, content[section], inner.get(section))
     if not paths:
         return
-    names = ", ".join(repr(path[:_MAX_PATH]) for path in paths[:_MAX_KEYS])
+    names = ", ".join(map(repr, paths[:_MAX_KEYS]))
     if len(paths) > _MAX_KEYS:
         names += f" and {len(paths) - _MAX_KEYS} more"
     yield (
@@ -40,6 +40,7 @@ def _differences(path: str, outer: object, inner: object) -> Iterator[str]:
     if isinstance(outer, dict):
         members = inner if isinstance(inner, dict) else {}
         for key in sorted(outer):
-            yield from _differences(f"{path}.{key}", outer[key], members.get(key))
+            shortened = f"{path}.{key}"[:_MAX_PATH]
+            yield from _differences(shortened, outer[key], members.get(key))
     elif canonical(outer) != canonical(inner):
         yield path

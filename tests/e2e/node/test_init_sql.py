@@ -81,8 +81,7 @@ def test_job_reports_a_taint_and_tolerates_what_the_primary_does(admin):
         with _tainted(admin, "maintenance"):
             request_init_sql(admin, "okapi", _RUN)
             until(lambda: _state(admin, "okapi").startswith("JobPending"), seconds=60)
-            _, _, quoted = _state(admin, "okapi").partition("run `kubectl ")
-            command = quoted.removesuffix("`")
+            _, _, command = _state(admin, "okapi").partition("run kubectl ")
             until(lambda: "untolerated taint" in admin.kubectl(*command.split()))
         _becomes_applied(admin, "okapi")
     assert query(admin, "okapi", "SELECT count(*) FROM run") == ["1"]
