@@ -2,12 +2,14 @@
 
 import json
 import random
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from hooks.plugin.check import cluster, hook_requests, metacontroller, network, selectors
 from hooks.plugin.check.cluster import Workload
+from hooks.plugin.check.external_secrets import EXTERNAL_SECRETS
 from tests.support.docs.pages import ROOT
 
 
@@ -159,3 +161,19 @@ def test_metacontroller_must_watch_what_the_recorded_customize_calls_select():
     assert selected.keys() == metacontroller.RELATED.keys()
     for parent, resources in selected.items():
         assert resources <= set(metacontroller.RELATED[parent])
+
+
+@pytest.mark.parametrize(
+    ("reference", "expected"),
+    [
+        ("@sha256:0123", r".*another's passwords\. Only if it is 0\.17\.0 or later, set --exp"),
+        (":main", r".*Only if it is 0\.17\.0 or later, set --experimental"),
+        (":v0.16.2", r"upgrade it to 0\.17\.0 or later first"),
+        (":v0.17.0", "set --experimental"),
+        (":v2.3.0@sha256:0123", "set --enable"),
+    ],
+)
+def test_token_cache_is_advised_without_a_condition_only_for_a_safe_version(reference, expected):
+    deployment = workload("platform", "external-secrets", image=f"external-secrets{reference}")
+    (advice,) = EXTERNAL_SECRETS.advise(deployment)
+    assert re.match(expected, advice.fix)

@@ -18,6 +18,7 @@ from hooks.plugin.check.prerequisites import (
     Needs,
     image_version,
     upgrade,
+    version_text,
 )
 from hooks.plugin.kubectl import Failure, Kubectl
 from hooks.shared import manifests
@@ -118,6 +119,12 @@ def _advise(workload: Workload) -> Iterator[Advice]:
         flag = legacy
         value = f"extraArgs.{legacy}"
     fix = f"set --{flag}=true in the arguments of {workload} (Helm value {value}=true)"
+    if not version:
+        oldest = version_text(EXTERNAL_SECRETS.oldest)
+        fix = (
+            f"find out its version first, because one before {oldest} {EXTERNAL_SECRETS.too_old}."
+            f" Only if it is {oldest} or later, {fix}"
+        )
     yield Advice("without its token cache, it logs in for each Secret", fix)
 
 

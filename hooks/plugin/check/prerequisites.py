@@ -148,10 +148,10 @@ def _check(
     if not (version := image_version(deployment)):
         yield from not_checked("the image has no version in its tag", version_check)
     elif version < dependency.oldest:
-        problem = f"{_text(version)} {dependency.too_old}"
+        problem = f"{version_text(version)} {dependency.too_old}"
         yield failed(version_check, problem, upgrade(dependency.oldest))
     else:
-        yield passed(version_check, _text(version))
+        yield passed(version_check, version_text(version))
     if deployment.hides_flags:
         yield from not_checked("the flags come from variables or a script", flags_check)
     elif advice := list(dependency.advise(deployment)):
@@ -175,7 +175,7 @@ def image_version(deployment: Workload) -> Version:
 
 def upgrade(oldest: Version) -> str:
     """Return the advice for a version that is too old."""
-    return f"upgrade it to {_text(oldest)} or later"
+    return f"upgrade it to {version_text(oldest)} or later"
 
 
 def _version(text: str) -> Version:
@@ -184,5 +184,6 @@ def _version(text: str) -> Version:
     return tuple(map(int, match.groups())) if match else ()
 
 
-def _text(version: Version) -> str:
+def version_text(version: Version) -> str:
+    """Return `1.32.4` for (1, 32, 4)."""
     return ".".join(map(str, version))
