@@ -14,10 +14,6 @@ from hooks.plugin.data.extensions import Extension
 
 _USER = "$user"
 _DEFAULT = (_USER, "public")
-_KEEP_DECLARED = (
-    "keep the declared path if the source had it too, and the flag then loses nothing here;"
-    " otherwise declare the source's path"
-)
 _OVERLOADABLE = (*ROUTINES, "OPERATOR")
 _CATALOGS = {
     **dict.fromkeys((*RELATIONS, "SEQUENCE", "TYPE", "DOMAIN"), "pg_type"),
@@ -72,17 +68,27 @@ def losses(
     """Yield what each role would resolve differently, given the new name of each old role."""
     names = _Names(archive.entries, extensions)
     for new, paths in sorted(_old_paths(archive, extensions, target, roles).items()):
-        difference = names.difference(paths, _expanded(_configured(target, new), new))
+        current = _expanded(_configured(target, new), new)
+        difference = names.difference(paths, current)
         if not difference:
             continue
         assumed = {old: path for old, path in paths.items() if not _recorded(archive, old)}
-        remedy = _remedy(names, paths, assumed, new, target)
+        caution = ""
         if assumed:
-            remedy += (
+            caution = (
                 f". It is only assumed that {_describe(assumed)}, because an archive lacks a"
                 " path that is set for all databases"
             )
-        yield f"{difference} on the search path of {new}: {remedy}"
+        if remedy := _remedy(names, paths, assumed, new, target):
+            yield f"{difference} on the search path of {new}: {remedy}{caution}"
+        else:
+            changed = summary(names.changed(paths, current))
+            yield (
+                f"the source's search path for {new}, if it differs from the declared one."
+                f" Queries could then find other objects named {changed}{caution}."
+                " If the source had another path, declare that one."
+                " If it had the declared path, this line is safe to skip"
+            )
 
 
 def conflicts(
@@ -128,6 +134,11 @@ class _Names:
         searched = dict.fromkeys(each for old in old_paths.values() for each in old)
         if missing := [e for e in searched if e not in path and e not in self._dispensable]:
             return f"the schema {', '.join(missing)}"
+        changed = self.changed(old_paths, path)
+        return f"the meaning of {summary(changed)}" if changed else ""
+
+    def changed(self, old_paths: Mapping[str, list[str]], path: Sequence[str]) -> list[str]:
+        """Return the names that a path resolves differently than one of the old ones."""
         now = self._visible(path)
         changed = {
             plain(name)
@@ -135,7 +146,7 @@ class _Names:
             for (catalog, name), objects in self._visible(old).items()
             if now[catalog, name] != objects
         }
-        return f"the meaning of {summary(sorted(changed))}" if changed else ""
+        return sorted(changed)
 
     def _visible(self, path: Sequence[str]) -> dict[tuple[str, str], dict[str, str]]:
         """Return the schema of each overload, as in `{("pg_proc", "rate"): {"rate()": "eu"}}`."""
@@ -153,8 +164,11 @@ def _remedy(
     assumed: Collection[str],
     role: str,
     target: Database,
-) -> str:
-    """Advise a path. An assumed one can extend what the user has declared, but not reorder it."""
+) -> str | None:
+    """Advise a path; None if the declared one contradicts only what is assumed.
+
+    An assumed path can extend what the user has declared, but not reorder it.
+    """
     configured = _configured(target, role)
     path = _common_path(names, old_paths, role, configured)
     if path is not None and assumed and "search_path" in target.settings_of(role):
@@ -162,7 +176,7 @@ def _remedy(
         if names.difference(old_paths, _expanded(path, role)):
             recorded = {old: each for old, each in old_paths.items() if old not in assumed}
             if not names.difference(recorded, _expanded(configured, role)):
-                return _KEEP_DECLARED
+                return None
             path = _common_path(names, recorded, role, configured)
     if path is None:
         return f"its predecessors' paths conflict, and need a review ({_describe(old_paths)})"

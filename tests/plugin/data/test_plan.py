@@ -339,7 +339,7 @@ def test_advice_says_whether_the_sources_path_is_assumed(entries, is_assumed):
             searching("public, app"),
             'meaning of rate on the search path of new: add search_path: ["app", "public"]',
         ),
-        "hidden by a new schema": (RATES, searching("app, public"), "keep the declared"),
+        "hidden by a new schema": (RATES, searching("app, public"), "other objects named rate."),
         "declared order is extended": (
             [APP, *CITEXT, COLUMN],
             searching("app, public"),

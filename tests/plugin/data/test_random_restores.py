@@ -93,7 +93,7 @@ class User:
     def _follow(self, refusal):
         for name, value in re.findall(r"path of (\w+): add search_path: (.*) to the", refusal):
             self._target.set_path(name, ", ".join(map(quote, json.loads(value))))
-        for name in re.findall(r"path of (\w+): keep the declared path", refusal):
+        for name in re.findall(r"path for (\w+), if it differs from the declared", refusal):
             self._target.set_path(name, "DEFAULT")  # these archives record any other path
         for role, name in self._source.roles.items():
             if f"--role {name}={self._target.name}" in refusal:

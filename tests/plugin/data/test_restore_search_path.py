@@ -115,7 +115,7 @@ def test_declared_path_is_kept_if_the_archive_records_none(team, env):
     env.settle()
     refused = team.restore()
     team.restore("--skip-unrestorable")
-    assert "keep the declared path" in refused.stderr
+    assert "If it had the declared path, this line is safe to skip" in refused.stderr
     team.assert_documented("A role would have another search path", refused)
     assert team.rows("TABLE items") == [("current",)]
 
