@@ -55,7 +55,8 @@ def database_dropped(facts: DeletionFacts) -> Verdict[Removal]:
     if row is None or database is None:
         return Met()
     name = row.database
-    is_owned = database.owner_oid == row.role_oid
+    # RoleDisabled has verified the role. If there is none, its OID may have been reused.
+    is_owned = facts.role is not None and database.owner_oid == row.role_oid
     if row.database_oid is None and not is_owned:
         return Met()
     if row.database_oid not in (None, database.oid):

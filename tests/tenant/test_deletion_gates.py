@@ -173,6 +173,7 @@ def test_deletion_steps_run_in_order(seen: DeletionFacts, expected: object) -> N
             "DatabaseDropped",
             "Conflict",
         ),
+        "owner-has-only-the-recorded-oid": (on_server(role=None), "DatabaseDropped", "Conflict"),
         "kv-down-so-ownership-is-unverified": (
             deleting(credential=DOWN),
             "RemainsKnown",

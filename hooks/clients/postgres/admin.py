@@ -61,19 +61,27 @@ _SNAPSHOT = """
 # After a restore from a dump, a recorded OID may belong to another object. So a role counts as
 # renamed only if the controller created it or it owns the recorded database, and a database only if
 # the recorded role still owns it. The new name must not be registered.
+# The roles of another registry have our comment too, so two signs of a restore overrule it: the
+# recorded name belongs to another database with another owner, or to another role with the comment.
 _RENAMED = """
     SELECT
         (SELECT r.rolname::text FROM pg_roles r
             WHERE r.oid = own.role_oid AND r.rolname <> own.role_name
                 AND NOT EXISTS (SELECT FROM {registered} t WHERE t.role_name = r.rolname)
                 AND (shobj_description(r.oid, 'pg_authid') = 'made by database-hooks'
+                        AND NOT EXISTS (SELECT FROM pg_database d
+                            WHERE d.datname = own.database_name
+                                AND d.oid <> own.database_oid AND d.datdba <> r.oid)
                     OR EXISTS (SELECT FROM pg_database d
                         WHERE d.oid = own.database_oid AND d.datdba = r.oid))),
         (SELECT d.datname::text FROM pg_database d
             WHERE d.oid = own.database_oid AND d.datname <> own.database_name
                 AND d.datdba = own.role_oid
                 AND NOT EXISTS (SELECT FROM {schema}.tenant t WHERE t.database_name = d.datname))
-    FROM {table} own WHERE own.uid = %s
+    FROM {table} own
+    WHERE own.uid = %s AND NOT EXISTS (SELECT FROM pg_roles r
+        WHERE r.rolname = own.role_name AND r.oid <> own.role_oid
+            AND shobj_description(r.oid, 'pg_authid') = 'made by database-hooks')
 """
 
 _HAS_OUR_COMMENT = """

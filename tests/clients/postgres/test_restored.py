@@ -67,6 +67,43 @@ def test_reused_oid_is_not_reported_as_rename(
     assert held.renamed_database is None
 
 
+@pytest.mark.parametrize("origin", ["created", "imported"])
+def test_objects_of_another_registry_are_not_reported_as_renamed(
+    env: ServerEnvironment, admin: Admin, row: Row, origin: str
+) -> None:
+    provision(admin, row)
+    theirs = f"theirs_{secrets.token_hex(4)}"
+    env.sql("CREATE ROLE {0}; COMMENT ON ROLE {0} IS 'made by database-hooks'", theirs)
+    if origin == "created":
+        env.sql("CREATE DATABASE {0} OWNER {0}", theirs)
+        record(env, row.uid, theirs, theirs)
+    else:
+        env.sql("COMMENT ON ROLE {} IS NULL", row.role)
+        record(env, row.uid, theirs, "postgres")
+
+    snapshot = admin.tenants.snapshot(row.uid)
+
+    assert snapshot.renamed_role is None
+    assert snapshot.renamed_database is None
+
+
+@pytest.mark.parametrize("table", ["tenant", "login"])
+def test_reused_oid_does_not_hide_membership_in_login_of_another_team(
+    env: ServerEnvironment, admin: Admin, row: Row, retained: Row, table: str
+) -> None:
+    with_role(admin, row)
+    reader = planned(retained.database, f"reader_{secrets.token_hex(4)}")
+    admin.logins.rows.insert_row(reader)
+    admin.logins.roles.create_role(reader.uid, credentials_of(reader))
+    env.sql("GRANT {} TO {}", reader.role, row.role)
+    stale = retained if table == "tenant" else reader
+    record(env, stale.uid, row.role, table=table)
+
+    role = not_none(admin.tenants.roles.role(row.role))
+
+    assert {each.role for each in role.memberships} == {reader.role}
+
+
 def test_membership_in_unmanaged_role_with_reused_oid_is_ignored(
     env: ServerEnvironment, admin: Admin, row: Row, unmanaged_role: str
 ) -> None:

@@ -53,8 +53,10 @@ _DISALLOWED = """
 """
 _OR_FOREIGN_LOGIN = """
     OR (SELECT l.database_name NOT IN (
-            SELECT database_name FROM {schema}.tenant WHERE role_oid = m.member
-            UNION ALL SELECT database_name FROM {schema}.login WHERE role_oid = m.member)
+            SELECT database_name FROM {schema}.tenant
+            WHERE role_oid = m.member AND role_name = pg_get_userbyid(m.member)
+            UNION ALL SELECT database_name FROM {schema}.login
+            WHERE role_oid = m.member AND role_name = pg_get_userbyid(m.member))
         FROM {schema}.login l WHERE l.role_name = h.rolname)
 """
 
