@@ -175,7 +175,8 @@ def test_backup_command_dumps_registry(env: TenantEnvironment, manual: Manual) -
         "hooks_admin": server.admin.name,
     }
     manual.follow(*commands("Backup and restore")[:1])
-    assert f"\t{env.name}\t" in (manual.home / "tenant_registry.sql").read_text()
+    (dump,) = manual.home.glob("tenant_registry-[0-9]*.sql")
+    assert f"\t{env.name}\t" in dump.read_text()
 
 
 def cluster(*objects: Manifest) -> MemoryCluster:

@@ -141,6 +141,10 @@ def keep_everything(cluster):
     """Follow the procedure, until its last step prints what the manual shows."""
     actions = {"log in with each Secret": cluster.reload_simulator}
     follow_steps(KEEP, cluster.admin.run_shell, actions=actions)
+    await_only_secrets(cluster)
+
+
+def await_only_secrets(cluster):
     shown = own_blocks(UNINSTALL, KEEP)[-1].text
     until(lambda: matches(shown, cluster.admin.run_shell(*steps(KEEP)[-1].commands)))
 
@@ -195,7 +199,10 @@ def test_returning_finalizer_stops_the_script_which_can_be_repeated(cluster):
     with pytest.raises(AssertionError, match=r"Conflict.*ResourceVersion in the precondition"):
         cluster.admin.run_shell(AFTER_THE_FINALIZER_RETURNS, script)
     refused = cluster.admin.get("pgtenant/orders", "-n", "team-a")
-    keep_everything(cluster)
+    cluster.admin.run_shell(delete_controllers)
+    cluster.reload_simulator()
+    cluster.admin.run_shell(check_logins, script)
+    await_only_secrets(cluster)
     cluster.admin.run_shell(delete_controllers, check_logins, script)  # when nothing is left
 
     assert not manifests.deleting(refused)
@@ -220,6 +227,8 @@ def test_revoked_password_fails_the_check_until_the_controllers_are_restored(
 
     with pytest.raises(AssertionError, match="password authentication failed") as failure:
         cluster.admin.run_shell(check_logins)
+    with pytest.raises(AssertionError, match="NotFound"):
+        cluster.admin.run_shell(save)
     recreate, sync = split_commands(*commands("Restore the controllers"))
     cluster.admin.run_shell(recreate)
     cluster.reload_simulator()
