@@ -134,6 +134,19 @@ def test_rename_sql_keeps_retained_database_and_role(server: PostgresServer, adm
     assert names(server) == {"orders_2025"}
 
 
+@pytest.mark.parametrize("kind", ["DATABASE", "ROLE"])
+def test_cleanup_sql_keeps_row_whose_database_or_role_remains(
+    server: PostgresServer, admin: Admin, kind: str
+) -> None:
+    server.sql(f"CREATE {kind} orders")
+    admin.tenants.rows.insert_row(RETAINED)
+    rename, _look_up, remove = sql_blocks("Retained data without a Tenant")
+    for block in (rename, remove):
+        *_, delete = filter(str.strip, block.split(";"))
+        tags = run(server, delete)
+        assert tags == ["DELETE 0"]
+
+
 def test_registry_query_returns_row(server: PostgresServer, admin: Admin) -> None:
     admin.tenants.rows.insert_row(RETAINED)
     (inspect,) = (block for block in sql_blocks("Repairs by hand") if block.startswith("SELECT n"))

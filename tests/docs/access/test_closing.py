@@ -1,6 +1,7 @@
 """The manual finds the rows without an object, and closes only their roles."""
 
 import re
+from functools import partial
 
 import pytest
 
@@ -13,15 +14,19 @@ from tests.support.docs import advice
 from tests.support.docs.access import (
     COMPARE,
     close,
+    closing,
     compare_rows,
     create_retained,
     disabling,
     read_as_applications,
     recorded_uid,
     run_sql,
+    who_can_connect,
 )
-from tests.support.docs.pages import commands, sql_blocks
+from tests.support.docs.pages import commands, page_with_heading, section, sql_blocks
 from tests.support.docs.shell import Shell
+from tests.support.server.process import until
+from tests.support.simulated_kubectl import installed
 
 pytestmark = [pytest.mark.matrix, pytest.mark.exhaustive]
 
@@ -75,6 +80,84 @@ def test_empty_or_failed_listing_shows_no_row(env, tmp_path, kubectl):
         run_sql(env, variables + sql_blocks(COMPARE)[0], env.postgres.admin)
 
 
+def test_live_rows_are_not_closed(env, leaver):
+    owner = Account(env)
+    applications = [owner.credentials(), owner.start(), env.credentials_of("reader")]
+    for credentials in applications:
+        leaver.keep(credentials, env.name)
+    roles = [each.name for each in applications]
+
+    of_tenant = close(env, recorded_uid(env, env.name))
+    of_login = close(env, recorded_uid(env, "reader", "login"))
+
+    assert of_tenant == dict.fromkeys(roles, "not retained")
+    assert of_login == {f"{env.name}_reader": "not retained"}
+    assert leaver.passwords() == roles
+    assert leaver.sessions() == roles
+
+
+def test_closing_of_a_live_database_is_undone(env, leaver):
+    owner = Account(env)
+    reader = Account(env, "reader")
+    leaver.keep(reader.start(), env.name)
+    reader.annotate(rotate_now="leak")
+    leaver.keep(owner.credentials(), env.name)
+    owner.annotate(rotate_every="30d")
+    enabled = who_can_connect(env)
+    report = close(env, recorded_uid(env, env.name), even_if_not_retained=True)
+    owner.reconcile()
+    reader.reconcile()
+    assert set(report.values()) == {"closed"}
+
+    for role in report:
+        run_sql(env, f"ALTER ROLE {role} LOGIN", env.postgres.admin)
+    owner.reconcile()
+    reader.reconcile()
+
+    assert read_as_applications(env) == [[(1,)], [(1,)]]
+    assert who_can_connect(env) == enabled
+    assert leaver.passwords() == []
+
+
+@pytest.mark.parametrize(
+    ("attribute", "reason"), [("LOGIN", "can log in"), ("NOLOGIN", "has sessions")]
+)
+def test_denied_role_is_reported_until_a_superuser_disables_it(env, leaver, attribute, reason):
+    session = leaver.keep(Account(env).credentials(), env.name)
+    env.delete()
+    env.settle()
+    run_sql(env, f"ALTER ROLE orders SUPERUSER {attribute}")
+    as_admin = partial(advice.psql, env.postgres, login=env.postgres.admin, stop_on_error=False)
+
+    report = as_admin(closing(recorded_uid(env, env.name)))
+    ((can_log_in, sessions),) = as_admin(disabling(env.name))
+
+    assert report == [(env.name, f"NOT CLOSED: {reason}"), (f"{env.name}_reader", "closed")]
+    assert (can_log_in == "t") == (attribute == "LOGIN")
+    assert str(session.info.backend_pid) in sessions
+
+    until(lambda: run_sql(env, disabling(env.name)) == [("f", "{}")])
+
+    assert leaver.passwords() == []
+    assert leaver.sessions() == []
+
+
+def test_upgrade_step_shows_a_disabled_previous_role(env):
+    owner = Account(env)
+    owner.start()
+    run_sql(env, disabling(env.name))
+    owner.reconcile()
+    kubectl = installed("hooks")
+    kubectl.cluster.load(owner.manifest())
+    step = section(page_with_heading("From 0.10.3"), "From 0.10.3")
+    *_, command = re.findall(r"`kubectl hooks (\w+ -A)`", step)
+
+    outcome = kubectl.plugin(command)
+
+    assert outcome.code == 0
+    assert f'ALTER ROLE "{env.name}" LOGIN' in "\n".join(outcome.stdout)
+
+
 def test_uid_of_a_login_closes_only_that_login(env, leaver):
     env.create_ready_login("worker")
     worker = Account(env, "worker")
@@ -82,7 +165,7 @@ def test_uid_of_a_login_closes_only_that_login(env, leaver):
     leaver.keep(worker.start(), env.name)
     env.remove(LOGINS, worker.manifest())
 
-    report = close(env, recorded_uid(env, "worker", "login"))
+    report = close(env, recorded_uid(env, "worker", "login"), even_if_not_retained=True)
 
     assert report == {worker.role: "closed", f"{worker.role}_a": "closed"}
     assert leaver.passwords() == []

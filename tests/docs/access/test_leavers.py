@@ -69,7 +69,9 @@ class Operator:
             if row.name in self.in_use:
                 access.adopt_retained(self.env, self.manual, row.name)
             elif row.uid_without_object:
-                access.close(self.env, row.uid_without_object)
+                report = access.close(self.env, row.uid_without_object)
+                if "not retained" in report.values():  # and there is no other cluster
+                    access.close(self.env, row.uid_without_object, even_if_not_retained=True)
 
     def _disable_unknown_roles(self):
         for role, described in access.who_can_connect(self.env):

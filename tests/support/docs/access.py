@@ -143,11 +143,28 @@ def recorded_uid(env, name, table="tenant"):
     return uid
 
 
-def close(env, uid):
-    """Close a row; return for each reported role `closed`, or the reason why it is not."""
+def closing(uid, *, even_if_not_retained=False):
+    """Return the statement that closes a row."""
     (statement,) = sql_blocks(CLOSE)
-    report = run_sql(env, statement.replace("OLD_UID", uid), env.postgres.admin)
-    return {role: "closed" if detail.isdigit() else detail for role, detail in report}
+    if even_if_not_retained:
+        statement = statement.replace("false AS even_if", "true AS even_if")
+    return statement.replace("OLD_UID", uid)
+
+
+def close(env, uid, *, even_if_not_retained=False):
+    """Close a row; return for each reported role `closed`, or the reason why it is not.
+
+    As the manual advises, the statement is repeated while sessions are ending.
+    """
+    statement = closing(uid, even_if_not_retained=even_if_not_retained)
+    report = {}
+
+    def attempt():
+        report.update(run_sql(env, statement, env.postgres.admin))
+        return "NOT CLOSED: has sessions" not in report.values()
+
+    until(attempt)
+    return {role: result.removeprefix("NOT CLOSED: ") for role, result in report.items()}
 
 
 def server_time(server):

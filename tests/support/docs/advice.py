@@ -18,14 +18,14 @@ class StatementFailed(Exception):
     """Has psql's error output."""
 
 
-def psql(server, script, database="postgres", login=None):
+def psql(server, script, database="postgres", login=None, *, stop_on_error=True):
     """Run a script with the documented command, by default as the superuser; return all rows."""
     login = login or server.superuser
     (command,) = commands("Connect to a team's database")
     command = re.sub(r"--(host|username|dbname)=\S+", "", command).strip()
     parameters = server.parameters(login) | {"database": database}
     done = subprocess.run(
-        ["/bin/sh", "-c", f"{command} -qAt -v ON_ERROR_STOP=1"],
+        ["/bin/sh", "-c", f"{command} -qAt -v ON_ERROR_STOP={int(stop_on_error)}"],
         input=script,
         env={"PATH": str(server.programs)} | {f"PG{k.upper()}": v for k, v in parameters.items()},
         capture_output=True,
