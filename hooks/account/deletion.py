@@ -192,8 +192,9 @@ def _check_not_renamed(facts: DeletionFacts) -> Stuck | None:
         if name is not None:
             return Stuck(
                 PROVISIONING_FAILED,
-                f"the {what} of this {facts.identity.kind.noun} was renamed to {name!r}: rename it"
-                " back, or drop it, to continue the deletion",
+                f"the {what} of this {facts.identity.kind.noun} was renamed to {name!r}. If the"
+                " server was restored from a dump, first check whose it is. To continue the"
+                " deletion, rename it back, or drop it",
             )
     return None
 

@@ -85,7 +85,10 @@ def test_failed_move_to_the_client_endpoint_is_a_warning(env):
         closed.bind(("127.0.0.1", 0))
         set_policy(env, client_endpoint=f"localhost:{closed.getsockname()[1]}")
         env.settle()
-        assert warning_of(env, env.tenant()).endswith("the Secret keeps its previous address")
+        assert warning_of(env, env.tenant()).endswith(
+            "the Secret keeps its previous address. Check the pooler's address and log, and"
+            " network policies"
+        )
 
 
 def test_limit_exception_without_a_tenant_is_a_warning(env):

@@ -430,7 +430,7 @@ PROVISIONING_CASES = [
         lambda env: mark_as_anothers(env, "instance-uid"),
     ),
     Case("has no row", lose_the_row, Administrator.approve_adoption),
-    Case("the server was restored or lost", lose_row_and_status, Administrator.approve_adoption),
+    Case("The server was restored or lost", lose_row_and_status, Administrator.approve_adoption),
     Case(
         "a database of this name exists",
         lambda env: (creates()(env), env.as_superuser("CREATE DATABASE {me}")),
@@ -443,7 +443,7 @@ PROVISIONING_CASES = [
     ),
     # The credential
     Case(
-        "was not found: restore it in OpenBao",
+        "was not found. If you can, restore it in OpenBao",
         lambda env: env.services().credentials.destroy(env.path),
     ),
     Case(
@@ -704,9 +704,7 @@ DELETION_CASES = [
         mark_as_anothers,
         reads("Free a path"),
     ),
-    Case(
-        "has no row for it, so its database cannot be verified", lose_the_row, reads("Free a path")
-    ),
+    Case("has no row for it. Its database cannot be verified", lose_the_row, reads("Free a path")),
     Case("waiting for ExternalSecret", keep_the_external_secret, take_the_finalizer_away),
 ]
 

@@ -133,7 +133,7 @@ def test_external_secret_is_unchanged_during_failures(
             "ALTER ROLE {me} LOGIN",
             (
                 "ProvisioningFailed",
-                "role 'NAME' is set to NOLOGIN: as the admin role, run ALTER ROLE \"NAME\" LOGIN",
+                "role 'NAME' is set to NOLOGIN. As the admin role, run ALTER ROLE \"NAME\" LOGIN",
             ),
         ),
         (

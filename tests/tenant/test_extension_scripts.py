@@ -96,8 +96,8 @@ def test_each_script_extends_the_path_of_the_previous_one(env):
         (
             "in_function",
             (
-                "(P0001). It may belong in another database. See the server's log, or remove it from"
-                " spec.extensions"
+                "(P0001). It may belong in another database. See the server's log, or remove it"
+                " from spec.extensions"
             ),
         ),
         ("without_table", "it needs does not exist (42P01). See the server's log for the cause"),
@@ -112,7 +112,7 @@ def test_failure_of_a_script_is_explained(env, extension, expected):
 @pytest.mark.parametrize(
     ("extension", "advice"),
     [
-        ("in_function", "see the server's log, or remove it from spec.extensions"),
+        ("in_function", "See the server's log, or remove it from spec.extensions"),
         ("preload_in_function", "add it to shared_preload_libraries and restart the server"),
     ],
 )

@@ -278,7 +278,7 @@ def test_locked_role_is_advised_to_keep_the_password_of_its_secret(env, account)
     current = restore_before_a_change(account).current
     env.as_superuser("ALTER ROLE {me} NOLOGIN")
     env.settle()
-    assert "to keep the Secret's password, check that NOLOGIN" in env.status().message
+    assert "To keep the Secret's password, check that NOLOGIN" in env.status().message
     code, output = adopt(env, "--apply=revert")
     assert code == 1
     assert "the password in the Secret was not verified" in output

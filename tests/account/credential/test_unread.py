@@ -20,7 +20,7 @@ from tests.support.docs.pages import TROUBLESHOOTING
 from tests.support.openbao import fault_proxy
 from tests.support.tables import rows
 
-EXPIRED = "check that the controller's token has not expired, and check its policy"
+EXPIRED = "Check that the controller's token has not expired, and check its policy"
 SEALED = "OpenBao: the server is sealed (503). Unseal it"
 
 
@@ -107,7 +107,7 @@ def test_deletion_waits_while_the_ingress_has_no_route(env, without_route):
     before = env.snapshot()
     response = env.sync(wrap=without_route)
     assert not response.finalized
-    assert "check OPENBAO_ADDRESS" in message(response, "Ready")
+    assert "Check OPENBAO_ADDRESS" in message(response, "Ready")
     assert env.snapshot() == before
 
 
@@ -164,7 +164,7 @@ def test_new_password_that_the_active_node_cannot_confirm_is_a_warning(env):
         redirect = Response.of({}, 307)
         proxy.respond = lambda sent: redirect if "version=" in sent.target else forward(sent)
         response = env.sync(wrap=using(env.openbao, TokenFile(env.directory / "token"), proxy.url))
-    assert "point OPENBAO_ADDRESS at the active node" in message(response, "Warning")
+    assert "Point OPENBAO_ADDRESS at the active node" in message(response, "Warning")
 
     env.sync()
     env.settle()

@@ -22,7 +22,7 @@ def mistakes(options):
     """Yield an invalid value and a misspelt name for each option that a new object can use."""
     for name in sorted(options.declared().keys() - {"rotate-now"}):
         yield name, TOO_LONG, f"{name} is invalid"
-        yield name + name[-1], "x", f"rename it to database.ddupan.top/{name}"
+        yield name + name[-1], "x", f"Rename it to database.ddupan.top/{name}"
 
 
 def test_each_option_holds_a_new_tenant(env):

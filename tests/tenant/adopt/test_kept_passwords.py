@@ -47,7 +47,7 @@ def test_locked_role_is_unlocked_instead_of_losing_its_password(env, login, lock
     lose_credential(env, login)
     env.as_superuser(f"ALTER ROLE {account.role} {lock}")
     account.reconcile()
-    advice = "to keep the password if possible" if login else "if a dry run finds none to keep"
+    advice = "To keep the password if possible" if login else "if a dry run finds none to keep"
     assert advice in account.condition("Ready").message
     code, output = adopt(env)
     assert code == 1, output

@@ -211,5 +211,5 @@ def test_login_deletion_drops_nothing_after_its_tenant_was_handed_over(env):
         env.query_column(f"{change} WHERE database_name = %s", env.name)
     env.request_deletion()
     env.settle_login()
-    assert "if another cluster has adopted its database" in env.status_of("reader").message
+    assert "If another cluster has adopted its database" in env.status_of("reader").message
     assert role_of(env) == before

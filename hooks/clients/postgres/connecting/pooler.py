@@ -33,22 +33,24 @@ _TIMED_OUT = "the test query exceeded a timeout of the role"
 
 # PgBouncer reports every failure with the same SQLSTATE.
 _REJECTED = Meaning(
-    Refused, "the pooler rejected the login", "see its log, and docs/guides/pooler.md"
+    Refused, "the pooler rejected the login", "see the pooler's log, and docs/guides/pooler.md"
 )
 _NO_SCRAM = Meaning(
     Refused, "the pooler does not request a SCRAM password", "set auth_type = scram-sha-256"
 )
-_NO_ADDRESS = Meaning(Unavailable, "the host name does not resolve", "correct it")
+_NO_ADDRESS = Meaning(Unavailable, "the host name does not resolve", "correct the host name")
 _UNREACHABLE = Meaning(
-    Unavailable, "the pooler does not respond", "check its address, its log and network policies"
+    Unavailable,
+    "the pooler does not respond",
+    "check the pooler's address and log, and network policies",
 )
 _BUSY = Meaning(
-    LimitReached, "the pooler has no free server connection", "see its log, and its pool size"
+    LimitReached, "the pooler has no free server connection", "see the pooler's log and pool size"
 )
 _MISROUTED = Meaning(
     Misconfigured,
     "the pooler leads to another role, another database or a standby",
-    "correct its routing",
+    "correct the pooler's routing",
 )
 
 

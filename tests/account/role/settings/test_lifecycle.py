@@ -116,7 +116,7 @@ def refused_by(env):
     """Return annotations that only the server can refuse, with a part of each fix."""
     cases = {
         "timezone: Mars/Olympus": "does not accept 'Mars/Olympus'; pg_timezone_names",
-        "datestyle: ISO, SQL": "correct DateStyle",
+        "datestyle: ISO, SQL": "Correct DateStyle",
     }
     if major_version(env) < 17:
         cases["transaction_timeout: 1min"] = "needs PostgreSQL 17 or later"
@@ -126,14 +126,14 @@ def refused_by(env):
 @pytest.mark.exhaustive
 def test_mistake_undoes_nothing_and_causes_no_write(env):
     account = create(env, "tenant")
-    for text, fix in {"role: postgres": "remove role", **refused_by(env)}.items():
+    for text, fix in {"role: postgres": "Remove role", **refused_by(env)}.items():
         account.annotate(role_settings=f"jit: off\n{text}")
         assert fix in warning(account)
         assert stored(account) == STORED
         assert_idle(account)
     by_hand(account, "RESET ALL")
     account.annotate(role_settings=None, role_setings="jit: off")
-    assert "rename it" in warning(account)
+    assert "Rename it" in warning(account)
     assert stored(account) == STORED
 
 
