@@ -76,7 +76,8 @@ def _find_pip(directory: Path) -> list[str]:
     target = ["--python", sys.executable]
     of_base_python = [os.path.realpath(sys.executable), "-m", "pip", *target]
     for pip in (own, of_base_python, ["pip3", *target]):
-        if _succeeds(*pip, "--version"):
+        # Not --version, which also works on a Python that is too new for this pip to install.
+        if _succeeds(*pip, "install", "--no-index", "--requirement", os.devnull):
             return pip
     if _succeeds(sys.executable, "-m", "ensurepip"):  # takes seconds
         return own

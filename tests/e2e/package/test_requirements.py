@@ -14,6 +14,7 @@ from zipfile import ZipFile
 import pytest
 
 from hooks_demo.requirements import pinned
+from hooks_demo.servers.programs import programs
 from tests.e2e.package.virtualenv import run
 from tests.support.mirror import serving
 from tests.support.server.process import ROOT
@@ -123,6 +124,17 @@ def test_installer_of_the_machine_is_used(make_without_pip, mirror, tmp_path, pr
     mirror.refused.append("Python-urllib")
     (tmp_path / "bin" / program).symlink_to(Path(sys.executable).with_name(program))
     run(*make_without_pip, cwd=tmp_path)
+    assert installers(tmp_path, "mirrored") == ["uv"]
+
+
+def test_pip_that_is_too_old_for_the_python_is_not_used(make, tmp_path):
+    """Debian 12 has this version of pip, which starts on Python 3.13, but cannot install."""
+    run(sys.executable, "-m", "pip", "install", "--target=old", "pip==23.0.1", cwd=tmp_path)
+    old_pip = tmp_path / "pip3"
+    old_pip.write_text(f'#!/bin/sh\nexec {PYTHON} old/pip "$@"\n')
+    old_pip.chmod(0o755)
+    python = programs("python=3.13") / "python"
+    run(*make, f"PYTHON={python}", f"PATH={tmp_path}:{os.defpath}", cwd=tmp_path)
     assert installers(tmp_path, "mirrored") == ["uv"]
 
 
