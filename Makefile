@@ -81,7 +81,8 @@ test-release: ## Run the suites of .ci/run with every test, version and earlier 
 check: $(STAMP) ## Check formatting, lint, types, import rules and the reference
 	@$(BIN)/ruff format --check --quiet . || { echo "run make format" >&2; exit 1; }
 	@$(BIN)/ruff check --quiet .
-	@! git grep -nE '^ *from \S+\.(test_\w+|conftest) import' -- '*.py' || \
+	@! grep -rnE --include='*.py' '^ *from \S+\.(test_\w+|conftest) import' \
+		bench docgen hooks hooks_demo metalocal tests || \
 		{ echo "move code that tests share to tests/support" >&2; exit 1; }
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports

@@ -2,15 +2,12 @@
 
 import subprocess
 
-import pytest
-
+from tests.support import history
 from tests.support.docs.pages import ROOT
-from tests.support.missing import require
 
 
-@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a Git checkout")
 def test_scripts_keep_their_line_ends_with_autocrlf(tmp_path):
-    require("git")
+    history.require_commit("HEAD")
     git = ["git", "-C", ROOT, "-c", "core.autocrlf=true"]
     names = subprocess.check_output([*git, "ls-files", "examples", ".ci"], text=True).split()
 

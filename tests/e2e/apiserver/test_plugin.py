@@ -22,11 +22,11 @@ from hooks.plugin.objects import Reference
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.servers.postgres import Credentials
+from tests.support import history
 from tests.support.accounts.drill import as_velero_restores
 from tests.support.cluster.installation import NAMESPACE, OVERLAY, set_up_team
 from tests.support.cluster.plugin import POD_ENVIRONMENT
 from tests.support.cluster.tenants import create_ready_tenant, log_in, login, tenant
-from tests.support.docs.pages import ROOT
 from tests.support.results import CommandResult
 from tests.support.server.process import until
 
@@ -387,7 +387,7 @@ def test_resume_fails_if_the_setting_comes_from_elsewhere(shared):
 
 def test_older_controller_is_named_and_left_unchanged(shared, tmp_path):
     admin = shared.administrator
-    admin.run_shell(f"git -C '{ROOT}' archive {RELEASE_0_4_0} hooks | tar -x -C {tmp_path}")
+    history.export(RELEASE_0_4_0, tmp_path, "hooks")
     with shared.rollouts(), pod_with(shared, PYTHONPATH=str(tmp_path)):
         admin.kubectl("rollout", "status", "deployment/database-hooks", "-n", NAMESPACE)
         results = [admin.hooks("adopt", "team-a", "--apply=retained"), admin.hooks("pause")]

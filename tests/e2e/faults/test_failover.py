@@ -5,7 +5,6 @@ FAILOVER_TENANTS sets the number of Tenants, each with a login. With `-s`, the t
 
 import base64
 import os
-import subprocess
 import time
 from collections import Counter
 from functools import partial
@@ -17,10 +16,10 @@ import pytest
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks_demo.servers.postgres import Credentials, PostgresServer
+from tests.support import history
 from tests.support.cluster.installation import NAMESPACE
 from tests.support.cluster.operation import run_installation
 from tests.support.cluster.tenants import create_ready_tenant, login, tenant
-from tests.support.docs.pages import ROOT
 from tests.support.postgres.relay import Relay
 from tests.support.postgres.replication import REPLICATION_HBA, Copy, start_time
 from tests.support.server.process import records, until
@@ -175,8 +174,7 @@ def test_crd_that_prunes_the_start_time_causes_no_loop(operation, instance, requ
     admin = operation.administrator
     for plural in outdated:
         path = f"crds/postgresql{plural}.database.ddupan.top.yaml"
-        show = ["git", "show", f"{RELEASE_0_6_0}:{path}"]
-        admin.kubectl("apply", "-f-", stdin=subprocess.check_output(show, cwd=ROOT, text=True))
+        admin.kubectl("apply", "-f-", stdin=history.read(RELEASE_0_6_0, path))
         request.addfinalizer(lambda: admin.kubectl("apply", "-k", "crds"))
     name = manifests.name(create_ready_tenant(operation, instanceRef=instance))
     admin.kubectl("label", "pgtenant", name, *TEAM, f"instance={instance}")

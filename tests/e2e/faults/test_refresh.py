@@ -1,6 +1,5 @@
 """Secrets survive a restored OpenBao, a broken store and an upgrade, with refreshes running."""
 
-import subprocess
 from contextlib import contextmanager
 from pathlib import Path
 from secrets import token_hex
@@ -12,6 +11,7 @@ from hooks.account.secret.external_secret import STALE_REFRESH
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks_demo.servers.openbao import MOUNT
+from tests.support import history
 from tests.support.accounts.vault_backup import VaultBackup
 from tests.support.cluster import pod, third_party
 from tests.support.cluster.installation import NAMESPACE
@@ -195,8 +195,7 @@ def test_broken_store_and_failed_refresh_are_noticed_and_recover(cluster):
 
 
 def test_upgrade_from_0_4_0_and_rollback_change_no_secret(cluster, tmp_path):
-    export = 'git archive "$0" hooks | tar -x -C "$1"'
-    subprocess.run(["/bin/sh", "-c", export, RELEASE_0_4_0, tmp_path], cwd=ROOT, check=True)
+    history.export(RELEASE_0_4_0, tmp_path, "hooks")
     with controller(cluster, tmp_path) as operation:
         accounts = create_accounts(operation)
     before = [each.get("secret") for each in accounts]

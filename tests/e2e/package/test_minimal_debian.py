@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.package.virtualenv import run
+from tests.support import history
 from tests.support.images.bases import add_debian
 from tests.support.images.buildah import HOST_CAS, temporary_store
 from tests.support.server.process import ROOT
@@ -27,7 +28,7 @@ TESTS = (
 def make(tmp_path_factory):
     """The command that runs make in the container."""
     context = tmp_path_factory.mktemp("context")
-    run("git", "archive", f"--output={context}/source.tar", "HEAD", cwd=ROOT)
+    (context / "source.tar").write_bytes(history.archive("HEAD"))
     with temporary_store(tmp_path_factory.mktemp("store")) as buildah:
         add_debian(buildah)
         buildah.build("minimal", DOCKERFILE, context)

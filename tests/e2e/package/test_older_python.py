@@ -6,7 +6,7 @@ import pytest
 
 from hooks_demo.servers.programs import programs
 from tests.e2e.package.virtualenv import run
-from tests.support.server.process import ROOT
+from tests.support import history
 
 pytestmark = pytest.mark.release
 
@@ -22,7 +22,7 @@ virtualenv.main(pathlib.Path(".venv"))
 @pytest.fixture
 def checkout(python_version, tmp_path, monkeypatch):
     """The last commit, and a PATH with no other Python."""
-    run("git", "clone", "--quiet", ROOT, tmp_path, cwd=ROOT)
+    history.export("HEAD", tmp_path)
     path = tmp_path / "bin"
     path.mkdir()
     (path / "python3").symlink_to(programs(f"python={python_version}") / "python")

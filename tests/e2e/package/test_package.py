@@ -7,17 +7,16 @@ import sys
 import tomllib
 from importlib.metadata import distributions
 from pathlib import Path
-from urllib.parse import quote
 from zipfile import ZipFile
 
 import pytest
 from packaging.requirements import Requirement
 
 from tests.e2e.package.virtualenv import VirtualEnv, run
+from tests.support import history
 from tests.support.server.process import ROOT, environ, kubeconfig
 
 CALL = ROOT / "tests/fixtures/calls/postgresqltenant-team-a-monthly-reports-customize-1.call.json"
-GIT_URL = f"git+file://localhost{quote(str(ROOT))}"
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +42,8 @@ def assert_has_one_copy_of_metalocal(venv: VirtualEnv) -> None:
 
 def install_previous_release(venv: VirtualEnv, commit: str) -> None:
     """Install both distributions of a release in which metalocal had its own code."""
-    venv.pip("install", f"{GIT_URL}@{commit}", f"{GIT_URL}@{commit}#subdirectory=metalocal")
+    url = history.pip_url(commit)
+    venv.pip("install", url, f"{url}#subdirectory=metalocal")
 
 
 def test_wheel_contains_only_project_packages(wheel: Path) -> None:
@@ -76,8 +76,9 @@ def test_wheel_runs_both_commands_with_minimum_dependency_versions(
 
 
 def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
+    url = history.pip_url()
     venv = VirtualEnv(tmp_path / "venv", isolated=True)
-    venv.pip("install", GIT_URL)
+    venv.pip("install", url)
     settings = environ(tmp_path) | {"KUBECONFIG": kubeconfig(tmp_path)}
     variables = [f"{name}={value}" for name, value in settings.items()]
     command = ["env", *variables, venv.path / "bin/hooks", "customize", "tenant"]
@@ -99,12 +100,14 @@ def test_install_from_git_url_provides_cli(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "requirement",
     [
-        pytest.param(f"database-hooks[demo] @ {GIT_URL}", id="demo-extra-from-git"),
+        pytest.param("database-hooks[demo] @ {url}", id="demo-extra-from-git"),
         pytest.param(ROOT / "metalocal", id="metalocal-from-path"),
-        pytest.param(f"{GIT_URL}#subdirectory=metalocal", id="metalocal-from-git"),
+        pytest.param("{url}#subdirectory=metalocal", id="metalocal-from-git"),
     ],
 )
 def test_install_provides_both_commands(requirement: str | Path, tmp_path: Path) -> None:
+    if isinstance(requirement, str):
+        requirement = requirement.format(url=history.pip_url())
     venv = VirtualEnv(tmp_path)
     venv.pip("install", requirement)
     assert_both_commands_work(venv)

@@ -1,16 +1,15 @@
 """pip replaces an installation of the previous release."""
 
-from urllib.parse import quote
-
 from hooks import __version__
 from tests.e2e.chart.released import PREVIOUS
 from tests.e2e.package.virtualenv import VirtualEnv
+from tests.support import history
 from tests.support.server.process import ROOT
 
 
 def test_upgrade_from_the_previous_release_keeps_every_command(tmp_path):
     venv = VirtualEnv(tmp_path)
-    url = f"git+file://localhost{quote(str(ROOT))}@{PREVIOUS.name}"
+    url = history.pip_url(PREVIOUS.name)
     venv.pip("install", f"database-hooks[demo] @ {url}")
 
     venv.pip("install", f"{ROOT}[demo]")

@@ -8,9 +8,9 @@ from typing import NamedTuple
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 from hooks_demo.external_secrets import EXTERNAL_SECRET
+from tests.support import history
 from tests.support.accounts.controller import FINALIZERS, LOGINS, NAMESPACE
 from tests.support.docs.manual import Manual
-from tests.support.docs.pages import ROOT
 
 
 class LoginResponse(NamedTuple):
@@ -22,8 +22,7 @@ class LoginResponse(NamedTuple):
 
 def hooks_of(env, commit, directory):
     """Return a function that calls a hook of a release, and returns its response."""
-    export = ["/bin/sh", "-c", 'git archive "$0" hooks crds | tar -x -C "$1"', commit, directory]
-    subprocess.run(export, cwd=ROOT, check=True)
+    history.export(commit, directory, "hooks", "crds")
     return hooks_in(env, directory)
 
 
