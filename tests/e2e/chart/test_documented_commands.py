@@ -120,7 +120,8 @@ def without_the_crds() -> str:
 
 
 def test_init_sql_only_install_needs_only_controller_chart(admin: Admin) -> None:
-    run_shell(admin, without_the_crds().replace("druid.enabled", "initSql.enabled"))
+    (text,) = commands("Only init SQL")
+    run_shell(admin, text)
     controllers, settings = found(admin)
     admin.run("helm", "uninstall", "database-hooks", "-n", "database-hooks")
     assert controllers == ["init-sql.database.ddupan.top"]

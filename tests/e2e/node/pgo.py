@@ -61,8 +61,8 @@ def install(node: Node, admin: Administrator) -> None:
     prerequisites.deploy_as_cluster_admin(admin, _container())
     metacontroller, _ = split_commands(commands(PREREQUISITES)[0])
     prerequisites.install_chart(node, admin, metacontroller, _CONTROLLERS)
-    _, hooks = split_commands(commands("Only Druid", OPERATIONS)[0])
-    admin.run_shell(hooks.replace("druid.enabled=true", "initSql.enabled=true --create-namespace"))
+    (hooks,) = commands("Only init SQL", OPERATIONS)
+    admin.run_shell(hooks)
 
 
 @contextmanager
