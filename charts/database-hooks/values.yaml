@@ -9,6 +9,8 @@ image:
   tag: ""  # default: the chart's appVersion
   digest: ""  # sha256:...; takes precedence over the tag
   pullPolicy: IfNotPresent
+# Only for the controller's Pods. For init SQL Jobs, also set settings.INIT_SQL_PULL_SECRETS, and create that
+# Secret in each namespace that has a PostgresCluster.
 imagePullSecrets: []
 
 replicas: 2

@@ -16,9 +16,11 @@ from tests.e2e.chart.rendering import (
     shipped_overlay,
     templated,
 )
+from tests.support.docs.pages import INIT_SQL, spans
 from tests.support.tools.programs import program
 
 IMAGE = "registry.example.internal/database-hooks:0.2.0"
+PULL_SECRET = "imagePullSecrets[0].name=registry"
 
 
 def notes(*values: str) -> str:
@@ -107,6 +109,29 @@ def test_notes_explain_how_to_replace_deprecated_values() -> None:
     assert "initSql.mode: set" in notes("initSql.mode=decorator")
     assert "tls: remove it" in notes("tls.enabled=true")
     assert "hookToken.secretName: remove it" in notes("hookToken.secretName=mine")
+
+
+@pytest.mark.parametrize(
+    ("values", "is_noted"),
+    [
+        ([PULL_SECRET, "initSql.enabled=true"], True),
+        ([PULL_SECRET, "initSql.mode=decorator"], True),
+        ([PULL_SECRET, "initSql.enabled=true", "settings.INIT_SQL_PULL_SECRETS=registry"], False),
+        ([PULL_SECRET], False),
+        (["initSql.enabled=true"], False),
+    ],
+)
+def test_notes_say_when_only_the_controller_has_a_pull_secret(values, is_noted):
+    assert ("INIT_SQL_PULL_SECRETS" in notes(*values)) == is_noted
+
+
+def test_jobs_get_a_pull_secret_only_with_the_value_of_the_guide() -> None:
+    (option,) = (span for span in spans(INIT_SQL) if "INIT_SQL_PULL_SECRETS=" in span)
+    values = (PULL_SECRET, "initSql.enabled=true")
+    default = environment(templated(CHART, *values))
+    advised = environment(templated(CHART, *values, option.removeprefix("--set ")))
+    assert "INIT_SQL_PULL_SECRETS" not in default
+    assert advised["INIT_SQL_PULL_SECRETS"] == "registry"
 
 
 @pytest.mark.parametrize(
