@@ -9,8 +9,9 @@ RUN python -m venv /venv \
     && /venv/bin/pip install --no-cache-dir --require-hashes --only-binary :all: -r requirements.txt \
     && /venv/bin/pip uninstall --yes pip
 # COPY keeps the checkout's modes, which its umask may have closed to the image's user.
+COPY LICENSE .
 COPY hooks ./hooks
-RUN python -m compileall -q hooks && chmod -R u=rwX,go=rX hooks
+RUN python -m compileall -q hooks && chmod -R u=rwX,go=rX LICENSE hooks
 
 FROM docker.io/library/python:3.13-slim-bookworm
 LABEL org.opencontainers.image.title="database-hooks" \
@@ -24,6 +25,7 @@ RUN python -m compileall -q -x '/(site-packages|test|idlelib)/' \
 # Owned by root, so that the controller cannot modify its own code.
 COPY --from=build /venv /venv
 WORKDIR /app
+COPY --from=build /app/LICENSE .
 COPY --from=build /app/hooks ./hooks
 ENV PATH=/venv/bin:$PATH \
     PYTHONDONTWRITEBYTECODE=1 \

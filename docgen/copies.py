@@ -1,4 +1,4 @@
-"""The files that the charts copy from the manifests.
+"""The files that the charts copy from the rest of the repository.
 
 They cannot be symbolic links, which Flux omits from a Git source.
 """
@@ -21,4 +21,6 @@ def copies() -> dict[Path, str]:
     }
     for name in ("database-hooks.json", "prometheusrule.yaml"):
         sources[_CHARTS / "database-hooks" / "files" / name] = _MONITORING / name
+    for chart in ("database-hooks", "database-hooks-crds"):
+        sources[_CHARTS / chart / "LICENSE"] = ROOT / "LICENSE"
     return {copy: source.read_text(encoding="utf-8") for copy, source in sources.items()}

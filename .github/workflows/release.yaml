@@ -9,7 +9,16 @@ permissions:
   contents: read
 
 jobs:
+  # A trial run of the packaging rejects a wrong tag or changelog before hours of tests.
+  tag:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - run: .ci/release "$GITHUB_REF_NAME" database-hooks
+
   ci:
+    needs: tag
     uses: ./.github/workflows/ci.yaml
     with:
       release: true
@@ -40,6 +49,9 @@ jobs:
           sudo apt-get install --yes --no-install-recommends binfmt-support qemu-user-static
           docker buildx create --use
           docker buildx build --platform linux/amd64,linux/arm64 --provenance mode=max --sbom true \
+            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+            --label "org.opencontainers.image.version=${GITHUB_REF_NAME#v}" \
+            --label "org.opencontainers.image.revision=$GITHUB_SHA" \
             --tag "$IMAGE:${GITHUB_REF_NAME#v}" --push .
       - name: Push the charts
         run: |

@@ -32,7 +32,7 @@ def buildah(tmp_path_factory):
     """A store with the image, built from a checkout with umask 077, and a container of it."""
     checkout = tmp_path_factory.mktemp("checkout")
     shutil.copytree(ROOT / "hooks", checkout / "hooks")
-    for name in (".dockerignore", "Dockerfile", "requirements.txt"):
+    for name in (".dockerignore", "Dockerfile", "LICENSE", "requirements.txt"):
         shutil.copy(ROOT / name, checkout)
     for path in checkout.rglob("*"):
         path.chmod(path.stat().st_mode & ~0o077)
@@ -116,6 +116,11 @@ def test_image_runs_as_its_own_user(buildah):
     code, output = inside(buildah, "id")
     assert code == 0, output
     assert output == "uid=65532(hooks) gid=65532(hooks) groups=65532(hooks)\n"
+
+
+def test_image_has_the_license(buildah):
+    _, output = inside(buildah, "cat", "/app/LICENSE")
+    assert output == (ROOT / "LICENSE").read_text()
 
 
 def test_image_reports_missing_setting_and_exits(buildah):

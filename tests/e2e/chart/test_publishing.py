@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
+import tarfile
 from pathlib import Path
 from typing import NamedTuple
+
+import yaml
 
 from tests.e2e.chart.rendering import run, templated
 from tests.support.docs.pages import TRY, blocks
@@ -14,6 +18,7 @@ from tests.support.manifests.files import ROOT
 from tests.support.tools.programs import program
 
 IMAGE = "registry.example.internal/team/database-hooks"
+JOBS = yaml.safe_load((ROOT / ".github/workflows/release.yaml").read_text())["jobs"]
 RECORDER = """#!/bin/sh
 case "$*" in
 *current_user*) echo " $ROLE" ;;
@@ -31,6 +36,14 @@ class Recording(NamedTuple):
     commands: list[str]
 
 
+def write_recorders(directory: Path, *names: str) -> None:
+    """Write programs that append their command line to the file $LOG."""
+    for name in names:
+        stub = directory / name
+        stub.write_text(RECORDER)
+        stub.chmod(0o755)
+
+
 def test_workflows_pass_actionlint() -> None:
     workflows = sorted((ROOT / ".github" / "workflows").glob("*.yaml"))
     assert run("actionlint", "-no-color", *workflows) == ""
@@ -38,10 +51,7 @@ def test_workflows_pass_actionlint() -> None:
 
 def test_weekly_trial_runs_the_commands_of_the_page_and_checks_the_result(tmp_path: Path) -> None:
     """With programs that only record their arguments, because kind needs Docker."""
-    for name in ("docker", "helm", "kind", "kubectl", "pipx", "xargs"):
-        stub = tmp_path / name
-        stub.write_text(RECORDER)
-        stub.chmod(0o755)
+    write_recorders(tmp_path, "docker", "helm", "kind", "kubectl", "pipx", "xargs")
 
     def record(*command: str | Path, role: str) -> Recording:
         log = tmp_path / "log"
@@ -88,3 +98,44 @@ def test_release_contains_charts_checksums_and_changelog(tmp_path: Path) -> None
     assert images == {f"{IMAGE}:123.4.5"}
     assert templated(dist / "database-hooks-crds-123.4.5.tgz") != []
     assert (dist / "changes.md").read_text().strip() == "- New"
+    for chart in ("database-hooks", "database-hooks-crds"):
+        with tarfile.open(dist / f"{chart}-123.4.5.tgz") as archive:
+            packed = archive.extractfile(f"{chart}/LICENSE").read()
+        assert packed == (ROOT / "LICENSE").read_bytes()
+
+
+def run_step(step: dict[str, str], **variables: str) -> subprocess.CompletedProcess[str]:
+    """Run a step of the release workflow for the tag v123.4.5."""
+    command = ["/bin/bash", "-euc", step["run"]]
+    environment = {"PATH": os.defpath, "GITHUB_REF_NAME": "v123.4.5", **variables}
+    return subprocess.run(
+        command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+def test_wrong_tag_stops_the_release_before_the_tests() -> None:
+    before_tests = JOBS[JOBS["ci"]["needs"]]
+    result = run_step(before_tests["steps"][-1])
+    assert result.returncode == 1
+    assert "the tag is v123.4.5" in result.stderr
+
+
+def test_release_labels_the_image_with_its_origin(tmp_path: Path) -> None:
+    write_recorders(tmp_path, "docker", "sudo")
+    (step,) = (each for each in JOBS["release"]["steps"] if "buildx" in each.get("run", ""))
+    log = tmp_path / "log"
+    run_step(
+        step,
+        PATH=str(tmp_path),
+        LOG=str(log),
+        IMAGE=IMAGE,
+        GITHUB_SERVER_URL="https://git.example.internal",
+        GITHUB_REPOSITORY="team/database-hooks",
+        GITHUB_SHA="0123abcd",
+    )
+    labels = re.findall(r"--label org\.opencontainers\.image\.(\w+)=(\S+)", log.read_text())
+    assert dict(labels) == {
+        "source": "https://git.example.internal/team/database-hooks",
+        "version": "123.4.5",
+        "revision": "0123abcd",
+    }
