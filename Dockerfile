@@ -1,11 +1,17 @@
 # The base image is pinned by tag; a registry mirror may pin it further by digest.
-FROM docker.io/library/python:3.13-slim-bookworm AS build
+ARG BASE_IMAGE=docker.io/library/python:3.13-slim-bookworm
+
+FROM $BASE_IMAGE AS build
+# Read by pip. It must not contain a login, because builders record their arguments.
+ARG PIP_INDEX_URL
 WORKDIR /app
-COPY requirements.txt .
+# The pattern makes the directory optional. If it has wheels, they replace the index.
+COPY wheels* requirements.txt ./
 # With this, bytecode is validated by hash. A builder may round the files' times in COPY --from.
 ENV SOURCE_DATE_EPOCH=1
 # Install only wheels, verified by hash, so that no stage needs a compiler.
 RUN python -m venv /venv \
+    && if ls ./*.whl >/dev/null 2>&1; then export PIP_NO_INDEX=1 PIP_FIND_LINKS=.; fi \
     && /venv/bin/pip install --no-cache-dir --require-hashes --only-binary :all: -r requirements.txt \
     && /venv/bin/pip uninstall --yes pip
 # COPY keeps the checkout's modes, which its umask may have closed to the image's user.
@@ -13,7 +19,7 @@ COPY LICENSE .
 COPY hooks ./hooks
 RUN python -m compileall -q hooks && chmod -R u=rwX,go=rX LICENSE hooks
 
-FROM docker.io/library/python:3.13-slim-bookworm
+FROM $BASE_IMAGE
 LABEL org.opencontainers.image.title="database-hooks" \
       org.opencontainers.image.description="Metacontroller hooks for PostgreSQL tenants, init SQL and Druid ingestion" \
       org.opencontainers.image.licenses="Apache-2.0"

@@ -13,7 +13,8 @@ import yaml
 
 import hooks
 from hooks.settings import Settings
-from tests.support.docs.pages import pages, text
+from hooks_demo.virtualenv import VERSIONS
+from tests.support.docs.pages import commands, pages, text
 from tests.support.manifests.files import BASE, ROOT, load
 
 DOCKERFILE = (ROOT / "Dockerfile").read_text()
@@ -35,9 +36,21 @@ def test_hadolint_finds_nothing() -> None:
 
 
 def test_both_stages_use_same_tagged_base_image() -> None:
-    build, last = words("FROM")
-    assert build == f"{last} AS build"
-    assert re.fullmatch(r"docker\.io/library/[a-z]+:\d+\.\d+-[a-z-]+", last)
+    assert words("FROM") == ["$BASE_IMAGE AS build", "$BASE_IMAGE"]
+    assert words("ARG")[0] == f"BASE_IMAGE=docker.io/library/python:{VERSIONS[0]}-slim-bookworm"
+
+
+def test_ci_reads_the_python_of_the_image() -> None:
+    (assignment,) = re.findall(r"^image=.*", (ROOT / ".ci" / "run").read_text(), re.M)
+    command = ["/bin/sh", "-c", f"{assignment}; echo $image"]
+    output = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert output.strip() == VERSIONS[0]
+
+
+def test_commands_for_a_mirror_name_the_python_of_the_image() -> None:
+    build, download = commands("Behind a mirror")
+    assert f"/python:{VERSIONS[0]}-slim-bookworm " in build
+    assert f"--python-version {VERSIONS[0]} " in download
 
 
 def test_images_of_the_examples_name_their_registry() -> None:
@@ -62,7 +75,8 @@ def test_image_user_matches_deployment_user() -> None:
 
 def test_build_context_contains_only_copied_files() -> None:
     ignored = (ROOT / ".dockerignore").read_text().splitlines()
-    copied = {line.split()[-2] for line in words("COPY") if not line.startswith("--from")}
+    from_context = [line for line in words("COPY") if not line.startswith("--from")]
+    copied = {source.removesuffix("*") for line in from_context for source in line.split()[:-1]}
     assert ignored[0] == "*"
     assert {line[1:] for line in ignored if line.startswith("!")} == copied
 

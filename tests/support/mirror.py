@@ -17,6 +17,7 @@ class Mirror:
     refused: list[str] = field(default_factory=list)
     url: str = ""
     password: str | None = None
+    downloaded: set[str] = field(default_factory=set)
 
     def respond(self, project, file=None):
         if any(each in f"{flask.request.user_agent} {flask.request.path}" for each in self.refused):
@@ -24,6 +25,7 @@ class Mirror:
         if self.password != getattr(flask.request.authorization, "password", None):
             flask.abort(401)
         if file:
+            self.downloaded.add(file)
             return (self.wheels / file).read_bytes()
         prefix = project.replace("-", "_") + "-"
         names = (e.name for e in self.wheels.glob("*.whl") if e.name.lower().startswith(prefix))

@@ -152,7 +152,7 @@ def test_adding_setting_and_mount_keeps_other_settings(admin: Admin, tmp_path: P
 
 def test_pull_secret_of_the_guide_reaches_the_pods(admin: Admin) -> None:
     login = "reader:" + "p%s \\$'\"" * 20
-    _, prompt, create = commands("Build the image", INSTALL)
+    _, prompt, create, *_ = commands("Build the image", INSTALL)
     (option,) = re.findall(r"`(--set [^`]+)`", section(INSTALL, "Build the image"))
     admin.run("kubectl", "delete", "namespace", "database-hooks", "--ignore-not-found")
     typed = f"{prompt.strip()} <<<{shlex.quote(login)}\n{create}"

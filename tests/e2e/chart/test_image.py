@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 from datetime import UTC, datetime
 
@@ -18,6 +17,7 @@ from metalocal.cluster.server import ApiServer
 from metalocal.processes import Process, free_port
 from tests.support.images import bases
 from tests.support.images.buildah import temporary_store
+from tests.support.images.context import copy_context
 from tests.support.manifests.files import ROOT, SAMPLES, load
 from tests.support.results import CommandResult
 
@@ -30,10 +30,7 @@ TOKEN = "a-token"
 @pytest.fixture(scope="module")
 def buildah(tmp_path_factory):
     """A store with the image, built from a checkout with umask 077, and a container of it."""
-    checkout = tmp_path_factory.mktemp("checkout")
-    shutil.copytree(ROOT / "hooks", checkout / "hooks")
-    for name in (".dockerignore", "Dockerfile", "LICENSE", "requirements.txt"):
-        shutil.copy(ROOT / name, checkout)
+    checkout = copy_context(tmp_path_factory.mktemp("checkout"))
     for path in checkout.rglob("*"):
         path.chmod(path.stat().st_mode & ~0o077)
     with temporary_store(tmp_path_factory.mktemp("buildah")) as buildah:

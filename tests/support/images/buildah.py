@@ -24,6 +24,7 @@ class Buildah:
     """buildah, with its images and containers in a directory of their own."""
 
     directory: Path
+    is_offline: bool = False
 
     def __call__(self, *args: str | Path) -> str:
         """Run a command and return its output."""
@@ -31,9 +32,9 @@ class Buildah:
         assert ended.returncode == 0, ended.stdout + ended.stderr
         return ended.stdout.strip()
 
-    def build(self, name: str, dockerfile: Path, context: Path) -> None:
+    def build(self, name: str, dockerfile: Path, context: Path, *arguments: str) -> None:
         """Build an image from base images that are already in the store."""
-        options = ("--isolation=chroot", "--pull-never", HOST_CAS)
+        options = ("--isolation=chroot", "--pull-never", HOST_CAS, *arguments)
         self("build", *options, "--tag", name, "--file", dockerfile, context)
 
     def save(self, name: str, archive: Path) -> None:
@@ -58,7 +59,13 @@ class Buildah:
     def _argv(self, *args: str | Path) -> list[str]:
         # The vfs driver and chroot isolation also work inside a container.
         store = (f"--root={self.directory}/root", f"--runroot={self.directory}/run")
-        return [installed("buildah"), "--storage-driver=vfs", *store, *map(str, args)]
+        buildah = [installed("buildah"), "--storage-driver=vfs", *store]
+        command = [*buildah, *map(str, args)]
+        if not self.is_offline:
+            return command
+        # With chroot isolation, buildah creates no network namespace itself.
+        user_namespace = [] if os.geteuid() == 0 else [*buildah, "unshare", "--"]
+        return [*user_namespace, "unshare", "--net", *command]
 
 
 @contextmanager
