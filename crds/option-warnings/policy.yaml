@@ -151,8 +151,8 @@ spec:
         == object.metadata.?annotations[?'helm.sh/hook'].orValue('')
       message: >-
         annotation helm.sh/hook makes Helm, Flux and Argo CD recreate this object, despite
-        helm.sh/resource-policy, and a recreated object does not get its database or role back:
-        unless that is intended, see docs/guides/charts.md#run-migrations
+        helm.sh/resource-policy. A recreated object does not get its database or role back. Unless
+        that is intended, see docs/guides/charts.md#run-migrations
     - expression: >-
         !variables.isAccount
         || !object.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
@@ -161,8 +161,8 @@ spec:
         && oldObject.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
         == object.metadata.?annotations[?'argocd.argoproj.io/hook'].orValue('')
       message: >-
-        annotation argocd.argoproj.io/hook makes Argo CD recreate this object, and a recreated
-        object does not get its database or role back: unless that is intended, see
+        annotation argocd.argoproj.io/hook makes Argo CD recreate this object. A recreated object
+        does not get its database or role back. Unless that is intended, see
         docs/guides/charts.md#run-migrations
     - expression: >-
         !variables.isAccount
@@ -173,8 +173,8 @@ spec:
         == object.metadata.?annotations[?'argocd.argoproj.io/sync-options'].orValue('')
       message: >-
         annotation argocd.argoproj.io/sync-options with Force makes Argo CD recreate this object
-        if an edit is rejected or Replace is set, and a recreated object does not get its database
-        or role back: unless that is intended, see docs/guides/charts.md#run-migrations
+        if an edit is rejected or Replace is set. A recreated object does not get its database or
+        role back. Unless that is intended, see docs/guides/charts.md#run-migrations
     - expression: >-
         !variables.isAccount
         || !object.metadata.?annotations[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
@@ -184,7 +184,7 @@ spec:
         == object.metadata.?annotations[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
       message: >-
         annotation kustomize.toolkit.fluxcd.io/force makes Flux recreate this object if an edit is
-        rejected, and a recreated object does not get its database or role back: unless that is
+        rejected. A recreated object does not get its database or role back. Unless that is
         intended, see docs/guides/charts.md#run-migrations
     - expression: >-
         !variables.isAccount
@@ -195,7 +195,7 @@ spec:
         == object.metadata.?labels[?'kustomize.toolkit.fluxcd.io/force'].orValue('')
       message: >-
         label kustomize.toolkit.fluxcd.io/force makes Flux recreate this object if an edit is
-        rejected, and a recreated object does not get its database or role back: unless that is
+        rejected. A recreated object does not get its database or role back. Unless that is
         intended, see docs/guides/charts.md#run-migrations
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -14,6 +14,7 @@ from metalocal.__main__ import main
 from metalocal.processes import free_port
 from metalocal.recording import read
 from tests.fixtures.scenarios import SCENARIOS, outdated
+from tests.support import history
 from tests.support.server.process import ROOT
 from tests.support.tools.programs import PYTHON
 
@@ -54,15 +55,10 @@ def test_fixtures_are_current():
     assert [path.name for path in stale] == [], "run make recordings"
 
 
-def export_calls(commit, directory):
-    export = ["/bin/sh", "-c", f'git archive {commit} "$0" | tar -x -C "$1"', CALLS, directory]
-    subprocess.run(export, cwd=ROOT, check=True)
-
-
 @pytest.fixture
 def calls_of_0_10_4(tmp_path):
     """The last recordings without a revision of their wording."""
-    export_calls("0d3de03c", tmp_path)
+    history.export("0d3de03c", tmp_path, CALLS)
     return tmp_path / CALLS
 
 
@@ -107,7 +103,7 @@ def expect_name_label(path):
 )
 def test_calls_that_earlier_releases_recorded_still_replay(commit, tmp_path):
     """The fixtures of 0.10.0 have requests that were recorded as early as 0.3.0."""
-    export_calls(commit, tmp_path)
+    history.export(commit, tmp_path, CALLS)
     expect_name_label(tmp_path / CALLS / "initsql-first-sync.call.json")
     result = hooks_test(tmp_path / CALLS)
     assert result.returncode == 0, result.stdout + result.stderr

@@ -146,12 +146,8 @@ def test_conflict_does_not_name_tenant_in_another_namespace(shared_env: DemoEnvi
     shared_env.apply(nosy)
     found = shared_env.get(TENANTS, "team-c", "nosy")["status"]["conditions"][0]
     assert found["reason"] == "Conflict"
-    assert (
-        found["message"]
-        == (
-"database 'wanted' is registered for another Tenant. Choose another name for"
-        " spec.database"
-)
+    assert found["message"] == (
+        "database 'wanted' is registered for another Tenant. Choose another name for spec.database"
     )
 
 

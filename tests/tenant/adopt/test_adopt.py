@@ -152,8 +152,7 @@ def test_database_of_another_tenant_gets_no_repair_advice():
         None, conflicts=(replace(ROW, uid="x", name="other"),), role=None, credential=None
     )
     assert plan(taken, frozenset({"instance-1"})).problems == (
-        "database 'orders' or its role is registered for another Tenant. Choose another name for"
-        " spec.database",
+        "database 'orders' or its role is registered for another Tenant: choose another name",
     )
 
 
