@@ -27,6 +27,8 @@ _OPAQUE = re.compile(r"[A-Za-z0-9+/]{32,}={0,2}")
 """The form of a generated password, also in Base64. An admission policy can quote a Secret."""
 _CAMEL_CASE = re.compile(r"(?:[A-Z][a-z]{2,})+")
 """A long name such as `ValidatingAdmissionPolicyBinding`."""
+_SEGMENT = re.compile(r"[0-9]*|v[0-9]((alpha|beta)[0-9])?|[a-z]*(?:[A-Z][a-z]+)*")
+"""A part of a path: a number, an API version, or a word such as `spec`, `Pod` or `runAsUser`."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
 
 
@@ -121,5 +123,6 @@ def sanitized(text: str) -> str:
 
 def _mask_if_random(match: re.Match[str]) -> str:
     word = match[0]
-    is_readable = word == word.lower() or _CAMEL_CASE.fullmatch(word)
+    is_path = "/" in word and all(map(_SEGMENT.fullmatch, word.split("/")))
+    is_readable = is_path or word == word.lower() or _CAMEL_CASE.fullmatch(word)
     return word if is_readable else MASK

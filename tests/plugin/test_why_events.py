@@ -151,6 +151,10 @@ def test_forbidden_child_keeps_the_sync_error(kubectl):
         "URL": ("postgresql://orders:p4ss@db/orders", "postgresql://orders:***@db/orders"),
         "long kind": ("ValidatingAdmissionPolicyBinding 'a'",) * 2,
         "path": ("GET /v1/secret/data/postgresql/shop/wishlist",) * 2,
+        "field": ("at path /spec/template/spec/containers/0/securityContext/runAsUser/",) * 2,
+        "capitalized": ("Deployment/shop/wishlist/containers/12",) * 2,
+        "API version": ("GET /v1/secret/data/Production/shop/wishlist",) * 2,
+        "secret in a path": ("at /spec/template/spec/containers/x7Kq2ZpL", "at ***"),
     },
 )
 def test_text_is_bounded_and_masked(text, expected):
@@ -163,3 +167,10 @@ def test_generated_password_is_masked_also_in_base64():
         password = "".join(chance.choices(PASSWORD_ALPHABET, k=PASSWORD_LENGTH))
         encoded = base64.b64encode(password.encode()).decode()
         assert events.sanitized(f"has {password} or {encoded}.") == "has *** or ***."
+
+
+@pytest.mark.parametrize("size", [24, 32, 48])
+def test_random_base64_is_not_taken_for_a_path(size):
+    chance = random.Random(0)  # noqa: S311  test data
+    secrets = (base64.b64encode(chance.randbytes(size)).decode() for _ in range(3000))
+    assert {events.sanitized(each) for each in secrets if "/" in each} == {"***"}
