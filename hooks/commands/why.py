@@ -11,7 +11,6 @@ import argparse
 import json
 import shlex
 import sys
-import textwrap
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -22,6 +21,7 @@ from hooks.clients.kubernetes import connect, connect_as_user
 from hooks.commands import EXIT_FAILURE, finalizers, freshness, kinds, names, print_errors
 from hooks.commands.options import add_impersonation
 from hooks.commands.why_store import with_store
+from hooks.commands.wrapping import wrap
 from hooks.core import messages
 from hooks.core.conditions import READY, RECONCILING, Condition
 from hooks.core.deadline import Deadline
@@ -60,7 +60,6 @@ JSON_GATE_NAMES = {
 }
 """The gates that were renamed after a release. Scripts may match the names in `-o json`."""
 
-WIDTH = 80
 MAX_MESSAGE = 4000
 """Characters of a message that are shown."""
 DEFAULT_NAMESPACE = "database-hooks"
@@ -206,14 +205,7 @@ def _excerpt(words: str) -> str:
 
 def _wrapped(start: str, words: str) -> list[str]:
     """Wrap a text, indented by the length of its prefix."""
-    return textwrap.wrap(
-        _excerpt(words),
-        WIDTH,
-        initial_indent=start,
-        subsequent_indent=" " * len(start),
-        break_long_words=False,
-        break_on_hyphens=False,
-    ) or [start.rstrip()]
+    return wrap(_excerpt(words), start, " " * len(start)) or [start.rstrip()]
 
 
 def _page(kind: ExplainedKind, why: Diagnosis) -> str:
