@@ -14,7 +14,7 @@ from hooks.account.options.setting_values import ALLOWED
 from hooks.account.server import Instance, is_reachable
 from hooks.account.session import AccountSession
 from hooks.clients import Row
-from hooks.clients.postgres.activity import MAX_WAITERS, Activity, Session, Setting, Usage
+from hooks.clients.postgres.activity import MAX_WAITERS, Activity, Holder, Session, Setting, Usage
 from hooks.clients.postgres.roles.slots import parse_setting
 from hooks.core import durations
 from hooks.core.errors import EffectError, Unavailable, read_or_error
@@ -115,7 +115,16 @@ def _connections(activity: Activity, account: _Account) -> str:
         original = counted.roles.get(account.row.role)
         roles = [f"role {_usage(original)}"] if original else []
     shared = f"database {_usage(counted.database)}", f"server {_usage(counted.server)}"
-    return ", ".join([*roles, *shared])
+    text = ", ".join([*roles, *shared])
+    if counted.holders:
+        text += f". Most in the database: {'; '.join(map(_holder, counted.holders))}"
+    return text
+
+
+def _holder(holder: Holder) -> str:
+    state = f" {holder.state}" if holder.state else ""
+    application = f", application {holder.application!r}" if holder.application else ""
+    return f"{holder.sessions}{state} (role {holder.role!r}{application})"
 
 
 def _usage(usage: Usage) -> str:

@@ -8,9 +8,10 @@ from hooks import diagnosis
 from hooks.account.credential.gates import unreadable
 from hooks.account.facts import AccountFacts, F
 from hooks.account.rotation import status as rotation_status
+from hooks.account.secret.facts import secret_credentials
 from hooks.account.status import with_product_name
 from hooks.account.sync import AccountSync, evaluate
-from hooks.clients import Services
+from hooks.clients import Secret, Services
 from hooks.core import messages
 from hooks.core.decision import Act
 from hooks.core.errors import EffectError, Remedy
@@ -39,12 +40,23 @@ def diagnose(sync: AccountSync[F], facts: F, manifest: Manifest, services: Servi
     if facts.row_if_read is None:
         return result
     details = rotation_status.summary(facts.row_if_read.rotation, manifest, services.now)
+    if isinstance(account, AccountFacts) and (username := _rotated_username(account)):
+        details["currentUsername"] = username
     return replace(result, details={**result.details, **details})
 
 
 def _without_joining(message: str) -> str:
     """Remove what `sentences` may add to a message that becomes part of another."""
     return message.replace("`", "").lower()
+
+
+def _rotated_username(account: AccountFacts) -> str | None:
+    """Return the username in the Secret, if it rotates and is one of the account's roles."""
+    secret = account.secrets.target
+    held = secret_credentials(secret) if isinstance(secret, Secret) else None
+    if held and account.is_rotating and held.username in account.row.usernames:
+        return held.username
+    return None
 
 
 def commands(

@@ -1,6 +1,8 @@
 """`hooks why` shows what the application of a Tenant or login meets on the server."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import pytest
 
@@ -11,7 +13,7 @@ from tests.support.accounts.environment import set_policy
 from tests.support.accounts.rotation import Account
 from tests.support.docs.output import assert_shown
 from tests.support.docs.pages import ROOT
-from tests.support.postgres.lock_chain import lock_chain
+from tests.support.postgres.lock_chain import is_waiting, lock_chain
 from tests.support.postgres.slots import active_slot
 from tests.support.server.process import until
 from tests.support.tables import rows
@@ -36,9 +38,9 @@ def test_healthy_object_has_only_its_connections_and_the_link(env):
     env.create_ready_tenant()
     env.annotate(role_settings="{search_path: 'app, \"B c\"', jit: off, TimeZone: UTC}")
     env.settle()
-    *_, last_check, empty, connections, link = printed(env).splitlines()
-    assert last_check.startswith("ok ")
-    assert empty == ""
+    *_, checks, evidence = printed(env).split("\n\n")
+    connections, link = (line for line in evidence.splitlines() if not line.startswith(" "))
+    assert checks.splitlines()[-1].startswith("ok ")
     assert connections.startswith("Connections: role ")
     assert link == f"If the application fails: {PAGE}"
 
@@ -49,7 +51,7 @@ def test_connections_stand_beside_their_limits(env):
     env.create_ready_login()
     env.as_superuser("ALTER DATABASE {me} CONNECTION LIMIT 30")
     (maximum,) = env.query_column("SELECT current_setting('max_connections')::int")
-    expected = re.compile(rf"role 1 of 20, database 2 of 30, server \d+ of {maximum - 3}")
+    expected = re.compile(rf"role 1 of 20, database 2 of 30, server \d+ of {maximum - 3}\. Most .*")
     with env.session(env.owner_credentials()), env.session(env.credentials_of("reader")):
         # The session of the test login may not have ended yet.
         until(lambda: bool(expected.fullmatch(details(env)["connections"])))
@@ -77,7 +79,41 @@ def test_lock_chain_read_only_default_and_slot_are_shown(env, is_rotated):
         shown["replicationSlots"],
     )
     assert (f"role '{role}' " in shown["connections"]) is is_rotated
+    assert shown.get("currentUsername") == (role if is_rotated else None)
     assert "classified" not in str(diagnosis)
+
+
+@pytest.mark.matrix
+def test_largest_holders_exclude_replication_and_the_admin_role(env):
+    env.create_ready_tenant()
+    owner = env.owner_credentials()
+    clients = [(owner, "worker"), (owner, "worker"), (env.postgres.superuser, "report")]
+    with active_slot(env), ExitStack() as stack:
+        for login, application in [*clients, (env.postgres.admin, "admin")]:
+            session = stack.enter_context(env.session(login))
+            session.execute("SELECT set_config('application_name', %s, false)", [application])
+        # The session of the test login may not have ended yet.
+        readings = (details(env)["connections"] for _ in range(100))
+        shown = next(each for each in readings if each.startswith("role 2 "))
+    assert ", database 4 (no limit), " in shown
+    assert shown.endswith(
+        f". Most in the database: 2 idle (role '{env.name}', application 'worker');"
+        " 1 (role 'postgres', application 'report')"
+    )
+
+
+@pytest.mark.matrix
+def test_chain_is_followed_beyond_the_waits_that_are_listed(env, monkeypatch):
+    env.create_ready_tenant()
+    monkeypatch.setattr(activity, "MAX_WAITERS", 1)
+    with env.session(env.owner_credentials()) as oldest, ThreadPoolExecutor() as pool:
+        pid = oldest.info.backend_pid
+        oldest.execute("BEGIN")
+        with lock_chain(env, env.postgres.superuser) as chain:
+            pool.submit(oldest.execute, "SELECT FROM public.busy")
+            until(lambda: is_waiting(env, pid))
+            shown = details(env)["lockWaits"]
+    assert re.findall(r"pid (\d+)", shown) == [str(pid), str(chain.report)]
 
 
 def test_output_is_as_the_manual_shows(env):
@@ -91,7 +127,7 @@ def test_output_is_as_the_manual_shows(env):
     ages = iter(("40s", "2s", "12m"))
     text = re.sub(r"(?<=open for )\w+", lambda _: next(ages), text)
     counts = "\nConnections: role 2 (no limit), database 3 (no limit), server 4 of 97"
-    text = re.sub(r"Connections: .*? server \d+ of \d+", counts, text)
+    text = re.sub(r"Connections: .*? (?=Lock waits:)", f"{counts} ", text)
     assert_shown(ROOT / PAGE, "See what the application meets", text)
 
 

@@ -14,14 +14,17 @@ from hooks.clients.postgres.errors import translating
 
 MAX_WAITERS = 200
 """Each call of pg_blocking_pids briefly locks the server's whole lock table."""
+_MAX_HOLDERS = 3
 _MAX_SETTINGS = 200
 _MAX_NAME_BYTES = 100
 _MAX_VALUE_BYTES = 16 * 1024
 
+# The backend_type of another role's WAL sender is hidden, but its pid is not.
 _SESSIONS = """
-    SELECT datid, usesysid FROM pg_stat_activity
+    SELECT datid, usesysid, usename, application_name, state FROM pg_stat_activity
     WHERE datid IS NOT NULL AND usesysid IS NOT NULL
         AND coalesce(backend_type, 'client backend') = 'client backend'
+        AND pid NOT IN (SELECT pid FROM pg_stat_replication)
 """
 _CONNECTIONS = f"""
     WITH sessions AS MATERIALIZED ({_SESSIONS})
@@ -32,22 +35,30 @@ _CONNECTIONS = f"""
             (SELECT datconnlimit FROM pg_database WHERE oid = %(database)s::int8::oid)],
         ARRAY[(SELECT count(*) FROM sessions), current_setting('max_connections')::int
             - current_setting('superuser_reserved_connections')::int
-            - coalesce(current_setting('reserved_connections', true)::int, 0)]
+            - coalesce(current_setting('reserved_connections', true)::int, 0)],
+        ARRAY(SELECT json_build_array(count(*), usename, application_name, state) FROM sessions
+            WHERE datid = %(database)s::int8::oid AND usename <> session_user
+            GROUP BY usename, application_name, state
+            ORDER BY count(*) DESC, usename, application_name, state LIMIT %(holders)s)
 """  # noqa: S608  constants
 
-# pg_locks shows the waits of every role, whereas wait_event is hidden. The last two columns are
-# NULL for a session that only holds a lock.
+# pg_locks shows the waits of every role, whereas wait_event is hidden. The chains of the first
+# waits can lead through further ones. The last column is NULL for those, and for a lock's holder.
 _LOCK_WAITS = """
-    WITH waits AS MATERIALIZED (
+    WITH RECURSIVE waits AS MATERIALIZED (
         SELECT pid, pg_blocking_pids(pid) AS blockers, is_advisory FROM (
             SELECT pid, bool_and(locktype = 'advisory') AS is_advisory
             FROM pg_locks JOIN pg_stat_activity USING (pid)
             WHERE NOT granted AND datid = %s::int8::oid
-            GROUP BY pid ORDER BY is_advisory, min(xact_start), pid LIMIT %s) w)
+            GROUP BY pid ORDER BY is_advisory, min(xact_start), pid LIMIT %s) w),
+    involved AS (
+        SELECT unnest(pid || blockers) AS pid FROM waits
+        UNION SELECT unnest(pg_blocking_pids(pid)) FROM involved
+        WHERE pid NOT IN (SELECT pid FROM waits))
     SELECT pid, usename::text, application_name, state,
-        extract(epoch FROM now() - xact_start)::float8, blockers, is_advisory
-    FROM (SELECT pid FROM waits UNION SELECT unnest(blockers) FROM waits) involved
-    LEFT JOIN waits USING (pid) LEFT JOIN pg_stat_activity USING (pid)
+        extract(epoch FROM now() - xact_start)::float8,
+        coalesce(blockers, pg_blocking_pids(pid)), NOT is_advisory
+    FROM involved LEFT JOIN waits USING (pid) LEFT JOIN pg_stat_activity USING (pid)
     ORDER BY xact_start NULLS FIRST, pid
 """
 
@@ -81,12 +92,27 @@ class Usage:
 
 
 @dataclass(frozen=True, slots=True)
+class Holder:
+    """The number of sessions with the same role, application and state, which can be hidden."""
+
+    sessions: int
+    role: str
+    application: str | None
+    state: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Connections:
-    """The usage of each role, of the database, and of the server without its reserve."""
+    """The usage of each role, of the database, and of the server without its reserve.
+
+    Attributes:
+        holders: the largest in the database, except the admin role.
+    """
 
     roles: Mapping[str, Usage]
     database: Usage
     server: Usage
+    holders: tuple[Holder, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,13 +159,14 @@ class Activity:
     @translating("cannot count the connections")
     def connections(self, database: int, roles: Collection[str]) -> Connections:
         """Count the client sessions, and read their limits."""
-        values = {"database": database, "roles": list(roles)}
-        ((by_role, of_database, of_server),) = self._connection.rows(_CONNECTIONS, values)
+        values = {"database": database, "roles": list(roles), "holders": _MAX_HOLDERS}
+        ((by_role, of_database, of_server, holders),) = self._connection.rows(_CONNECTIONS, values)
         used, limit = of_database
         return Connections(
             roles={name: Usage(*numbers) for name, numbers in sorted(by_role.items())},
             database=Usage(used, -1 if limit is None else limit),
             server=Usage(*of_server),
+            holders=tuple(Holder(*each) for each in holders),
         )
 
     @translating("cannot read the locks")
@@ -149,12 +176,12 @@ class Activity:
         blockers: dict[int, list[int]] = {}
         waiting = set()
         rows = self._connection.rows(_LOCK_WAITS, [database, MAX_WAITERS])
-        for *columns, blocked_by, is_advisory in rows:
+        for *columns, blocked_by, is_listed in rows:
             session = Session(*columns)
             sessions.append(session)
             if blocked_by:
                 blockers[session.pid] = blocked_by
-                if not is_advisory:
+                if is_listed:
                     waiting.add(session.pid)
         roots = roots_of(waiting, blockers)
         return LockWaits(
