@@ -50,6 +50,7 @@ class Diagnosis:
         footer: a note on the diagnosis itself.
         details: further facts, by their key in the JSON output.
         commands: what to run instead of the kind's next steps.
+        pages: what to read besides the documentation of the reason.
         needs_sync: an action is needed that the last sync did not know of, so none may be due.
         is_observed: it comes from the checks, and not only from the status.
     """
@@ -61,6 +62,7 @@ class Diagnosis:
     remedy: Remedy | None = None
     details: Mapping[str, str] = field(default_factory=dict)
     commands: tuple[str, ...] = ()
+    pages: tuple[str, ...] = ()
     needs_sync: bool = False
     is_observed: bool = True
 

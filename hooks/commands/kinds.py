@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 GROUP = "database.ddupan.top"
@@ -48,12 +49,24 @@ CLUSTER = CliKind(
     "PostgresCluster", "postgres-operator.crunchydata.com", "postgrescluster", "cluster"
 )
 NAMESPACE = CliKind("Namespace", "", "namespace", "ns", namespaced=False)
+POD = CliKind("Pod", "", "pod", "po")
+DEPLOYMENT = CliKind("Deployment", "apps", "deployment", "deploy")
 
-POSTGRESQL = (INSTANCE, TENANT, LOGIN)
+WORKLOADS = (
+    DEPLOYMENT,
+    CliKind("StatefulSet", "apps", "statefulset", "sts"),
+    CliKind("DaemonSet", "apps", "daemonset", "ds"),
+    CliKind("Job", "batch", "job", "job"),
+    CliKind("CronJob", "batch", "cronjob", "cj"),
+    POD,
+)
+"""Only `why` knows these. For `adopt`, `jobs/orders` is a Tenant in the namespace `jobs`."""
+ACCOUNTS = (TENANT, LOGIN)
+POSTGRESQL = (INSTANCE, *ACCOUNTS)
 MANAGED = (*POSTGRESQL, INGESTION, CLUSTER)
 BY_NAME = {each.name: each for each in (*MANAGED, NAMESPACE)}
 
 
-def spelled(word: str) -> CliKind | None:
-    """Return the kind that a word names."""
-    return next((each for each in BY_NAME.values() if each.is_spelled(word)), None)
+def spelled(word: str, further: Sequence[CliKind] = ()) -> CliKind | None:
+    """Return the kind that a word names, among those of BY_NAME and any further ones."""
+    return next((each for each in (*BY_NAME.values(), *further) if each.is_spelled(word)), None)

@@ -60,7 +60,7 @@ def without_namespace(words: Sequence[str], namespace: str | None) -> tuple[list
 
 
 def _kind(word: str, accepted: Sequence[CliKind]) -> CliKind:
-    kind = kinds.spelled(word)
+    kind = kinds.spelled(word, accepted)
     if kind is None or kind not in accepted:
         types = ", ".join(each.short for each in accepted)
         problem = f"this command takes no {kind.name}" if kind else f"unknown kind {word}"

@@ -153,7 +153,7 @@ def _commands(
     is_waiting = why.needs_sync and why.ready.status == "Unknown"
     usual = () if is_waiting else kind.next_steps(manifest, why, controller_namespace)
     steps = why.commands or usual
-    return (*steps, *trigger, _page(kind, why))
+    return (*steps, *trigger, *why.pages, _page(kind, why))
 
 
 def _trigger_sync(kind: ExplainedKind, manifest: Manifest, why: Diagnosis) -> tuple[str, ...]:
@@ -293,7 +293,8 @@ def _diagnose(
         manifest = _read(kubernetes, kind, namespace, name)
         if finalizers.waits_only_for_others(manifest):
             return manifest, _held_by_others(manifest), DEFAULT_NAMESPACE
-        why = with_store(from_outside(kind, manifest, kubernetes), manifest, kubernetes, None)
+        why = from_outside(kind, manifest, kubernetes)
+        why = with_store(why, manifest, kubernetes, is_in_pod=False)
         if arguments.controller_stopped:  # the plugin has said so, and no Pod can tell more
             return manifest, replace(why, footer=""), DEFAULT_NAMESPACE
         return manifest, _with_stall(kind, manifest, why), DEFAULT_NAMESPACE
@@ -350,7 +351,7 @@ def _diagnose_in_pod(
     hooks = next(each for _, each in controllers if each.kind is kind)
     services = wiring.services(settings)(deadline)
     why = _or_status(kind, manifest, lambda: hooks.explain(manifest, services))
-    return manifest, with_store(why, manifest, kubernetes, settings)
+    return manifest, with_store(why, manifest, kubernetes, is_in_pod=True)
 
 
 def _document(

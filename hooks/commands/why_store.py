@@ -1,108 +1,154 @@
-"""What `hooks why` adds about the store of a Secret that is not projected.
+"""What `hooks why` adds about the ExternalSecret and the store of a Secret that is not projected.
 
-The controller may not read OpenBao's roles and policies, so an administrator gets the commands.
+No command names an object that was found to be missing.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from shlex import quote
 
-from hooks.account.spec import login_child_name
+from hooks.account.reasons import CREDENTIAL_PROJECTION_FAILED
+from hooks.account.rotation.status import ROTATED
 from hooks.clients import EXTERNAL_SECRETS, Kubernetes
-from hooks.commands import kinds, onboard
+from hooks.commands import kinds, secret_facts
+from hooks.commands.secret_facts import section
 from hooks.core import messages
-from hooks.core.conditions import READY
-from hooks.core.errors import Remedy, read_or_error
+from hooks.core.conditions import READY, format_time
+from hooks.core.errors import EffectError, Remedy, read_or_error
 from hooks.diagnosis import Diagnosis, kubectl
-from hooks.settings import Settings
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
-from hooks.tenant.spec import child_name
 
 _CLUSTER_STORE = "ClusterSecretStore"
 _RETRY = (
     "after a repair, External Secrets can take seven minutes to try again: see"
     " docs/operate/troubleshooting.md#the-secret-is-not-updated-after-a-repair"
 )
+_POLICY_PAGE = "docs/operate/troubleshooting.md#check-the-stores-role-and-policy"
+_OVERDUE_PAGE = "docs/operate/troubleshooting.md#a-refresh-is-overdue"
+_RESTART = "kubectl -n external-secrets rollout restart deployment/external-secrets"
+_ONBOARD = f"{messages.PLUGIN} onboard --all-namespaces  # prints a script for the vault"
+_GENERAL = (messages.EXTERNAL_SECRETS_LOG, messages.RUN_CHECK)
 
 
 def with_store(
-    why: Diagnosis, manifest: Manifest, kubernetes: Kubernetes, settings: Settings | None
+    why: Diagnosis, manifest: Manifest, kubernetes: Kubernetes, *, is_in_pod: bool
 ) -> Diagnosis:
-    """Report a missing store, and list the commands, first the one that shows the cause.
-
-    `settings` are those of the controller, or None outside its Pod.
-    """
+    """Add the evidence and the commands, first the one that shows the cause."""
+    if why.next_step() is Remedy.INSPECT_CHILD:
+        return _explain_conflict(why, manifest, kubernetes)
     if why.next_step() is not Remedy.INSPECT_STORE:
         return why
-    namespace = manifests.namespace(manifest)
-    child_name = _child_name(manifest)
-    child = read_or_error(lambda: kubernetes.get(EXTERNAL_SECRETS, child_name, namespace))
-    short = kinds.BY_NAME[manifest["kind"]].short
-    describe_parent = f"{kubectl(manifest)} describe {short} {manifests.name(manifest)}"
-    describe_child = f"{kubectl(manifest)} describe externalsecret {child_name}"
+    child = _read_child(manifest, kubernetes)
+    here = kubectl(manifest)
     # If Metacontroller cannot create or update the child, the cause is in the parent's Events.
+    describe_parent = f"{here} describe {_target(manifest)}"
     if child is None:
         return replace(why, commands=(describe_parent, messages.RUN_CHECK))
-    state = manifests.condition(child, READY).get("status") if isinstance(child, dict) else None
-    describe = (describe_parent, describe_child) if state == "True" else (describe_child,)
-    if state != "True":
-        why = replace(why, details={**why.details, "retry": _RETRY})
-    reference = _section(child, "spec", "secretStoreRef")
+    describe_child = f"{here} describe externalsecret {secret_facts.child_name(manifest)}"
+    store = _read_store(child, manifests.namespace(manifest), kubernetes)
+    if store and store.is_missing:
+        fix = "see docs/start/openbao.md#secret-stores"
+        why = _with_details(why, secretStore=f"{store.kind} {store.name} does not exist: {fix}")
+    if not isinstance(child, dict) or manifests.condition(child, READY).get("status") != "True":
+        why = _with_details(why, retry=_RETRY)
+        why = replace(why, commands=(describe_child,))
+        return _with_store_commands(why, store, manifest, is_in_pod=is_in_pod)
+    if overdue := _overdue_refresh(why, manifest, child):
+        why = _with_details(why, refresh=overdue)
+        commands = (describe_child, messages.EXTERNAL_SECRETS_LOG, _RESTART)
+        return replace(why, commands=commands, pages=(_OVERDUE_PAGE,))
+    return replace(why, commands=(describe_parent, describe_child, *_GENERAL))
+
+
+def _explain_conflict(why: Diagnosis, manifest: Manifest, kubernetes: Kubernetes) -> Diagnosis:
+    """Point to the Secret, unless it is the name of the ExternalSecret that is taken."""
+    if _read_child(manifest, kubernetes) is not None:
+        return why
+    here = kubectl(manifest)
+    secret = quote(secret_facts.secret_name(manifest))
+    show_owners = f"{here} get secret {secret} -o jsonpath='{{.metadata.ownerReferences}}'"
+    return replace(why, commands=(show_owners, f"{here} edit {_target(manifest)}"))
+
+
+def _read_child(manifest: Manifest, kubernetes: Kubernetes) -> Manifest | EffectError | None:
+    name = secret_facts.child_name(manifest)
+    namespace = manifests.namespace(manifest)
+    return read_or_error(lambda: kubernetes.get(EXTERNAL_SECRETS, name, namespace))
+
+
+def _target(manifest: Manifest) -> str:
+    return f"{kinds.BY_NAME[manifest['kind']].short} {manifests.name(manifest)}"
+
+
+def _with_details(why: Diagnosis, **details: str) -> Diagnosis:
+    return replace(why, details={**why.details, **details})
+
+
+def _overdue_refresh(why: Diagnosis, manifest: Manifest, child: Manifest) -> str | None:
+    """Describe a refresh that has not happened, although the ExternalSecret reports no error."""
+    if why.ready.reason != CREDENTIAL_PROJECTION_FAILED:  # each rotation waits for a moment
+        return None
+    stored = secret_facts.stored_at(child)
+    refreshed = manifests.timestamp(manifests.status(child).get("refreshTime"))
+    if stored is None or refreshed is None or refreshed >= stored:
+        return None
+    text = (
+        f"requested for the credential that was stored at {format_time(stored)}. The last one was"
+        f" at {format_time(refreshed)}, and External Secrets reports no error"
+    )
+    if manifests.condition(manifest, ROTATED).get("reason") == "Revoked":
+        text += ". The previous password is already revoked"
+    return text
+
+
+@dataclass(frozen=True, slots=True)
+class _Store:
+    """The store that an ExternalSecret names.
+
+    Attributes:
+        has_other_auth: it was read, and does not log in with a role that `onboard` creates.
+    """
+
+    kind: str
+    name: str
+    is_missing: bool
+    has_other_auth: bool
+
+
+def _read_store(child: object, namespace: str, kubernetes: Kubernetes) -> _Store | None:
+    reference = section(child, "spec", "secretStoreRef")
     kind = reference.get("kind")
     name = str(reference.get("name") or "")
-    general = (messages.EXTERNAL_SECRETS_LOG, messages.RUN_CHECK)
     if kind not in ("SecretStore", _CLUSTER_STORE) or not name:
-        return replace(why, commands=(*describe, *general))
-    is_shared = kind == _CLUSTER_STORE
+        return None
     resource = replace(EXTERNAL_SECRETS, plural=f"{kind.lower()}s")
-    store = read_or_error(lambda: kubernetes.get(resource, name, "" if is_shared else namespace))
+    scope = "" if kind == _CLUSTER_STORE else namespace
+    store = read_or_error(lambda: kubernetes.get(resource, name, scope))
+    login = section(store, "spec", "provider", "vault", "auth", "kubernetes")
+    has_other_auth = isinstance(store, dict) and not login
+    return _Store(kind, name, is_missing=store is None, has_other_auth=has_other_auth)
+
+
+def _with_store_commands(
+    why: Diagnosis, store: _Store | None, manifest: Manifest, *, is_in_pod: bool
+) -> Diagnosis:
     if store is None:
-        fix = "see docs/start/openbao.md#secret-stores"
-        missing = {"secretStore": f"{kind} {name} does not exist: {fix}"}
-        why = replace(why, details={**why.details, **missing})
-    if is_shared:
-        show_store = f"kubectl describe clustersecretstore {quote(name)}"
-        return replace(why, commands=(*describe, show_store, *general, *_checks(store, settings)))
-    show_store = f"{kubectl(manifest)} get secretstore"
-    create_store = f"{messages.PLUGIN} onboard {namespace}  # if there is none; prints a script"
-    return replace(why, commands=(*describe, show_store, create_store, *general))
+        return _with_commands(why, *_GENERAL)
+    if store.kind != _CLUSTER_STORE:
+        namespace = manifests.namespace(manifest)
+        create = f"{messages.PLUGIN} onboard {namespace}  # if there is none; prints a script"
+        return _with_commands(why, f"{kubectl(manifest)} get secretstore", create, *_GENERAL)
+    if not store.is_missing:
+        why = _with_commands(why, f"kubectl describe clustersecretstore {quote(store.name)}")
+    why = _with_commands(why, *_GENERAL)
+    if store.has_other_auth:
+        return why
+    if is_in_pod:  # `onboard` needs that Pod too
+        why = _with_commands(why, _ONBOARD)
+    return replace(why, pages=(_POLICY_PAGE,))
 
 
-def _child_name(manifest: Manifest) -> str:
-    name = manifests.name(manifest)
-    instance = manifests.spec_text(manifest, "instanceRef")
-    return child_name(instance, name) if instance else login_child_name(name)
-
-
-def _checks(store: object, settings: Settings | None) -> Iterator[str]:
-    """Yield the commands for the role of a store or, if it was not read, for the default role."""
-    vault = _section(store, "spec", "provider", "vault")
-    if login := _section(vault, "auth", "kubernetes"):
-        mount = login.get("mountPath") or "kubernetes"
-        role = login.get("role")
-        namespace = vault.get("namespace")
-    elif settings is not None and not isinstance(store, dict):
-        mount = onboard.auth_mount(settings)
-        role = onboard.all_namespaces_role(settings)
-        namespace = settings.openbao_namespace
-    else:
-        return
-    option = f" -namespace={quote(namespace)}" if namespace else ""
-    path = quote(f"auth/{mount}/role/{role}")
-    yield f"bao read{option} {path}"
-    policy = f"bao read{option} -field=token_policies {path} | tr -d '[]'"
-    yield f'bao policy read{option} "$({policy})"'
-    accessor = f"bao read{option} -field=accessor {quote(f'sys/auth/{mount}')}"
-    yield f"{accessor}  # the policy must contain this"
-    if settings is not None:
-        yield f"{messages.PLUGIN} onboard --all-namespaces  # prints a script that repairs both"
-
-
-def _section(value: object, *keys: str) -> Manifest:
-    """Return a nested mapping; it is empty if the object is missing or was not read."""
-    for key in keys:
-        value = value.get(key) if isinstance(value, dict) else None
-    return value if isinstance(value, dict) else {}
+def _with_commands(why: Diagnosis, *commands: str) -> Diagnosis:
+    return replace(why, commands=(*why.commands, *commands))

@@ -43,10 +43,11 @@ COMMANDS = {
     "why": Command(
         why.main,
         arguments.why,
-        "explain why an object is not Ready and how to fix it; without a name, list the objects"
-        " that are not Ready or have a warning",
+        "explain why an object is not Ready and how to fix it; for a workload, explain the Tenants"
+        " and logins whose Secrets it references; without a name, list the objects that are not"
+        " Ready or have a warning",
         "pgtenant/orders -n team-a",
-        kinds.MANAGED,
+        why.KINDS,
     ),
     "check": Command(
         check.main,

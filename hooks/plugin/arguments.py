@@ -21,7 +21,8 @@ COMMON = (
 def why(parser: ArgumentParser) -> None:
     """Add the arguments of `why`."""
     types = "pginstance, pgtenant, pglogin, druidin or postgrescluster"
-    _objects(parser, f"TYPE is {types}; omit the name for the overview")
+    workloads = "deployment, statefulset, daemonset, job, cronjob or pod"
+    _objects(parser, f"TYPE is {types}; omit the name for the overview. Or name a {workloads}")
     _output(parser)
     _controller(parser)
 

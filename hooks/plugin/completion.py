@@ -107,7 +107,7 @@ def _objects(
         type_ = accepted[0].short
     elif not slash:
         return [f"{each.short}/" for each in accepted]
-    kind = kinds.spelled(type_)
+    kind = kinds.spelled(type_, accepted)
     if kind is None or kind not in accepted:
         return []
     return [f"{type_}/{name}" if slash else name for name in _names(given, kind)]

@@ -9,6 +9,7 @@ from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import quote
 
 from hooks.shared.manifests import Manifest
 
@@ -76,6 +77,15 @@ class Kubectl:
         )
         document = json.loads(printed) if printed.strip() else {"items": []}
         return list(document.get("items", [document]))
+
+    def pods(self, namespace: str) -> list[Manifest]:
+        """List a namespace's Pods. For thousands, `get` would spend seconds on formatting them."""
+        path = f"/api/v1/namespaces/{quote(namespace, safe='')}/pods"
+        printed = self.run("get", f"--raw={path}")
+        try:
+            return list(json.loads(printed)["items"] or ())
+        except (ValueError, KeyError):
+            raise Failure("the response is not a list of Pods") from None
 
     def namespace(self) -> str:
         """Return the namespace that kubectl uses without -n."""

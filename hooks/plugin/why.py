@@ -1,6 +1,6 @@
 """`kubectl hooks why`: run `hooks why` in the controller's Pod, or else on this machine.
 
-The controller may not read Events, so the plugin adds them, with the user's permissions.
+The plugin adds Events and workloads, which it reads with the user's permissions.
 """
 
 from __future__ import annotations
@@ -16,16 +16,20 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from hooks.commands import EXIT_FAILURE, USAGE, names, print_errors
-from hooks.commands.kinds import MANAGED
+from hooks.commands.kinds import ACCOUNTS, MANAGED, WORKLOADS
 from hooks.commands.names import Named
+from hooks.commands.wrapping import WIDTH
 from hooks.core import durations, messages
-from hooks.plugin import controller, events, overview, pause, selection
+from hooks.plugin import controller, events, overview, pause, selection, used_by, why_workload
 from hooks.plugin.controller import Controller, NotRunning
 from hooks.plugin.events import Event, Events
-from hooks.plugin.kubectl import Failure, Kubectl
+from hooks.plugin.explanation import Explanation, paragraphs
+from hooks.plugin.kubectl import Failure, Kubectl, Usage
+from hooks.plugin.used_by import UsedBy
 from hooks.shared.manifests import Manifest
 
-_WIDTH = 80
+KINDS = (*MANAGED, *WORKLOADS)
+
 _SEES_LESS = (
     "so this diagnosis sees less: the Kubernetes objects, but not PostgreSQL, OpenBao or the"
     " controller's settings"
@@ -36,7 +40,9 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
     """Explain each named object, or print the overview."""
     given = names.without_namespace(arguments.objects, arguments.namespace)
     arguments.objects, arguments.namespace = given
-    selected = selection.parse(arguments, MANAGED)
+    selected = selection.parse(arguments, KINDS)
+    if unnamed := [each for each in selected.kinds if each in WORKLOADS]:
+        raise Usage(f"a workload needs a name: use {unnamed[0].short}/NAME")
     try:
         pod = controller.find(kubectl, arguments.controller_namespace)
     except Failure:
@@ -45,47 +51,89 @@ def main(kubectl: Kubectl, arguments: argparse.Namespace) -> int:
         return overview.show(kubectl, selected, arguments.output, _obstacle(pod))
     is_namespaced = any(each.kind.namespaced for each in selected.named)
     namespace = selected.namespace or (kubectl.namespace() if is_namespaced else "")
-    explainer = _Explainer(arguments, pod)
+    command = _Command(kubectl, _Explainer(arguments, pod), namespace, arguments.output)
     codes: list[int] = []
     for named in selected.named:
         if codes and arguments.output == "text":
             sys.stdout.write("\n")
-        where = f"--namespace={namespace if named.kind.namespaced else ''}"
-        words = ["why", named.kind.short, named.name, where, f"--output={arguments.output}"]
-        result = explainer.run(words)
-        is_not_ready = bool(result.printed) and result.code == EXIT_FAILURE
-        failures = _read_events(kubectl, named, where) if is_not_ready else Events()
-        if arguments.output == "json":
-            sys.stdout.write(_as_json(result.printed, failures, explainer.obstacle))
+        explanation = command.explain(named)
+        if arguments.output == "json" and explanation.document is not None:
+            sys.stdout.write(json.dumps(explanation.document, indent=2) + "\n")
         else:
-            sys.stdout.write(_as_text(result.printed, failures))
-        # A status that nothing updates does not show that the object is Ready.
-        codes.append(result.code or (EXIT_FAILURE if explainer.obstacle else 0))
+            sys.stdout.write(explanation.text)
+        codes.append(explanation.code)
     return max(codes)
 
 
-def _read_events(kubectl: Kubectl, named: Named, where: str) -> Events:
-    try:
-        current = kubectl.get(f"{named.kind.resource}/{named.name}", where)
-    except Failure as error:
-        return Events(unchecked=events.cause_of(error))
-    return events.of_failures(kubectl, current[0]) if current else Events()
+class _Command:
+    """Adds the evidence that needs the user's permissions to each diagnosis of `hooks why`."""
+
+    def __init__(
+        self, kubectl: Kubectl, explainer: _Explainer, namespace: str, output: str
+    ) -> None:
+        self._kubectl = kubectl
+        self._explainer = explainer
+        self._namespace = namespace
+        self._output = output
+        self._reader = used_by.Reader(kubectl, namespace)
+
+    def explain(self, named: Named) -> Explanation:
+        if named.kind not in WORKLOADS:
+            return self._explain_object(named)
+        return why_workload.explain(
+            self._kubectl, named, self._namespace, self._reader, self._explain_object
+        )
+
+    def _explain_object(self, named: Named) -> Explanation:
+        where = f"--namespace={self._namespace if named.kind.namespaced else ''}"
+        words = ["why", named.kind.short, named.name, where, f"--output={self._output}"]
+        result = self._explainer.run(words)
+        obstacle = self._explainer.obstacle
+        # A status that nothing updates does not show that the object is Ready.
+        code = result.code or (EXIT_FAILURE if obstacle else 0)
+        if not result.printed:  # the command has failed, and has printed its error
+            return Explanation(code)
+        failures, used = self._read_evidence(named, where, is_failing=result.code == EXIT_FAILURE)
+        if self._output == "text":
+            return Explanation(code, _as_text(result.printed, failures, used))
+        try:
+            document = json.loads(result.printed)
+        except ValueError:
+            return Explanation(code, result.printed)
+        return Explanation(code, document=document | _fields(failures, used, obstacle))
+
+    def _read_evidence(
+        self, named: Named, where: str, *, is_failing: bool
+    ) -> tuple[Events, UsedBy | None]:
+        has_secret = named.kind in ACCOUNTS
+        if not (is_failing or has_secret):
+            return Events(), None
+        try:
+            current = self._kubectl.get(f"{named.kind.resource}/{named.name}", where)
+        except Failure as error:
+            cause = events.cause_of(error)
+            failures = Events(unchecked=cause) if is_failing else Events()
+            return failures, UsedBy(unchecked=cause) if has_secret else None
+        if not current:
+            return Events(), None
+        failures = events.of_failures(self._kubectl, current[0]) if is_failing else Events()
+        return failures, self._reader.read(current[0]) if has_secret else None
 
 
-def _as_text(printed: str, failures: Events) -> str:
-    lines = [line for event in failures.found for line in _event_lines(event)]
-    if failures.unchecked:
-        lines += ["", f"Events: not checked: {failures.unchecked}"]
-    return printed + "".join(f"{line}\n" for line in lines)
+def _as_text(printed: str, failures: Events, used: UsedBy | None) -> str:
+    quoted = [list(_event_lines(event)) for event in failures.found]
+    ending = [f"Events: not checked: {failures.unchecked}"] if failures.unchecked else []
+    if used:
+        ending += used_by.lines(used)
+    return paragraphs(*quoted, printed.splitlines(), ending)
 
 
 def _event_lines(event: Event) -> Iterator[str]:
     age = durations.describe(_age_in_seconds(event), units=2)
-    yield ""
     yield f"Event of {event.kind} {event.name}, {age} ago:"
     yield from textwrap.wrap(
         f"{event.reason}: {event.message}",
-        _WIDTH,
+        WIDTH,
         initial_indent="  | ",
         subsequent_indent="  | ",
         break_long_words=False,
@@ -93,17 +141,16 @@ def _event_lines(event: Event) -> Iterator[str]:
     )
 
 
-def _as_json(printed: str, failures: Events, obstacle: str | None) -> str:
-    try:
-        document = json.loads(printed)
-    except ValueError:  # the command has failed, and has printed its error
-        return printed
+def _fields(failures: Events, used: UsedBy | None, obstacle: str | None) -> Manifest:
+    document: Manifest = {}
     if obstacle:
         document["controller"] = obstacle
     document["events"] = [_event_entry(each) for each in failures.found]
     if failures.unchecked:
         document["eventsNotChecked"] = failures.unchecked
-    return json.dumps(document, indent=2) + "\n"
+    if used:
+        document |= used_by.fields(used)
+    return document
 
 
 def _event_entry(event: Event) -> Manifest:

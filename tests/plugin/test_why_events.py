@@ -18,6 +18,7 @@ from tests.support.tables import rows
 
 WHY = "why pgtenant/orders -n team-a"
 DIAGNOSIS = "the diagnosis"
+NO_PODS = "Used by: no current Pod references Secret shared-orders-postgresql"
 TENANT = {
     "apiVersion": "database.ddupan.top/v1alpha1",
     "kind": "PostgreSQLTenant",
@@ -71,24 +72,26 @@ def messages(kubectl, line=WHY):
     return [each["message"] for each in document(kubectl, line)["events"]]
 
 
-def test_newest_sync_error_follows_the_diagnosis_with_its_age(kubectl):
+def test_newest_sync_error_precedes_the_diagnosis_with_its_age(kubectl):
     record(kubectl, TENANT, "SyncError", "an earlier cause", minutes_ago=200)
     record(kubectl, TENANT, "SyncError", "failed calling\nwebhook", minutes_ago=125)
     record(kubectl, TENANT, "NotReady", "the controller's own")
     outcome = kubectl.plugin(WHY)
     assert outcome.code == 1
     assert outcome.stdout == [
-        DIAGNOSIS,
-        "",
         "Event of PostgreSQLTenant orders, 2h5m ago:",
         "  | SyncError: failed calling webhook",
+        "",
+        DIAGNOSIS,
+        "",
+        NO_PODS,
     ]
 
 
 def test_ready_object_has_no_events(kubectl):
     record(kubectl, TENANT, "SyncError", "repaired since")
     diagnose(kubectl, code=0)
-    assert document(kubectl) == {"events": []}
+    assert document(kubectl) == {"events": [], "usedBy": []}
 
 
 def test_event_of_a_predecessor_is_not_shown(kubectl):
@@ -132,7 +135,7 @@ def test_forbidden_events_take_one_line(kubectl):
     kubectl.forbidden.add("events")
     outcome = kubectl.plugin(WHY)
     assert outcome.code == 1
-    assert outcome.stdout == [DIAGNOSIS, "", "Events: not checked: events is forbidden"]
+    assert outcome.stdout == [DIAGNOSIS, "", "Events: not checked: events is forbidden", NO_PODS]
 
 
 def test_forbidden_child_keeps_the_sync_error(kubectl):

@@ -142,6 +142,9 @@ class SimulatedKubectl:
         return found
 
     def _get(self, words, options, stdin):
+        if options.get("raw", "").startswith("/api/v1/namespaces/"):
+            *_, namespace, plural = options["raw"].split("/")
+            return {"items": self._select([plural], {"namespace": namespace})}
         if "raw" in options:
             specs = (each["spec"] for each in self.crds)
             schemas = {

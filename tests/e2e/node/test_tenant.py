@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -14,11 +15,18 @@ from hooks.shared import manifests
 from metalocal.metacontroller.config import find_kind
 from metalocal.metacontroller.state import SyncError, TooManyRequests
 from tests.e2e.node.deployment import DEPLOYMENT, PODS, Deployed, await_rollout
+from tests.e2e.node.images import PAUSE
+from tests.support.cluster.admission import applied
 from tests.support.cluster.installation import NAMESPACE
+from tests.support.docs.output import assert_shown
+from tests.support.docs.pages import commands, page_with_heading
+from tests.support.server.process import until
+from tests.support.workloads import taking, workload
 
 _KIND = {"apiVersion": "database.ddupan.top/v1alpha1", "resource": "postgresqltenants"}
 _TENANT = ("pgtenant", "orders", "-n", "team-a")
 _CALLERS = 4
+_RESTART = "Find the Pods to restart"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -55,6 +63,26 @@ def test_plugin_runs_commands_through_kubectl_exec(hooks: Deployed) -> None:
     refused = admin.hooks("adopt", "team-a/orders", "--password-stdin", stdin="two\nlines\n")
     assert refused.returncode == 2
     assert "must be one line" in refused.stderr
+
+
+def test_why_counts_the_pod_that_was_not_restarted_after_rotate_now(hooks: Deployed) -> None:
+    admin = hooks.administrator
+    spec = taking("uri") | {"terminationGracePeriodSeconds": 1}
+    spec["containers"][0]["image"] = PAUSE
+    rollouts = "kubectl -n team-a rollout status deployment/web deployment/worker --timeout=110s"
+    why, restart = commands(_RESTART)
+    with applied(admin, workload("deploy", "web", spec), workload("deploy", "worker", spec)):
+        admin.run_shell(rollouts)
+        started = time.monotonic()
+        until(lambda: time.monotonic() > started + 1)  # a start time has whole seconds
+        admin.run_shell(commands("Revoke a password")[0])
+        admin.kubectl("hooks", "sync", *_TENANT)
+        admin.run_shell(restart.replace("worker", "web"), rollouts)
+        with_one_restarted = admin.run_shell(why)
+        admin.run_shell(restart, rollouts)
+        with_both_restarted = admin.run_shell(why)
+    assert_shown(page_with_heading(_RESTART), _RESTART, with_one_restarted)
+    assert with_both_restarted.endswith("  deployment/worker, 1 Pod: uri as variables\n")
 
 
 def test_status_is_ready_for_current_generation(hooks: Deployed) -> None:

@@ -61,12 +61,12 @@ def await_refusal(admin, text, *args):
     until(lambda: text in admin.run_shell(script))
 
 
-def add_viewer(admin, namespace, group, resource):
-    """Give the user `viewer` the ClusterRole view, and read access to one more resource."""
+def add_viewer(admin, namespace, group, resource, name="viewer"):
+    """Give a user the ClusterRole view, and read access to one more resource."""
     here = ("-n", namespace)
-    user = ("--user=viewer",)
+    user = (f"--user={name}",)
     rule = ("--verb=get,list", f"--resource={resource}.{group}")
-    admin.kubectl("create", "role", "viewer", *rule, *here)
-    admin.kubectl("create", "rolebinding", "viewer", "--role=viewer", *user, *here)
-    admin.kubectl("create", "rolebinding", "viewer-view", "--clusterrole=view", *user, *here)
-    until(lambda: admin.can("list", "events", *here, "--as=viewer"))
+    admin.kubectl("create", "role", name, *rule, *here)
+    admin.kubectl("create", "rolebinding", name, f"--role={name}", *user, *here)
+    admin.kubectl("create", "rolebinding", f"{name}-view", "--clusterrole=view", *user, *here)
+    until(lambda: admin.can("list", "events", *here, f"--as={name}"))
