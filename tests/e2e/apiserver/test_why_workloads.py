@@ -81,12 +81,16 @@ def test_each_kind_of_workload_leads_to_its_tenant(admin, orders, type_):
 
 
 def test_external_secret_that_has_the_secret_is_named(admin, orders):
-    taken = f"shared-{orders}-postgresql"
-    second = tenant(credential={"secretName": taken}, deletionPolicy="Delete")
+    legacy = admin.get("externalsecret", f"shared-{orders}-postgresql", *HERE)
+    legacy["metadata"] = {"name": "legacy", "namespace": "team-a"}
+    legacy["spec"]["target"]["name"] = "legacy-database"
+    second = tenant(credential={"secretName": "legacy-database"}, deletionPolicy="Delete")
     target = f"pgtenant/{manifests.name(second)}"
-    with admission.applied(admin, second):
-        admin.kubectl("wait", target, "--for=condition=Ready=False", "--timeout=60s", *HERE)
-        found = json.loads(admin.hooks("why", target, "-o", "json", *HERE).stdout)
-    (owner,) = json.loads(admin.run_shell(found["next"][0]))
-    assert found["otherExternalSecrets"] == [taken]
-    assert owner["name"] == taken
+    with admission.applied(admin, legacy):
+        admin.kubectl("wait", "secret/legacy-database", "--for=create", "--timeout=60s", *HERE)
+        with admission.applied(admin, second):
+            admin.kubectl("wait", target, "--for=condition=Ready=False", "--timeout=60s", *HERE)
+            found = json.loads(admin.hooks("why", target, "-o", "json", *HERE).stdout)
+        (owner,) = json.loads(admin.run_shell(found["next"][0]))
+    assert found["otherExternalSecrets"] == ["legacy"]
+    assert owner["name"] == "legacy"
