@@ -58,7 +58,7 @@ def main() -> None:
             variants.append(Variant("tuned", flags=tuple(shlex.split(arguments.tuned))))
         runs: dict[str, list[Run]] = {variant.name: [] for variant in variants}
         authority = Authority(directory / "authority")
-        with _installed(directory, authority) as cluster:
+        with installed(directory, authority) as cluster:
             for turn in range(arguments.rounds):
                 for variant in reversed(variants) if turn % 2 else variants:
                     runs[variant.name].append(_run(cluster, authority, variant, arguments.tenants))
@@ -79,7 +79,8 @@ def _arguments() -> argparse.Namespace:
 
 
 @contextmanager
-def _installed(directory: Path, authority: Authority) -> Iterator[Installation]:
+def installed(directory: Path, authority: Authority) -> Iterator[Installation]:
+    """Start the servers and a control plane, and install the manifests and an Instance."""
     with (
         PostgresServer.start(directory / "postgres", authority) as postgres,
         OpenBaoServer.start(directory / "openbao", authority) as openbao,
