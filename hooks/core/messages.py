@@ -61,17 +61,13 @@ def sentences(*clauses: str) -> str:
     return " ".join([*map(_with_full_stop, leading), last])
 
 
-def split_command(text: str) -> tuple[str, str]:
-    """Split a text before the command that ends it, which is empty if there is none."""
-    for match in _QUOTED_OR_RUN.finditer(text):
-        if match["run"]:
-            return text[: match.end()], text[match.end() :]
-    return text, ""
-
-
 def _with_full_stop(clause: str) -> str:
-    prose, command = split_command(clause)
-    return f"{prose}`{command}`." if command else f"{prose.removesuffix('.')}."
+    for match in _QUOTED_OR_RUN.finditer(clause):
+        if match["run"]:
+            prose = clause[: match.end()]
+            command = clause[match.end() :]
+            return f"{prose}`{command}`."
+    return f"{clause.removesuffix('.')}."
 
 
 def _capitalized(clause: str) -> str:

@@ -127,7 +127,7 @@ def test_output_is_as_the_manual_shows(env):
     ages = iter(("40s", "2s", "12m"))
     text = re.sub(r"(?<=open for )\w+", lambda _: next(ages), text)
     counts = "\nConnections: role 2 (no limit), database 3 (no limit), server 4 of 97"
-    text = re.sub(r"Connections: .*? (?=Lock waits:)", f"{counts} ", text)
+    text = re.sub(r"Connections: .*? server \d+ of \d+", counts, text)
     assert_shown(ROOT / PAGE, "See what the application meets", text)
 
 

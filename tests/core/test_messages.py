@@ -6,7 +6,7 @@ import pytest
 
 from hooks.core.decision import Act, Wait, failed
 from hooks.core.errors import OutOfTime, Refused
-from hooks.core.messages import sentences, split_command
+from hooks.core.messages import sentences
 from hooks.core.text import quote
 from tests.support.docs.advice import commands_in
 
@@ -47,7 +47,7 @@ def test_commands_survive_repeated_joining():
             problem = f"the owner's table {quote(name)} exists"
             message = sentences(message, sentences(problem, f"run {command}"))
         assert commands_in(message) == commands
-        assert split_command(message)[1] == commands[-1]
+        assert message.endswith(commands[-1])
 
 
 @pytest.mark.parametrize(
