@@ -309,8 +309,8 @@ def test_0_7_0_accepts_a_status_with_the_address_of_the_server(env, account, tmp
 
 SINCE_0_9_0 = pytest.mark.parametrize(
     "commit",
-    ["70405a56", "26768e6e", "91887609", "08de64f2", "6a700d40"],
-    ids=["0.9.0", "0.10.0", "0.10.1", "0.10.2", "0.10.3"],
+    ["70405a56", "26768e6e", "91887609", "08de64f2", "6a700d40", "0d3de03c"],
+    ids=["0.9.0", "0.10.0", "0.10.1", "0.10.2", "0.10.3", "0.10.4"],
 )
 
 
