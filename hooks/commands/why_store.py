@@ -13,8 +13,8 @@ from hooks.account.rotation.status import ROTATED
 from hooks.clients import EXTERNAL_SECRETS, Kubernetes
 from hooks.commands import kinds, secret_facts
 from hooks.commands.secret_facts import section
-from hooks.core import messages
-from hooks.core.conditions import READY, format_time
+from hooks.core import messages, report
+from hooks.core.conditions import format_time
 from hooks.core.errors import EffectError, Remedy, read_or_error
 from hooks.diagnosis import Diagnosis, kubectl
 from hooks.shared import manifests
@@ -27,7 +27,10 @@ _RETRY = (
 )
 _POLICY_PAGE = "docs/operate/troubleshooting.md#check-the-stores-role-and-policy"
 _OVERDUE_PAGE = "docs/operate/troubleshooting.md#a-refresh-is-overdue"
-_RESTART = "kubectl -n external-secrets rollout restart deployment/external-secrets"
+_RESTART = (
+    "kubectl -n external-secrets rollout restart deployment/external-secrets"
+    "  # unless the log shows a cause"
+)
 _ONBOARD = f"{messages.PLUGIN} onboard --all-namespaces  # prints a script for the vault"
 _GENERAL = (messages.EXTERNAL_SECRETS_LOG, messages.RUN_CHECK)
 
@@ -48,10 +51,12 @@ def with_store(
         return replace(why, commands=(describe_parent, messages.RUN_CHECK))
     describe_child = f"{here} describe externalsecret {secret_facts.child_name(manifest)}"
     store = _read_store(child, manifests.namespace(manifest), kubernetes)
+    is_working = isinstance(child, dict) and report.is_ready(manifests.status(child))
     if store and store.is_missing:
+        is_working = False  # the status may be from before the store was deleted
         fix = "see docs/start/openbao.md#secret-stores"
         why = _with_details(why, secretStore=f"{store.kind} {store.name} does not exist: {fix}")
-    if not isinstance(child, dict) or manifests.condition(child, READY).get("status") != "True":
+    if not isinstance(child, dict) or not is_working:
         why = _with_details(why, retry=_RETRY)
         why = replace(why, commands=(describe_child,))
         return _with_store_commands(why, store, manifest, is_in_pod=is_in_pod)

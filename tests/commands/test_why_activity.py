@@ -102,6 +102,14 @@ def test_largest_holders_exclude_replication_and_the_admin_role(env):
     )
 
 
+@pytest.mark.exhaustive
+def test_connections_are_counted_without_access_to_pg_stat_replication(env, request):
+    env.create_ready_tenant()
+    env.as_superuser("REVOKE SELECT ON pg_stat_replication FROM PUBLIC")
+    request.addfinalizer(lambda: env.as_superuser("GRANT SELECT ON pg_stat_replication TO PUBLIC"))
+    assert details(env)["connections"].startswith("role ")
+
+
 @pytest.mark.matrix
 def test_chain_is_followed_beyond_the_waits_that_are_listed(env, monkeypatch):
     env.create_ready_tenant()

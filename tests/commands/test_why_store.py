@@ -123,9 +123,13 @@ def test_manual_shows_the_role_and_policy_that_the_store_uses(env):
     assert f"aliases.{accessor}.metadata" in printed
 
 
-def revoke_without_refresh(env, *, waited, refreshed):
+def revoke_without_refresh(env, *, waited, refreshed, has_store=True):
     """Revoke the password while External Secrets hangs; both times are seconds after that."""
     env.create_ready_tenant()
+    if has_store:
+        metadata = {"name": "openbao", "namespace": "team-a"}
+        store = {"apiVersion": "external-secrets.io/v1", "kind": "SecretStore"}
+        env.cluster.load(store | {"metadata": metadata})
     env.annotate(rotate_now="1")
     for seconds in (0, 0, waited):
         env.wait(seconds)
@@ -142,7 +146,7 @@ def test_overdue_refresh_has_both_times_and_suggests_a_restart(env):
     last = env.child()["status"]["refreshTime"]
     (restart,) = commands("A refresh is overdue")
     assert f"stored at {stored}. The last one was at {last}," in found.details["refresh"]
-    assert restart.strip() in found.commands
+    assert f"{restart.strip()}  # unless the log shows a cause" in found.commands
     assert_shown(TROUBLESHOOTING, "A refresh is overdue", printed)
 
 
@@ -153,6 +157,14 @@ def test_refresh_that_is_not_overdue_suggests_no_restart(env, waited, refreshed)
     found = explained(env)
     assert "refresh" not in found.details
     assert DESCRIBE.format(env.name) in found.commands
+    assert "restart" not in str(found.commands)
+
+
+@pytest.mark.exhaustive
+def test_overdue_refresh_without_a_store_suggests_the_store_and_no_restart(env):
+    revoke_without_refresh(env, waited=61, refreshed=-600, has_store=False)
+    found = explained(env)
+    assert "kubectl -n team-a get secretstore" in found.commands
     assert "restart" not in str(found.commands)
 
 

@@ -19,12 +19,13 @@ _MAX_SETTINGS = 200
 _MAX_NAME_BYTES = 100
 _MAX_VALUE_BYTES = 16 * 1024
 
-# The backend_type of another role's WAL sender is hidden, but its pid is not.
+# The backend_type of another role's WAL sender is hidden, but its pid is not. The function behind
+# pg_stat_replication also works where SELECT on that view was revoked.
 _SESSIONS = """
     SELECT datid, usesysid, usename, application_name, state FROM pg_stat_activity
     WHERE datid IS NOT NULL AND usesysid IS NOT NULL
         AND coalesce(backend_type, 'client backend') = 'client backend'
-        AND pid NOT IN (SELECT pid FROM pg_stat_replication)
+        AND pid NOT IN (SELECT pid FROM pg_stat_get_wal_senders())
 """
 _CONNECTIONS = f"""
     WITH sessions AS MATERIALIZED ({_SESSIONS})
