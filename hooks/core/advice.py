@@ -16,7 +16,6 @@ EXTENSION_RISK = (
 )
 HAND_OVER_RISK = (
     "a new owner can make the previous owner's functions run its own code, with their privileges"
-    f" (see {HAND_OVER})"
 )
 
 # Their scripts can fail with the path of the safe connection, which lacks public.

@@ -132,7 +132,7 @@ def submitted(facts: Facts) -> Verdict[Action]:
 
 def _report_rejection(run: Run, facts: Facts) -> Wait | Stuck:
     """Explain why Druid did not accept a submission."""
-    cause = f"Druid: {run.error}"
+    cause = f"Druid's error is {run.error}"
     if fault := permanent_failure(run.error):
         return Stuck(fault.reason, fault.message)
     if run.tried_at:

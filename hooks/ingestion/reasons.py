@@ -191,4 +191,4 @@ def permanent_failure(error: str) -> Fault | None:
     fault = _NO_INGESTION if error == sql.SELECT_DATASOURCE else next(known, None)
     if fault is None:
         return None
-    return Fault(fault.reason, f"{fault.message}. Druid: {error}")
+    return Fault(fault.reason, f"{fault.message}. Druid's error is {error}")

@@ -202,10 +202,10 @@ def failure(job: Job) -> tuple[str, str]:
         clauses = [_describe_outcome(latest), _advise(latest)]
     else:
         clauses = [
-            f"first failure: {_describe_outcome(first)}",
-            _advise(first),
-            f"latest attempt: {_describe_outcome(latest)}",
-            _advise(latest, is_retry=True),
+            sentences(f"first failure: {_describe_outcome(first)}", _advise(first)),
+            sentences(
+                f"latest attempt: {_describe_outcome(latest)}", _advise(latest, is_retry=True)
+            ),
         ]
     if _is_server_error(first) or _is_server_error(latest):
         clauses.append(_SERVER_LOG)

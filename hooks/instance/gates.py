@@ -129,8 +129,7 @@ def _report_external_authentication(facts: Facts, error: EffectError) -> Wait:
     message = sentences(
         str(error),
         "" if is_verified else "to keep the server's method, set sslMode to verify-full",
-        "on Amazon RDS, this happens when a Tenant's role has rds_iam, because the admin role is a"
-        " member of it",
+        "on Amazon RDS, the admin role can inherit rds_iam from a Tenant's role",
         "in that case, run REVOKE rds_iam FROM <Tenant's role>",
     )
     return Wait(AUTHENTICATION_FAILED, message, evidence=Evidence.OBSTACLE)

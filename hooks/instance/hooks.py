@@ -166,7 +166,7 @@ class InstanceHooks:
         try:
             tenants = services.kubernetes.list(TENANTS, fields={"spec.instanceRef": name})
         except EffectError as error:
-            return f"the Tenants of this Instance cannot be listed. {error}"
+            return f"the Tenants of this Instance cannot be listed: {error}"
         in_use = [_name(tenant) for tenant in tenants if not manifests.deleting(tenant)]
         if in_use:
             return (
@@ -184,7 +184,7 @@ def _blocking_logins(name: str, services: Services) -> str:
     except EffectError as error:
         if error.code == NOT_INSTALLED:
             return ""
-        return f"the PostgreSQLLogins of this Instance cannot be listed. {error}"
+        return f"the PostgreSQLLogins of this Instance cannot be listed: {error}"
     in_use = [_name(login) for login in logins if not manifests.deleting(login)]
     if in_use:
         return (

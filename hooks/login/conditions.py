@@ -40,7 +40,8 @@ _REVOKES_ARE_LOST = (
 )
 _ONLY_OWN_OBJECTS = "The controller grants privileges only on the objects of the Tenant's role"
 _TRANSFER = (
-    "To transfer a table to that role, see docs/operate/administration.md#give-a-table-to-the-owner"
+    "If a table is the application's, follow"
+    " docs/operate/administration.md#give-a-table-to-the-owner to transfer it"
 )
 _PUBLIC_IS_SHARED = (
     "A revoke from PUBLIC affects every role, so first give EXECUTE to the logins that need it"
@@ -71,7 +72,7 @@ def _not_verified(
 ) -> dict[str, Condition | None]:
     message = sentences("the privileges were not verified", str(error))
     if excess:
-        problem = f"the role exceeds its spec: {drift.describe(excess)}"
+        problem = f"the role exceeds its spec: {drift.in_sentences(excess, 'has')}"
         message = sentences(message, problem, *_revocations(excess))
     unknown = Condition(PRIVILEGES_MATCH, "Unknown", "NotVerified", message)
     return {PRIVILEGES_MATCH: unknown, PRIVILEGES_MISSING: None}
@@ -94,9 +95,9 @@ def _match(facts: LoginFacts, privileges: Privileges) -> Condition:
         return Condition(PRIVILEGES_MATCH, "True", "AsSpecified", message)
     parts = []
     if excess:
-        parts.append(f"exceeds {access}: {drift.describe(excess)}")
+        parts.append(f"exceeds {access}: {drift.in_sentences(excess, 'has')}")
     if missing:
-        parts.append(f"lacks {drift.describe(missing)}")
+        parts.append(f"lacks {drift.in_sentences(missing, 'lacks')}")
     parts += _other_problems(privileges)
     notes += drift.large_objects(privileges)
     notes += _revocations(excess)

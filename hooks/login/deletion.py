@@ -37,7 +37,7 @@ def deletion_state_observed(facts: LoginDeletion) -> Verdict[Removal]:
     if is_unregistered and facts.account.identity.owns(credential):
         return facts.account.recovery.role_replaced.conflict(
             "the registry has no row for this PostgreSQLLogin, so its role cannot be verified and"
-            " was not dropped:"
+            " was not dropped"
         )
     return deletion.known(facts.account, instance_missing=facts.account.manual_fix)
 

@@ -245,6 +245,13 @@ def describe(differences: Sequence[Difference]) -> str:
     return "; ".join(listed) + ("; and more" if len(differences) > _MAX_SHOWN else "")
 
 
+def in_sentences(differences: Sequence[Difference], verb: str) -> str:
+    """Name the first difference, and each further one as what the role also `has` or `lacks`."""
+    listed = [each.description[:MAX_LENGTH] for each in shown(differences)]
+    more = ", and more" if len(differences) > _MAX_SHOWN else ""
+    return f". It also {verb} ".join(listed) + more
+
+
 def shown(differences: Sequence[Difference]) -> Sequence[Difference]:
     """Return the differences that a message lists."""
     return differences[:_MAX_SHOWN]

@@ -52,7 +52,7 @@ def credential_stored(facts: TenantFacts) -> Verdict[Provision]:
     if has_credential_of_another_instance(account):
         return account.spec.recovery.instance_replaced.conflict(
             f"the credential at {account.row.kv_path} was created for another PostgreSQLInstance"
-            " (another UID):"
+            " (another UID)"
         )
     return credential.credential_stored(account)
 

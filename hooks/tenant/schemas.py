@@ -56,7 +56,8 @@ def _warn_of_other_owner(facts: AccountFacts, names: list[str]) -> str:
     return messages.sentences(
         f"another role owns schema {messages.few(map(repr, names))}",
         f"remove it from annotation {SCHEMAS}, and use a schema with another name",
-        advice.despite(f"if you transfer it instead, {advice.HAND_OVER_RISK}", transfer),
+        f"to transfer it instead, read {advice.HAND_OVER} first",
+        advice.despite(advice.HAND_OVER_RISK, transfer),
     )
 
 

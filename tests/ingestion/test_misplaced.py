@@ -13,7 +13,8 @@ STRICT = {"tuningConfig": {"maxParseExceptions": 0}}
 
 def note(names):
     return (
-        f"spec.ingestion.spec: Druid ignores {names} beside 'spec'. To apply a value, move it"
+        f"spec.ingestion.spec: Druid ignores {names} beside 'spec'. If the value inside 'spec'"
+        " is right, nothing needs to change. To apply the outer one, move it"
         " inside 'spec', which submits the ingestion again"
     )
 

@@ -37,7 +37,7 @@ def test_transient_submission_failure_is_retried(env: IngestionEnvironment, name
 def test_status_reports_druid_error_message(env: IngestionEnvironment) -> None:
     env.druid.faults.extend(failing("/task"))
     env.start(BATCH)
-    assert env.message() == (f"the submission failed and will be retried. Druid: {FULL}")
+    assert env.message() == (f"the submission failed and will be retried. Druid's error is {FULL}")
     assert env.status()["reason"] == env.message()
 
 

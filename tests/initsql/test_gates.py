@@ -143,6 +143,23 @@ def tried(times: int, seconds: float) -> Job:
                 recheck=6.0,
             ),
         ),
+        "unknown-twice": (
+            {
+                "jobs": (
+                    replace(
+                        FAILED,
+                        first_failure=Outcome("unknown", "a"),
+                        outcome=Outcome("unknown", "b"),
+                    ),
+                )
+            },
+            Wait(
+                "OutcomeUnknown",
+                "first failure: a. The SQL may have been applied. Latest attempt: b. The SQL may"
+                " have been applied",
+                recheck=6.0,
+            ),
+        ),
         "not-executed": (
             {"jobs": (replace(FAILED, outcome=Outcome("again", "the primary moved")),)},
             Wait("NotExecuted", "the primary moved", recheck=6.0),

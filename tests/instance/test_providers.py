@@ -15,8 +15,8 @@ from tests.support.providers.servers import AZURE, RDS
 from tests.support.tables import rows
 
 IAM = (
-    ". On Amazon RDS, this happens when a Tenant's role has rds_iam, because the admin role is a"
-    " member of it. In that case, run REVOKE rds_iam FROM <Tenant's role>"
+    ". On Amazon RDS, the admin role can inherit rds_iam from a Tenant's role. In that case, run"
+    " REVOKE rds_iam FROM <Tenant's role>"
 )
 SHUT_OUT = {
     "verify-ca": (
@@ -98,8 +98,8 @@ def test_extension_needing_provider_role_reports_grant_and_parameter(
     env.make_tenant(extensions=["pg_stat_statements"])
     message = (
         "preparing database 'NAME' for its owner failed. PostgreSQL: cannot install extension"
-        " pg_stat_statements: it is not a trusted extension, or requires one that is not (42501)."
-        f" Add it to the parameter {listed}%s"
+        " pg_stat_statements: it or a dependency is not a trusted extension (42501). Add it to"
+        f" the parameter {listed}%s"
     )
     env.settle()
     assert env.status().reason == "ProvisioningFailed"

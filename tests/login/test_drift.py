@@ -222,7 +222,7 @@ def test_indirect_privileges_are_reported(env, role):
         f"To revoke the excess, in database {env.name!r} {POINTER}, have role 'postgres' run"
         " REVOKE EXECUTE ON ROUTINE public.f() FROM PUBLIC CASCADE"
     )
-    assert excess.split("; ") == [
+    assert excess.split(". It also has ") == [
         "membership in pg_read_all_stats",
         "EXECUTE on SECURITY DEFINER routine public.f() through PUBLIC",
         "ownership of table public.pay",

@@ -154,7 +154,7 @@ def test_empty_list_and_null_give_only_usage_on_the_schema(env):
     env.settle_login()
     assert_ready_with(env, IN_SYNC)
     assert allowed(env, *whole) == usage
-    assert re.search('no table of schema "reporting".* set tables: \\[]', warning_of(env))
+    assert re.search('no table of schema "reporting".* Set tables: \\[]', warning_of(env))
     reader = Account(env, "reader")
     leaked = reader.credentials()
     current = reader.annotate(rotate_now="leak")
@@ -344,15 +344,16 @@ def test_what_the_owner_cannot_change_is_reported_with_working_statements(env, r
     env.settle_login()
     assert_ready_with(env, EXCESS)
     assert message_of(env) == (
-        "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC;"  # noqa: S608
+        "role 'NAME_reader' exceeds spec.grants: SELECT on table public.pay through PUBLIC."  # noqa: S608
+        " It also has"
         " SELECT on table public.theirs. It lacks SELECT on table reporting.theirs. To revoke the"
         f" excess, in database 'NAME' {POINTER}, have role 'postgres' run `REVOKE SELECT ON TABLE"
         " public.theirs FROM \"NAME_reader\" CASCADE`. Role 'postgres' owns table"
         " reporting.theirs. The controller grants privileges only on the objects of the Tenant's"
-        " role. To transfer a table to that role, see"
-        " docs/operate/administration.md#give-a-table-to-the-owner. To grant what is missing, in"
-        f" database 'NAME' {POINTER}, have role 'postgres' run GRANT SELECT ON TABLE"
-        ' reporting.theirs TO "NAME_reader"'
+        " role. If a table is the application's, follow"
+        " docs/operate/administration.md#give-a-table-to-the-owner to transfer it. To grant what"
+        f" is missing, in database 'NAME' {POINTER}, have role 'postgres' run GRANT SELECT ON"
+        ' TABLE reporting.theirs TO "NAME_reader"'
     )
     env.settle_login()
     follow(env, env.status_of("reader").message)

@@ -426,7 +426,7 @@ PROVISIONING_CASES = [
     Case("is registered for", move),
     Case("belongs to a previous PostgreSQLInstance", recreate_instance),
     Case(
-        "was created for another PostgreSQLInstance",
+        "was created for another PostgreSQLInstance (another UID). If",
         lambda env: mark_as_anothers(env, "instance-uid"),
     ),
     Case("has no row", lose_the_row, Administrator.approve_adoption),

@@ -52,10 +52,10 @@ def test_created_databases_are_unmanaged_and_block_deletion_by_name(env):
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
         "dropping role 'NAME' failed. PostgreSQL: cannot drop the role: it owns databases"
-        """ 'NAME_"; --', 'NAME_test' (2BP01). If they are to stay, have a superuser run `CREATE"""
-        f' ROLE {kept} NOLOGIN; ALTER DATABASE "NAME_""; --" OWNER TO {kept}; ALTER DATABASE'
-        f' "NAME_test" OWNER TO {kept}`. If not, run `DROP DATABASE "NAME_""; --"`. Then run'
-        ' DROP DATABASE "NAME_test"'
+        """ 'NAME_"; --', 'NAME_test' (2BP01). You can keep them, or drop them."""
+        f" To keep them, have a superuser run `CREATE ROLE {kept} NOLOGIN; ALTER DATABASE"
+        f' "NAME_""; --" OWNER TO {kept}; ALTER DATABASE "NAME_test" OWNER TO {kept}`. To drop'
+        ' them, run `DROP DATABASE "NAME_""; --"`. Then run DROP DATABASE "NAME_test"'
     )
     assert databases(env) == dict.fromkeys(names, env.name)
     run_advised_drops(env, env.ready()["message"])

@@ -71,9 +71,10 @@ def test_setting_that_locks_out_owner_is_reported(env: TenantEnvironment) -> Non
     assert env.status().reason == "ProvisioningFailed"
     assert env.status().message == (
         "checking database 'NAME' failed. PostgreSQL: cannot log in: a library that every session"
-        ' preloads cannot be loaded (58P01). As the admin role, run ALTER DATABASE "NAME" RESET'
-        ' local_preload_libraries; ALTER ROLE "NAME" RESET local_preload_libraries; ALTER ROLE'
-        ' "NAME" IN DATABASE "NAME" RESET local_preload_libraries'
+        " preloads cannot be loaded (58P01). The server's log names it. As the admin role, run"
+        ' ALTER DATABASE "NAME" RESET local_preload_libraries; ALTER ROLE "NAME" RESET'
+        ' local_preload_libraries; ALTER ROLE "NAME" IN DATABASE "NAME" RESET'
+        " local_preload_libraries"
     )
     env.as_superuser("ALTER DATABASE {me} RESET ALL")
     env.settle()

@@ -6,7 +6,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
-from hooks.core.advice import HAND_OVER_RISK
+from hooks.core.advice import HAND_OVER, HAND_OVER_RISK
 from hooks.core.options import PREFIX
 from hooks.shared import manifests
 from hooks.tenant.options import TenantOptions
@@ -168,8 +168,9 @@ def test_schema_of_another_role_is_a_warning_with_its_fix(env):
     env.settle()
     assert warning(env) == (
         f"another role owns schema 'theirs'. Remove it from annotation {PREFIX}schemas, and use a"
-        f" schema with another name. If you transfer it instead, {HAND_OVER_RISK}. If you accept"
-        f" that, then in database {env.name!r} {POINTER}, have a superuser run {statement}"
+        f" schema with another name. To transfer it instead, read {HAND_OVER} first."
+        f" {HAND_OVER_RISK.capitalize()}. If you accept that, then in database {env.name!r}"
+        f" {POINTER}, have a superuser run {statement}"
     )
     assert owners(env) == {"theirs": "postgres", "unlisted": "postgres", "ours": env.name}
     env.as_superuser(statement, database=env.name)

@@ -94,8 +94,8 @@ def placeholders_in(text: str) -> list[str]:
         formats = ", ".join(_ESCAPED_PASSWORDS)
         raise ValueError(f"specify how to escape the password, with one of {formats}")
     raise ValueError(
-        f"use only the placeholders {', '.join(_PLACEHOLDERS)}, or {_BARE_PASSWORD} as the entire"
-        " value. Write $$( for a literal $("
+        "use only the placeholders in docs/reference/secret.md#placeholders, or"
+        f" {_BARE_PASSWORD} as the entire value. Write $$( for a literal $("
     )
 
 

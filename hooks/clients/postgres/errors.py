@@ -131,7 +131,7 @@ EXTENSIONS: Mapping[str, Meaning] = {
     ),
     "0A000": Meaning(Blocked, "it is not available on the server"),
     "3F000": Meaning(Blocked, "schema public does not exist in the database"),
-    "42501": Meaning(Denied, "it is not a trusted extension, or requires one that is not"),
+    "42501": Meaning(Denied, "it or a dependency is not a trusted extension"),
     "58P01": Meaning(Blocked, "it is not available on the server"),
     "P0001": _SCRIPT_FAILED,
 }
@@ -319,7 +319,7 @@ def of_login(code: str, raised_by: str = "", *, is_in_trigger: bool = False) -> 
         return _EXTERNAL.error(code=code)
     if raised_by in _PRELOADERS:
         text = "cannot log in: a library that every session preloads cannot be loaded"
-        return PreloadFailed(SYSTEM, text, code=code)
+        return PreloadFailed(SYSTEM, text, fix="the server's log names it", code=code)
     return _known(code, "cannot log in", _LOGINS)
 
 

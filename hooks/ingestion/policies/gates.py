@@ -65,6 +65,6 @@ def _wait_for_write_retry(facts: Facts) -> Wait | None:
     refusal = next((refusal for refusal in facts.applied.refusals if refusal.tried_at), None)
     if refusal is None:
         return None
-    text = f"writing {refusal.kind} failed and will be retried. Druid: {refusal.error}"
+    text = f"writing {refusal.kind} failed and will be retried. Druid's error is {refusal.error}"
     delay = max(IMMEDIATE_RECHECK, refusal_delay(refusal, facts.now))
     return Wait(reasons.SUBMISSION_FAILED, text, recheck=delay)

@@ -30,8 +30,9 @@ def warnings(location: str, content: Document) -> Iterator[str]:
     if len(paths) > _MAX_KEYS:
         names += f" and {len(paths) - _MAX_KEYS} more"
     yield (
-        f"{location}: Druid ignores {names} beside 'spec'. To apply a value, move it inside 'spec',"
-        " which submits the ingestion again"
+        f"{location}: Druid ignores {names} beside 'spec'. If the value inside 'spec' is right,"
+        " nothing needs to change. To apply the outer one, move it inside 'spec', which submits"
+        " the ingestion again"
     )
 
 

@@ -88,11 +88,12 @@ def _change_owner_for_import(facts: AccountFacts, owner: Owner) -> Iterator[str]
     create.append(f"GRANT {quote(name)} TO {quote(facts.server.admin_role)} WITH ADMIN OPTION")
     if owner.is_administrator:
         statements = (*create, *_hand_over(database, owner, quote(name)))
+        risk = f"{advice.HAND_OVER_RISK} (see {advice.HAND_OVER})"
         yield (
             f"{problem}. It is safest to restore a dump of it into a new Tenant. In an import,"
             " existing tables keep their owner, so the Tenant and its PostgreSQLLogins cannot use"
             " them until you transfer each:"
-            f" {_transaction(database, *statements, risk=advice.HAND_OVER_RISK)}"
+            f" {_transaction(database, *statements, risk=risk)}"
         )
     elif IDENTIFIER.match(owner.name):
         yield f"{problem}: {RECREATE_TENANT} with spec.loginRole: {owner.name}"

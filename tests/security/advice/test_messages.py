@@ -139,7 +139,7 @@ def test_kept_database_and_objects_in_two_databases_share_one_new_role(env, db):
     env.delete(name)
 
     env.settle(name)
-    psql(db.server, re.search(r"superuser run `(.*)`\. If not", env.ready(name)["message"])[1])
+    psql(db.server, re.search(r"superuser run `(.*)`\. To drop", env.ready(name)["message"])[1])
     for _ in range(2):
         env.settle(name)
         follow(db.server, env.ready(name)["message"])
@@ -269,7 +269,8 @@ def test_listed_schema_of_an_administrator_gets_the_safe_fix_and_the_risk_first(
     env.settle()
     message = env.ready()["message"]
 
-    order = [message.index(each) for each in ("Remove it", advice.HAND_OVER_RISK, "ALTER SCHEMA")]
+    risk = advice.HAND_OVER_RISK.capitalize()
+    order = [message.index(each) for each in ("Remove it", advice.HAND_OVER, risk, "ALTER SCHEMA")]
     follow(db.server, message)
 
     assert order == sorted(order)

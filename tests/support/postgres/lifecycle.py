@@ -132,8 +132,8 @@ def use(env: ServerEnvironment, row: Row) -> None:
 def untrusted(row: Row) -> Denied:
     return Denied(
         "PostgreSQL",
-        "cannot install extension pg_stat_statements: it is not a trusted extension, or requires"
-        " one that is not",
+        "cannot install extension pg_stat_statements: it or a dependency is not a trusted"
+        " extension",
         fix="an extension's script can run code that was planted in the database, as the"
         f" superuser. If you accept that, then in database {row.database!r} {POINTER}, have a"
         ' superuser run CREATE EXTENSION "pg_stat_statements" SCHEMA public CASCADE',

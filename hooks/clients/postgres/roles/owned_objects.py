@@ -43,10 +43,11 @@ def databases_advice(connection: PostgresConnection, role: str, databases: Seque
     owner, create = _new_owner(connection, role)
     keep = "; ".join([*create, *(f"ALTER DATABASE {each} OWNER TO {owner}" for each in shown)])
     first_drop, *other_drops = (f"run DROP DATABASE {each}" for each in shown)
-    stay = "they are" if len(databases) > 1 else "that is"
+    them = "them" if len(databases) > 1 else "it"
     return messages.sentences(
-        f"if {stay} to stay, have a superuser run {keep}",
-        f"if not, {first_drop}",
+        f"you can keep {them}, or drop {them}",
+        f"to keep {them}, have a superuser run {keep}",
+        f"to drop {them}, {first_drop}",
         *(f"then {each}" for each in other_drops),
     )
 

@@ -303,9 +303,11 @@ def test_role_that_owns_database_is_not_dropped(
     ) == Blocked(
         "PostgreSQL",
         f"cannot drop the role: it owns database '{row.database}'",
-        fix=f"if that is to stay, have a superuser run `CREATE ROLE {kept} NOLOGIN; ALTER"
-        f' DATABASE "{row.database}" OWNER TO {kept}`. If not, run DROP DATABASE'
-        f' "{row.database}"',
+        fix=(
+            f"you can keep it, or drop it. To keep it, have a superuser run `CREATE ROLE {kept}"
+            f' NOLOGIN; ALTER DATABASE "{row.database}" OWNER TO {kept}`. To drop it, run DROP'
+            f' DATABASE "{row.database}"'
+        ),
         code=DEPENDENT_OBJECTS_STILL_EXIST,
     )
     assert role_oid(env, row.role) == row.role_oid
