@@ -42,4 +42,4 @@ def test_rotation_is_blocked_on_server_with_discard_all_bug(openbao, authority, 
         env.reset()
         env.create_ready_tenant()
         message = attempt_blocked_rotation(Account(env))
-        assert "upgrade to the latest minor version" in message
+        assert "Upgrade to the latest minor version" in message

@@ -159,8 +159,8 @@ def test_other_role_session_blocks_drop_without_pg_signal_backend(
             assert drop == Blocked(
                 "PostgreSQL",
                 f"cannot drop the database: role '{exporter.username}' has a session there that"
-                " the admin role may not end (FORCE)",
-                fix=f'have a superuser run DROP DATABASE "{row.database}" WITH',
+                " the admin role may not end",
+                fix=f'have a superuser run DROP DATABASE "{row.database}" WITH (FORCE)',
                 code=OBJECT_IN_USE,
             )
             env.sql("GRANT pg_signal_backend TO {}", login.username)
