@@ -56,9 +56,10 @@ def sentences(*clauses: str) -> str:
     as spec.loginRole keeps its case. One that looks like a word must not begin a clause unquoted.
     A command that no longer ends the text is put between backticks.
     """
-    first, *others = list(dict.fromkeys(filter(None, clauses))) or [""]
-    *leading, last = first, *map(_capitalized, others)
-    return " ".join([*map(_with_full_stop, leading), last])
+    distinct = list(dict.fromkeys(filter(None, clauses)))
+    parts = [*distinct[:1], *map(_capitalized, distinct[1:])]
+    ended = [_with_full_stop(each) for each in parts[:-1]]
+    return " ".join(ended + parts[-1:])
 
 
 def _with_full_stop(clause: str) -> str:
