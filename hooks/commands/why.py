@@ -200,7 +200,7 @@ def _qualified_name(manifest: Manifest) -> str:
 
 def _excerpt(words: str) -> str:
     """Return the beginning of an untrusted text, without control characters."""
-    return printable(words[:MAX_MESSAGE])
+    return printable(messages.truncated(words, MAX_MESSAGE))
 
 
 def _wrapped(start: str, words: str) -> list[str]:

@@ -12,6 +12,7 @@ from datetime import datetime
 from typing import Literal
 
 from hooks.core.backoff import backoff
+from hooks.core.messages import truncated
 from hooks.shared.manifests import Manifest, timestamp
 
 RECONCILING = "Reconciling"
@@ -34,7 +35,6 @@ MAX_BACKOFF_MANUAL = 300.0
 
 MAX_MESSAGE = 32768
 """Characters of a message. The API server rejects the whole status for a longer one."""
-_TRUNCATED = " ... (truncated)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +100,7 @@ def _set_condition(
         "type": condition.type,
         "status": condition.status,
         "reason": condition.reason,
-        "message": _bounded(condition.message),
+        "message": truncated(condition.message, MAX_MESSAGE),
         "lastTransitionTime": format_time(now) if has_changed else before["lastTransitionTime"],
     }
     concluded = condition.conclusive and condition.status != "Unknown"
@@ -108,12 +108,6 @@ def _set_condition(
     if observed is not None:
         merged["observedGeneration"] = observed
     return merged
-
-
-def _bounded(message: str) -> str:
-    if len(message) <= MAX_MESSAGE:
-        return message
-    return message[: MAX_MESSAGE - len(_TRUNCATED)] + _TRUNCATED
 
 
 def format_time(moment: datetime) -> str:

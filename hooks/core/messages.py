@@ -36,7 +36,13 @@ _FEW = 3
 _ORDINARY_WORD = re.compile(r"[a-z]+,? ")
 _QUOTED = r"""`[^`]*`|"[^"]*"|(?<!\w)'[^']*'"""
 _FIRST_WORDS = "ALTER|BEGIN|CREATE|DO|DROP|GRANT|REASSIGN|REVOKE|ROLLBACK|SELECT|SET|kubectl"
-_QUOTED_OR_RUN = re.compile(rf"{_QUOTED}|(?P<run>\b[Rr]un )(?=(?:{_FIRST_WORDS})\b)")
+_COMMAND_START = rf"(?<=\b[Rr]un )(?:{_FIRST_WORDS})\b"
+_QUOTED_OR_COMMAND = re.compile(rf"{_QUOTED}|(?P<command>{_COMMAND_START})")
+_REST_OF_SENTENCE = rf"(?:{_QUOTED}|(?!\. ).)*"
+_TRUNCATED = " ... (truncated)"
+
+COMMAND = re.compile(rf"`[^`]*`|{_COMMAND_START}{_REST_OF_SENTENCE}")
+"""What a reader copies from a message."""
 
 
 def adopt_tenant_command(namespace: str, tenant: str) -> str:
@@ -63,10 +69,10 @@ def sentences(*clauses: str) -> str:
 
 
 def _with_full_stop(clause: str) -> str:
-    for match in _QUOTED_OR_RUN.finditer(clause):
-        if match["run"]:
-            prose = clause[: match.end()]
-            command = clause[match.end() :]
+    for match in _QUOTED_OR_COMMAND.finditer(clause):
+        if match["command"]:
+            prose = clause[: match.start()]
+            command = clause[match.start() :]
             return f"{prose}`{command}`."
     return f"{clause.removesuffix('.')}."
 
@@ -79,6 +85,25 @@ def failure(problem: str, *, context: str = "", code: str | None = None, fix: st
     """Word a failure as sentences: what was attempted, the problem with its code, and the fix."""
     with_code = f"{problem} ({code})" if code else problem
     return sentences(context, with_code, fix)
+
+
+def beginning(message: str, length: int) -> str:
+    """Return at most `length` characters, and no part of a command.
+
+    Without its last flag or its WHERE clause, a command can still run, and destroy more.
+    """
+    for command in COMMAND.finditer(message):
+        if command.start() < length < command.end():
+            return message[: command.start()]
+    return message[:length]
+
+
+def truncated(message: str, limit: int) -> str:
+    """Fit a message into `limit` characters, and say so if it was cut."""
+    if len(message) <= limit:
+        return message
+    kept = beginning(message, limit - len(_TRUNCATED))
+    return kept.rstrip() + _TRUNCATED
 
 
 def few(names: Iterable[str]) -> str:

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from hooks.commands import EXIT_FAILURE, finalizers, freshness, kinds, print_errors
 from hooks.commands.kinds import CLUSTER, INSTANCE, LOGIN, MANAGED, TENANT, CliKind
 from hooks.core.conditions import READY, RECONCILING
+from hooks.core.messages import beginning
 from hooks.core.report import WARNING
 from hooks.core.text import printable
 from hooks.plugin.kubectl import Failure, Kubectl, Usage
@@ -224,4 +225,5 @@ def _shortened(message: str) -> str:
     if len(message) <= _MAX_MESSAGE:
         return message
     whole_words, _, _ = message[: _MAX_MESSAGE + 1].rpartition(" ")
-    return f"{whole_words or message[:_MAX_MESSAGE]} ..."
+    kept = beginning(message, len(whole_words) or _MAX_MESSAGE)
+    return f"{kept.rstrip()} ..."

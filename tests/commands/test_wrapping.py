@@ -21,6 +21,7 @@ def printed(message):
     {
         "own sentence": ("it has NOLOGIN (28000). Run {}", f'ALTER ROLE "{NAME}" LOGIN'),
         "statements": ("have a superuser run {}", f'BEGIN; DROP OWNED BY "{NAME}"; COMMIT'),
+        "block": ("have a superuser run {}", f"DO $$BEGIN PERFORM {NAME}(); END$$"),
         "program": ("to adopt it, run {}", f"kubectl hooks adopt pgtenant/{NAME} -n team-a"),
         "backticks": (f"use `{{}}` first, {PROSE}", f"pg_dump --dbname {NAME} --schema-only"),
         "after prose": (f"a run failed {PROSE}. Run {{}}", f'DROP ROLE IF EXISTS "{NAME}"'),
@@ -39,6 +40,11 @@ def test_only_the_command_is_not_wrapped(message, command):
 )
 def test_prose_is_wrapped(start):
     assert max(map(len, printed(f"{start} {PROSE}"))) <= WIDTH
+
+
+def test_command_beyond_the_limit_is_left_out():
+    lines = printed("run " + "; ".join(["REVOKE a FROM b"] * 300))
+    assert "InvalidSpec: run ... (truncated)" in " ".join(lines)
 
 
 def test_wrapping_changes_only_white_space():

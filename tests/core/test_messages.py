@@ -6,7 +6,7 @@ import pytest
 
 from hooks.core.decision import Act, Wait, failed
 from hooks.core.errors import OutOfTime, Refused
-from hooks.core.messages import sentences
+from hooks.core.messages import beginning, sentences
 from hooks.core.text import quote
 from tests.support.docs.advice import commands_in
 
@@ -48,6 +48,26 @@ def test_commands_survive_repeated_joining():
             message = sentences(message, sentences(problem, f"run {command}"))
         assert commands_in(message) == commands
         assert message.endswith(commands[-1])
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "kubectl delete externalsecret orders --cascade=orphan",
+        "SET ROLE NONE; SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE lomowner = 1",
+        'DROP DATABASE "a. b" WITH (FORCE)',
+        "DO $$BEGIN PERFORM 1; END$$",
+    ],
+)
+@pytest.mark.parametrize("following", ["", "then wait"])
+def test_beginning_has_the_whole_command_or_none_of_it(command, following):
+    message = sentences("it is taken", f"run {command}", following)
+    prose = "it is taken. Run "
+    for length in range(len(message) + 1):
+        kept = beginning(message, length)
+        assert prose.startswith(kept) or command in kept
+        assert kept in (prose, message[:length])
+    assert kept == message
 
 
 @pytest.mark.parametrize(

@@ -166,8 +166,15 @@ def test_only_clusters_that_request_init_sql_are_listed(kubectl):
 
 @pytest.mark.parametrize(
     ("message", "shown"),
-    [("abcdef " * 100, "abcdef " * 85 + "..."), ("a" * 601, "a" * 600 + " ...")],
-    ids=["words", "one word"],
+    [
+        ("abcdef " * 100, "abcdef " * 85 + "..."),
+        ("a" * 601, "a" * 600 + " ..."),
+        (
+            "a" * 560 + " run kubectl delete externalsecret a --cascade=orphan",
+            "a" * 560 + " run ...",
+        ),
+    ],
+    ids=["words", "one word", "command"],
 )
 def test_long_message_is_cut_between_words(kubectl, message, shown):
     add(kubectl, "Tenant/a/orders", ("Conflict", message))

@@ -16,6 +16,7 @@ from hooks.core.conditions import format_time
 from hooks.core.deadline import Deadline
 from hooks.core.errors import EffectError
 from hooks.core.events import Event
+from hooks.core.messages import truncated
 from hooks.shared import manifests
 from hooks.shared.manifests import Manifest
 
@@ -78,7 +79,7 @@ def _manifest(subject: Manifest, event: Event, now: datetime) -> Manifest:
         },
         "type": event.type,
         "reason": event.reason,
-        "message": event.message[:_MAX_MESSAGE],
+        "message": truncated(event.message, _MAX_MESSAGE),
         "source": {"component": COMPONENT},
         "reportingComponent": COMPONENT,
         "firstTimestamp": format_time(now),

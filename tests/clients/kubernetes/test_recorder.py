@@ -68,6 +68,12 @@ def test_longest_name_and_message_fit(record):
     assert stored["metadata"]["name"].partition(".")[0] == "a" * 235
 
 
+def test_command_that_does_not_fit_is_left_out(record):
+    message = "run " + "; ".join(["REVOKE a FROM b"] * 100)
+    (stored,) = record((subject(), Event("Long", message))).stored
+    assert stored["message"] == "run ... (truncated)"
+
+
 def test_deleted_namespace_is_no_problem(record):
     stored, logs = record((subject(namespace="deleted"), Event("RoleDropped", "")))
     assert stored == []
