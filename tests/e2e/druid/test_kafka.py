@@ -282,3 +282,35 @@ def test_supervisor_stopped_by_rejected_update_is_restored(
     assert "is still running with its previous spec" in env.message()
     assert exception in env.message()
     assert copy(server, datasource) == before
+
+
+def test_key_beside_spec_applies_only_after_the_advised_move(env, server, idle, datasource):
+    outer = {"taskDuration": "PT1800S"}
+    env.make(idle | {"ioConfig": outer}, "kafka")
+    env.until("Suspended")
+    assert "Druid ignores 'ioConfig.taskDuration' beside 'spec'" in env.message("Accepted")
+    assert copy(server, datasource)["spec"]["ioConfig"]["taskDuration"] == "PT3600S"
+
+    idle["spec"]["ioConfig"] |= outer
+    env.edit(idle)
+    env.sync()
+    env.until("Suspended")
+    assert copy(server, datasource)["spec"]["ioConfig"]["taskDuration"] == "PT1800S"
+
+
+def test_export_of_a_suspended_supervisor_resumes_as_advised(env, server, kafka, datasource):
+    kafka.produce(datasource, ROWS)
+    env.make(specs.stream(datasource, datasource, kafka.address), "kafka", suspend=True)
+    env.until("Suspended")
+    exported = copy(server, datasource)
+    env.edit(exported, suspend=False)
+    env.sync()
+    env.until("Suspended")
+    assert 'Until you remove "suspended"' in env.message()
+    assert "beside 'spec'" not in env.message("Accepted")
+
+    del exported["suspended"]
+    env.edit(exported)
+    env.sync()
+    env.until("SupervisorRunning")
+    assert copy(server, datasource)["suspended"] is False
