@@ -285,13 +285,14 @@ def test_supervisor_stopped_by_rejected_update_is_restored(
 
 
 def test_key_beside_spec_applies_only_after_the_advised_move(env, server, idle, datasource):
-    outer = {"taskDuration": "PT1800S"}
+    # Druid parses the outer section before it ignores it, and would reject one without a topic.
+    outer = idle["spec"]["ioConfig"] | {"taskDuration": "PT1800S"}
     env.make(idle | {"ioConfig": outer}, "kafka")
     env.until("Suspended")
     assert "Druid ignores 'ioConfig.taskDuration' beside 'spec'" in env.message("Accepted")
     assert copy(server, datasource)["spec"]["ioConfig"]["taskDuration"] == "PT3600S"
 
-    idle["spec"]["ioConfig"] |= outer
+    idle["spec"]["ioConfig"] = outer
     env.edit(idle)
     env.sync()
     env.until("Suspended")
