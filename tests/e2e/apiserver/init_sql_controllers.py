@@ -123,7 +123,7 @@ def _metacontroller(
 
 
 def _kubeconfig(installation: InitSqlInstallation, account: str) -> Path:
-    token = installation.admin.kubectl("create", "token", account, "-n", HOOKS).strip()
+    token = installation.admin.token(account, HOOKS)
     return installation.control_plane.kubeconfig_of(
         installation.directory / f"{account}.kubeconfig", token
     )

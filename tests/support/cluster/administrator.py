@@ -44,6 +44,10 @@ class Administrator:
         """Run kubectl and return its output."""
         return self._run_checked(["kubectl", *args], stdin)
 
+    def token(self, account: str, namespace: str) -> str:
+        """Return a token for a process. No kubelet renews it, and a suite can take over an hour."""
+        return self.kubectl("create", "token", account, "-n", namespace, "--duration=24h").strip()
+
     def hooks(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         """Run `kubectl hooks`, whatever its exit code."""
         return self._run(["kubectl", "hooks", *args], stdin)

@@ -132,7 +132,7 @@ def _enable_kubernetes_auth(installation: Installation) -> None:
         "--serviceaccount=default:openbao",
     )
     admin.run_shell(
-        "umask 077; kubectl create token openbao -n default >reviewer.jwt",
+        "umask 077; kubectl create token openbao -n default --duration=24h >reviewer.jwt",
         "bao auth enable kubernetes",
         f"bao write auth/kubernetes/config kubernetes_host={installation.control_plane.url}"
         f" kubernetes_ca_cert=@{installation.control_plane.ca_file}"

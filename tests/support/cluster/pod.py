@@ -121,7 +121,7 @@ def _identity(
     """Request a ServiceAccount token, and return the variables that point the controller to it."""
     token = directory / "token"
     token.touch(mode=0o600)
-    token.write_text(admin.kubectl("create", "token", account, "-n", namespace).strip())
+    token.write_text(admin.token(account, namespace))
     kubeconfig = control_plane.kubeconfig_of(directory / "kubeconfig", token)
     return {"KUBECONFIG": str(kubeconfig), "OPENBAO_JWT_FILE": str(token)}
 
