@@ -38,7 +38,8 @@ _QUOTED = r"""`[^`]*`|"[^"]*"|(?<!\w)'[^']*'"""
 _FIRST_WORDS = "ALTER|BEGIN|CREATE|DO|DROP|GRANT|REASSIGN|REVOKE|ROLLBACK|SELECT|SET|kubectl"
 _COMMAND_START = rf"(?<=\b[Rr]un )(?:{_FIRST_WORDS})\b"
 _QUOTED_OR_COMMAND = re.compile(rf"{_QUOTED}|(?P<command>{_COMMAND_START})")
-_REST_OF_SENTENCE = rf"(?:{_QUOTED}|(?!\. ).)*"
+# Each repetition takes memory. A command with more of them fits into no message.
+_REST_OF_SENTENCE = rf"(?:{_QUOTED}|(?!\. ).){{0,32768}}"
 _TRUNCATED = " ... (truncated)"
 
 COMMAND = re.compile(rf"`[^`]*`|{_COMMAND_START}{_REST_OF_SENTENCE}")
@@ -93,8 +94,8 @@ def beginning(message: str, length: int) -> str:
     Without its last flag or its WHERE clause, a command can still run, and destroy more.
     """
     for command in COMMAND.finditer(message):
-        if command.start() < length < command.end():
-            return message[: command.start()]
+        if command.end() > length:
+            return message[: min(command.start(), length)]
     return message[:length]
 
 

@@ -1,9 +1,11 @@
 """The parts of a message are joined as sentences, and nothing sticks to a command."""
 
 import random
+import tracemalloc
 
 import pytest
 
+from hooks.core.conditions import MAX_MESSAGE
 from hooks.core.decision import Act, Wait, failed
 from hooks.core.errors import OutOfTime, Refused
 from hooks.core.messages import beginning, sentences
@@ -68,6 +70,18 @@ def test_beginning_has_the_whole_command_or_none_of_it(command, following):
         assert prose.startswith(kept) or command in kept
         assert kept in (prose, message[:length])
     assert kept == message
+
+
+def test_huge_command_is_left_out_with_bounded_memory():
+    message = "run DROP " + "a" * 1_000_000
+    tracemalloc.start()
+    try:
+        kept = beginning(message, MAX_MESSAGE)
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert kept == "run "
+    assert peak_bytes < 20_000_000
 
 
 @pytest.mark.parametrize(

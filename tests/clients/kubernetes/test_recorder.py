@@ -65,7 +65,8 @@ def test_longest_name_and_message_fit(record):
     (stored,) = record((subject(name), Event("Long", "x" * 5000))).stored
     assert stored["involvedObject"]["name"] == name
     assert len(stored["message"]) == 1024
-    assert stored["metadata"]["name"].partition(".")[0] == "a" * 235
+    shortened_name, _, _ = stored["metadata"]["name"].partition(".")
+    assert shortened_name == "a" * 235
 
 
 def test_command_that_does_not_fit_is_left_out(record):
